@@ -340,8 +340,6 @@ wipe_signatures(const struct bio_dev *dev)
 		D_ERROR("%s: cannot remove its signatures: %s; check the device\n", dev->name, strerror(err));
 		return bio_errno2der(err);
 	}
-	if (dev->kind == BIO_KDEV)
-		(void)ioctl(dev->fd, BLKRRPART); /* the kernel forgets the old partitions */
 	return 0;
 }
 
@@ -530,7 +528,7 @@ bio_dev_enlarge(struct bio_dev *dev, uint64_t bytes)
 	if (dev->kind != BIO_FILE && (bytes == 0 || bytes > medium))
 		bytes = medium;
 	if (rc != 0 || bytes / BIO_CLUSTER_BYTES <= dev->cluster_nr)
-		return rc;
+		return rc != 0 ? rc : bio_super_label(dev);
 	if (bytes / BIO_CLUSTER_BYTES > UINT32_MAX)
 		return -DER_INVAL;
 	if (dev->kind == BIO_FILE)

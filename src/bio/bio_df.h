@@ -2,7 +2,7 @@
 /**
  * What a device holds outside its blobs. Little-endian. Drawn in docs/internals/formats/device.md.
  *
- *   cluster 0: superblock at byte 0, its copy at BIO_SUPER_COPY_OFF
+ *   cluster 0: superblock at byte 0, its copy at BIO_SUPER_COPY_OFF; a copy of the description follows each
  *   cluster 1, cluster 2: the two copies of the blob table
  *   from cluster 3: blobs
  */
@@ -18,6 +18,22 @@
 #define BIO_EXTENT_NR      28u
 #define BIO_TABLE_OFF(copy) ((uint64_t)BIO_CLUSTER_BYTES * (1 + (copy)))
 
+#define BIO_DESCRIPTION_MAGIC     0x6373656464616f73ULL
+#define BIO_DESCRIPTION_OFF(copy) ((uint64_t)BIO_SUPER_COPY_OFF * (copy) + (128u << 10))
+
+#define BIO_LABEL_OFF       440
+#define BIO_LABEL_SIGNATURE 0xaa55
+#define BIO_LABEL_TYPE      0xda /**< "non-FS data" */
+
+/** The partition table of a master boot record. It is only there for other tools to see. */
+struct __attribute__((packed)) bio_label_df {
+	uint8_t  disk_id[4], zero[2];
+	uint8_t  status, first_chs[3], type, last_chs[3];
+	uint32_t first_sector, sector_nr;
+	uint8_t  other_partitions[48];
+	uint16_t signature;
+};
+
 struct bio_super_df {
 	uint64_t      magic;
 	uint32_t      version;
@@ -28,13 +44,25 @@ struct bio_super_df {
 	uint32_t      cluster_bytes;
 	uint32_t      cluster_nr; /**< the first BIO_FIRST_CLUSTER included */
 	uint32_t      roles;
-	uint8_t       reserved[BIO_BLOCK_BYTES - 68];
+	uint8_t       reserved[BIO_LABEL_OFF - 68];
+
+	struct bio_label_df label; /**< zero on an erased device */
+	uint8_t             padding[BIO_BLOCK_BYTES - 512];
 };
 _Static_assert(sizeof(struct bio_super_df) == BIO_BLOCK_BYTES, "durable layout");
 
 enum bio_super_state { BIO_SUPER_GOOD, BIO_SUPER_BAD, BIO_SUPER_OTHER_VERSION };
 enum bio_super_state bio_super_judge(const struct bio_super_df *df); /* bio_probe.c, as the next */
 uint32_t             bio_super_crc(const struct bio_super_df *df);
+
+struct bio_description_df {
+	uint64_t      magic;
+	uint32_t      crc; /**< of all that follows, with the data */
+	uint32_t      bytes;
+	uint64_t      seq; /**< the copy with the higher one counts */
+	unsigned char dev_uuid[16];
+	unsigned char data[];
+};
 
 struct bio_extent_df {
 	uint32_t cluster;

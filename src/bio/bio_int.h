@@ -52,6 +52,8 @@ int  bio_super_read(struct bio_dev *dev) MUST_CHECK;
 int  bio_super_write(struct bio_dev *dev, uint32_t roles) MUST_CHECK;
 /** Records the larger size @bytes. After an error, the open device keeps its old size. */
 int  bio_super_resize(struct bio_dev *dev, uint64_t bytes) MUST_CHECK;
+/** Gives the device of an earlier release its label. */
+int bio_super_label(struct bio_dev *dev) MUST_CHECK;
 /** The copy that is not as good as the other is written anew. */
 int  bio_super_heal(struct bio_dev *dev, unsigned *nr) MUST_CHECK;
 int  bio_table_heal(struct bio_dev *dev, unsigned *nr) MUST_CHECK;

@@ -2,7 +2,8 @@
 /**
  * libblkid knows the formats of others, but not ours. The first of these that applies decides:
  *  1. A good superblock of an engine at byte 0: ours. Data of pools may look like any signature, so libblkid is not asked.
- *  2. A signature that libblkid knows: foreign, even if the second copy of our superblock has survived under it.
+ *  2. A signature that libblkid knows, or that of SPDK: foreign, even if the second copy of our superblock has survived under it.
+ *     Our own label does not count.
  *  3. A good copy of the superblock: ours, or blank if it says that the device was erased.
  *  4. Our magic number in a superblock or a blob table: damaged.
  *  5. A regular file that does not begin with zeroes: foreign. Documents and archives have no signature that libblkid knows.
@@ -29,6 +30,7 @@
 #include "bio/bio_df.h"
 
 #define FILE_HEAD_BYTES 256 /**< before the partition entries of a boot sector, which `wipefs -a` leaves */
+#define SPDK_MAGIC      "SPDKBLOB"
 #define ZFS_MAGIC       0x2fc12fc1
 #define BCACHEFS_MAGIC  0xca451a4e
 
@@ -73,16 +75,32 @@ signatures_open(int fd)
 	return pr;
 }
 
+/** Has libblkid found the label in our damaged superblock @first? A partitioning tool leaves no such table. */
+static bool
+is_own_label(blkid_probe pr, const struct bio_super_df *first)
+{
+	static const uint8_t       none[sizeof(first->label.other_partitions)];
+	const struct bio_label_df *label = &first->label;
+	const char                *type;
+
+	return blkid_probe_lookup_value(pr, "PTTYPE", &type, NULL) == 0 && strcmp(type, "dos") == 0 &&
+	       label->type == BIO_LABEL_TYPE && label->first_chs[2] == 0xff && label->first_sector <= BIO_CLUSTER_BYTES / 512 &&
+	       memcmp(label->other_partitions, none, sizeof(none)) == 0;
+}
+
 /** Sets the content to FOREIGN if there is a signature. Returns an errno. */
 static int
-signature_find(int fd, struct bio_probe *probe)
+signature_find(int fd, const struct bio_super_df *first, struct bio_probe *probe)
 {
 	blkid_probe pr = signatures_open(fd);
 	const char *type = "an unknown format";
 	int         rc = pr == NULL ? -1 : blkid_do_probe(pr);
 
+	if (rc == 0 && is_own_label(pr, first))
+		rc = blkid_do_probe(pr);
 	if (rc == 0) {
 		probe->content = BIO_CONTENT_FOREIGN;
+		probe->wipefs_erases = true;
 		if (blkid_probe_lookup_value(pr, "TYPE", &type, NULL) != 0 &&
 		    blkid_probe_lookup_value(pr, "PTTYPE", &type, NULL) == 0)
 			snprintf(probe->what, sizeof(probe->what), "holds a partition table (%s)", type);
@@ -203,8 +221,12 @@ probe_fd(int fd, struct bio_probe *probe)
 		probe_set_ours(probe, &first);
 		return 0;
 	}
+	if (err == 0 && memcmp(&first, SPDK_MAGIC, strlen(SPDK_MAGIC)) == 0) {
+		probe_set(probe, BIO_CONTENT_FOREIGN, "holds an SPDK blobstore, as the disks of public DAOS do");
+		return 0;
+	}
 	if (err == 0 && (probe->is_block_device || st.st_size > 0))
-		err = signature_find(fd, probe);
+		err = signature_find(fd, &first, probe);
 	return err != 0 || probe->content == BIO_CONTENT_FOREIGN ? err : probe_without_signature(fd, &first, probe);
 }
 
@@ -308,9 +330,9 @@ bio_probe_remedy(const char *path, const struct bio_probe *probe, char *buf, siz
 		buf[0] = '\0';
 	else if (!probe->is_block_device)
 		snprintf(buf, bytes, "; if nobody needs its contents, delete the file");
-	else if (probe->content == BIO_CONTENT_FOREIGN)
+	else if (probe->wipefs_erases)
 		snprintf(buf, bytes, "; if nobody needs its contents, erase it with `wipefs -a %s`", path);
-	else /* wipefs does not know our format */
+	else
 		snprintf(buf, bytes, "; if nobody needs its contents, erase it with `dd if=/dev/zero of=%s bs=1M count=%u`", path,
 			 BIO_FIRST_CLUSTER);
 }

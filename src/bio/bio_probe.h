@@ -21,6 +21,7 @@ enum bio_content {
 struct bio_probe {
 	enum bio_content content;
 	bool             is_block_device;
+	bool             wipefs_erases;
 	bool             busy;      /**< mounted, part of another device, or opened by an engine */
 	char             what[160]; /**< for a message that begins with the path: "holds a signature of ext4" */
 	/* With BIO_CONTENT_OURS: */

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The superblock: written by format and when the device is enlarged, twice on the device. Either copy opens the device; a bad
- * one is reported and left alone.
+ * The superblock: written by format and when the device is enlarged or labelled, twice on the device. Either copy opens the
+ * device; a bad one is reported and left alone.
  */
 #define D_LOGFAC LOG_FAC_BIO
 
+#include <linux/fs.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
 
@@ -103,6 +105,47 @@ bio_super_heal(struct bio_dev *dev, unsigned *nr)
 	return rc;
 }
 
+/** One partition covers all but the first cluster, as far as 32 bits of sectors reach. */
+static void
+label_fill(const struct bio_dev *dev, struct bio_super_df *df)
+{
+	static const unsigned char nobody[16];
+	int                        sector_bytes = 512;
+
+	if (dev->kind == BIO_RAM || memcmp(df->system_uuid, nobody, sizeof(nobody)) == 0)
+		return;
+	if (dev->kind == BIO_KDEV)
+		(void)ioctl(dev->fd, BLKSSZGET, &sector_bytes);
+	df->label = (struct bio_label_df){.first_chs = {0xfe, 0xff, 0xff},
+					  .type = BIO_LABEL_TYPE,
+					  .last_chs = {0xfe, 0xff, 0xff},
+					  .first_sector = BIO_CLUSTER_BYTES / sector_bytes,
+					  .signature = BIO_LABEL_SIGNATURE};
+	df->label.sector_nr = MIN_OF(df->size_bytes / sector_bytes, UINT32_MAX) - df->label.first_sector;
+	memcpy(df->label.disk_id, df->dev_uuid, sizeof(df->label.disk_id));
+}
+
+/** Lets lsblk show the change without a boot. A device that cannot have partitions refuses. */
+static void
+label_announce(const struct bio_dev *dev)
+{
+	if (dev->kind == BIO_KDEV)
+		(void)ioctl(dev->fd, BLKRRPART);
+}
+
+int
+bio_super_label(struct bio_dev *dev)
+{
+	struct bio_super_df *df = NULL;
+	enum bio_super_state state[2];
+	int                  rc = super_load(dev, &df, state);
+
+	if (rc == 0 && dev->kind != BIO_RAM && state[0] == BIO_SUPER_GOOD && df->label.signature == 0)
+		rc = bio_super_resize(dev, dev->size_bytes);
+	free(df);
+	return rc;
+}
+
 /** The copy that an opening reads is written last, so the next start repeats an interrupted change. */
 int
 bio_super_resize(struct bio_dev *dev, uint64_t bytes)
@@ -119,6 +162,7 @@ bio_super_resize(struct bio_dev *dev, uint64_t bytes)
 	rc = state[0] == BIO_SUPER_GOOD ? 0 : -DER_IO;
 	df->size_bytes = bytes;
 	df->cluster_nr = bytes / BIO_CLUSTER_BYTES;
+	label_fill(dev, df);
 	df->crc = bio_super_crc(df);
 	for (int i = 1; i >= 0 && rc == 0; i--) {
 		rc = bio_dev_pwrite(dev, copy_off[i], df, sizeof(*df));
@@ -128,6 +172,7 @@ bio_super_resize(struct bio_dev *dev, uint64_t bytes)
 	if (rc == 0) {
 		dev->size_bytes = bytes;
 		dev->cluster_nr = df->cluster_nr;
+		label_announce(dev);
 	}
 	free(df);
 	return rc;
@@ -166,9 +211,14 @@ bio_super_write(struct bio_dev *dev, uint32_t roles)
 	df->roles         = roles;
 	memcpy(df->dev_uuid, dev->uuid, sizeof(df->dev_uuid));
 	memcpy(df->system_uuid, dev->system_uuid, sizeof(df->system_uuid));
+	label_fill(dev, df);
 	df->crc = bio_super_crc(df);
 	for (int i = 0; rc == 0 && i < 2; i++)
 		rc = bio_dev_pwrite(dev, copy_off[i], df, sizeof(*df));
 	free(df);
-	return rc != 0 ? rc : bio_dev_sync(dev);
+	if (rc == 0)
+		rc = bio_dev_sync(dev);
+	if (rc == 0)
+		label_announce(dev);
+	return rc;
 }

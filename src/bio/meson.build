@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 # The programs of the control plane use the probe, also in a build without the server.
-bio_probe_lib = static_library('daos_bio_probe', 'bio_probe.c', include_directories: inc, pic: true, dependencies: blkid_dep)
+bio_probe_lib = static_library('daos_bio_probe', 'bio_description.c', 'bio_probe.c', include_directories: inc, pic: true,
+  dependencies: blkid_dep)
 blkid_link_dep = blkid_dep.partial_dependency(link_args: true, links: true)
 bio_probe_dep = declare_dependency(link_with: bio_probe_lib, dependencies: [base_dep, blkid_link_dep])
 if not has_server

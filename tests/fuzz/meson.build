@@ -6,6 +6,7 @@ fuzz_targets = {
   'na_handshake': [[], [na_dep]],
   'na_link': [[], [na_dep]],
   'device_input': [[], [engine_dep]],
+  'disk_description': [[], [server_dep]],
   'drpc_decode': [[], [drpc_dep]],
   'replica_set': [files('../../src/control/server/sysdb/server_replica_set.c', '../../src/control/server/sysdb/server_file.c'), [ctl_common_dep]],
   'system_db': [files('../../src/control/server/sysdb/ms_codec.c'), [ctl_common_dep]],

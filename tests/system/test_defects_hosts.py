@@ -5,42 +5,12 @@ import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
 from defects import attempts, outcome, write_synced
-from test_disk_contents import Host, disks, loop, signatures  # noqa: F401 (loop is a fixture)
 from test_history import synced_second, utc
 from test_loss import power_off, wait_for_pool
 from test_scrub import blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
 
 
 # ---- disks ----
-
-@pytest.mark.known_defect('disk-looks-blank')
-def test_other_tools_see_that_a_disk_is_in_use():
-    with Cluster(targets=1, disk='256MiB') as c:
-        c.up().down()
-        expect_right(signatures(c.dir / 'disk0'), 'wipefs finds nothing on the disk')
-
-
-@pytest.mark.known_defect('format-takes-an-spdk-disk')
-def test_a_format_spares_a_disk_of_public_daos(loop):  # noqa: F811
-    """SPDK begins its blob store with this signature."""
-    with Host() as c:
-        with open(disk := loop(), 'r+b') as file:
-            file.write(b'SPDKBLOB' + (3).to_bytes(4, 'little'))
-        c.serve(disks(disk))
-        expect_right(c.dmg('storage', 'format').rc != 0, 'the disk is formatted without --force')
-
-
-@pytest.mark.known_defect('system-disk-takes-the-data')
-def test_a_single_host_returns_with_its_data_disk_alone():
-    with Cluster(targets=1, disk='256MiB') as c:
-        c.up().pool(size='100MB')
-        c.down()
-        shutil.rmtree(c.dir / 'engine0')
-        c.run('daos_server', 'storage', 'recover', '-o', c.server_yml(0), check=True)
-        c.start_server()
-        wait_until('the engine joins or is refused', lambda: c.join_nr() == [2] or 'does not know' in c.console('server0'))
-        expect_right(c.dmg('pool', 'query', 'tank').rc == 0, 'the pool cannot be reached')
-
 
 @pytest.mark.known_defect('damaged-shard-unread')
 def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():

@@ -92,7 +92,18 @@ def test_format_needs_force_for_a_file_system_and_changes_nothing_without():
         assert r.rc != 0 and 'ext4' in r.out and '--force' in r.out, r
         assert not blank.exists() and signatures(used) == ['ext4']
         c.dmg('storage', 'format', '--force', check=True)
-        assert c.states() == ['ok', 'ok'] and signatures(used) == []
+        assert c.states() == ['ok', 'ok'] and signatures(used) == ['dos']
+
+
+def test_a_disk_of_public_daos_needs_force_and_then_shows_our_label(loop):
+    with Host() as c:
+        with open(disk := loop(), 'r+b') as file:
+            file.write(b'SPDKBLOB' + (3).to_bytes(4, 'little'))
+        c.serve(disks(disk))
+        r = c.dmg('storage', 'format')
+        assert r.rc != 0 and 'SPDK blobstore' in r.out + r.err, r
+        c.dmg('storage', 'format', '--force', check=True)
+        assert signatures(disk) == ['dos']
 
 
 def test_a_mounted_disk_is_never_formatted(loop):

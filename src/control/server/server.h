@@ -68,6 +68,8 @@ struct server_engine {
 	bool                               exited;    /**< the child is gone, not reaped into state yet */
 	struct plat_thread                *thread, *waiter;
 	pthread_cond_t                     cond;
+
+	bool awaits_import; /**< it may join when the disks of the other hosts are imported */
 };
 
 struct server_fact;

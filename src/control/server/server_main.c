@@ -551,6 +551,8 @@ static const struct cli_cmd cmds[] = {
 	 .run = server_run_init},
 	{"join", NULL, "Add this host and its storage to a system; - reads the token from standard input", "<token>", 1, 1,
 	 server_setup_opts, .run = server_run_join},
+	{"import", NULL, "Bring this host back from its data disks; without a token, begin to bring the whole system back",
+	 "[<token>]", 0, 1, server_import_opts, .run = server_run_import},
 	{"start", NULL, "Start the server and this host's engines", .opts = start_opts, .run = run_start},
 	{"config", "cfg", "Generate or validate the configuration file", .opts = config_group_opts, .subs = config_cmds},
 	{"nvme", NULL, "Manage NVMe disks and their drivers", .subs = server_nvme_cmds},

@@ -23,6 +23,7 @@
 #include "control/server/pools/server_pool_service.h"
 #include "control/server/server_relay.h"
 #include "control/server/members/server_remove.h"
+#include "control/server/setup/server_import.h"
 #include "control/server/setup/server_renew.h"
 #include "control/server/setup/server_token.h"
 #include "control/server/sysdb/server_users.h"
@@ -211,6 +212,25 @@ set_logmasks(struct server *srv, json_t *req, struct answer *a)
 	return 0;
 }
 
+/** The data disks learn of a pool before its creator does, so the loss of the system disk cannot take it along. */
+static int
+create_pool(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = method_pool_create(srv, req, a);
+
+	if (rc == 0)
+		server_db_copy_await(srv);
+	return rc;
+}
+
+static int
+join_system(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = server_import_admit(srv, req, a);
+
+	return rc != 0 ? rc : method_join(srv, req, a);
+}
+
 static const struct method {
 	const char *name;
 	unsigned    callers; /**< enum caller */
@@ -252,7 +272,8 @@ static const struct method {
 	{"ms/state", CALLER_SERVER, false, method_ms_state},
 	{"attach-info", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_attach_info},
 	{"system/starting", CALLER_SERVER, true, method_starting},
-	{"system/join", CALLER_SERVER, true, method_join},
+	{"system/join", CALLER_SERVER, true, join_system},
+	{"system/finish-import", CALLER_ADMIN, true, method_import_finish},
 	{"system/joined", CALLER_SERVER, true, method_joined},
 	{"system/dead", CALLER_SERVER, true, method_dead},
 	{"system/ended", CALLER_SERVER, true, method_ended},
@@ -284,7 +305,7 @@ static const struct method {
 	{"pool/replicas", CALLER_SERVER, true, method_pool_replicas},
 	{"pool/claim", CALLER_SERVER, true, method_pool_claim},
 	{"pool/recover-service", CALLER_ADMIN, true, method_pool_recover_service},
-	{"pool/create", CALLER_ADMIN, true, method_pool_create},
+	{"pool/create", CALLER_ADMIN, true, create_pool},
 	{"pool/destroy", CALLER_ADMIN, true, method_pool_destroy},
 	{"pool/list", CALLER_ADMIN, true, method_pool_list},
 	{"pool/query", CALLER_ADMIN, true, method_pool_query},

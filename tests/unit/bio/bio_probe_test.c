@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** What counts as blank, on files. tests/system/test_disk_contents.py has real file systems and block devices. */
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +10,9 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include <daos_errno.h>
+#include "bio/bio_description.h"
 #include "bio/bio_df.h"
+#include "bio/bio_grow.h"
 #include "bio/bio_probe.h"
 
 #define DEV_BYTES (16u << 20)
@@ -149,16 +152,113 @@ an_open_device_is_busy(void **state)
 	assert_false(probe_now().busy);
 }
 
+static void
+read_at(off_t off, void *data, size_t bytes)
+{
+	int fd = open(path, O_RDONLY);
+
+	assert_int_equal(pread(fd, data, bytes, off), bytes);
+	close(fd);
+}
+
+static void
+an_old_device_gains_the_label(void **state)
+{
+	struct bio_super_df df;
+	struct bio_dev     *dev;
+
+	assert_int_equal(bio_dev_format(&attr, owner, false), 0);
+	read_at(0, &df, sizeof(df));
+	memset(&df.label, 0, sizeof(df.label));
+	df.crc = bio_super_crc(&df);
+	write_at(0, &df, sizeof(df));
+	write_at(BIO_SUPER_COPY_OFF, &df, sizeof(df));
+	assert_int_equal(bio_dev_open(&attr, &dev), 0);
+	for (uint64_t bytes = DEV_BYTES; bytes <= 2ull * DEV_BYTES; bytes += DEV_BYTES) {
+		assert_int_equal(bio_dev_enlarge(dev, bytes), 0);
+		read_at(0, &df, sizeof(df));
+		assert_int_equal(df.label.first_sector + df.label.sector_nr, bytes / 512);
+	}
+	bio_dev_close(dev);
+}
+
+static void
+only_the_partitions_of_others_are_foreign(void **state)
+{
+	assert_int_equal(bio_dev_format(&attr, owner, false), 0);
+	write_at(3, "damage", 6);
+	assert_int_equal(probe_now().content, BIO_CONTENT_OURS);
+	write_at(offsetof(struct bio_super_df, label.type), "\x83", 1);
+	assert_int_equal(probe_now().content, BIO_CONTENT_FOREIGN);
+	assert_int_equal(bio_probe_wipe(path), 0);
+	assert_int_equal(probe_now().content, BIO_CONTENT_OURS);
+}
+
+/** NULL stands for none. */
+static void
+expect_description(const char *text)
+{
+	struct bio_probe probe = probe_now();
+	void            *data = NULL;
+	size_t           bytes;
+
+	assert_int_equal(bio_description_read(path, probe.uuid, &data, &bytes), text != NULL ? 0 : ENODATA);
+	if (text != NULL)
+		assert_string_equal(data, text);
+	free(data);
+}
+
+static void
+one_copy_of_the_description_is_enough(void **state)
+{
+	static char      largest[BIO_DESCRIPTION_MAX + 1] = "largest";
+	char             old[BIO_BLOCK_BYTES];
+	struct bio_probe probe;
+	struct bio_dev  *dev;
+	unsigned         healed_nr;
+
+	assert_int_equal(bio_dev_format(&attr, owner, false), 0);
+	probe = probe_now();
+	expect_description(NULL);
+	for (int copy = 0; copy < 2; copy++) {
+		for (off_t at = 0; at < (off_t)sizeof(struct bio_description_df) + 4; at++) {
+			assert_int_equal(bio_description_write(path, probe.uuid, "old", 4), 0);
+			write_at(BIO_DESCRIPTION_OFF(copy) + at, "\xff", 1);
+			expect_description("old");
+		}
+		read_at(BIO_DESCRIPTION_OFF(!copy), old, sizeof(old));
+		assert_int_equal(bio_description_write(path, probe.uuid, "new", 4), 0);
+		write_at(BIO_DESCRIPTION_OFF(copy), old, sizeof(old));
+		expect_description("new");
+	}
+	assert_int_equal(bio_description_write(path, probe.uuid, largest, BIO_DESCRIPTION_MAX), 0);
+	assert_int_equal(bio_description_write(path, probe.uuid, largest, sizeof(largest)), EFBIG);
+	assert_int_equal(bio_description_write(path, owner, "other", 6), ENXIO);
+	expect_description("largest");
+	assert_int_equal(bio_dev_open(&attr, &dev), 0);
+	assert_int_equal(bio_dev_heal(dev, &healed_nr), 0);
+	assert_int_equal(healed_nr, 0);
+	bio_dev_close(dev);
+	assert_int_equal(bio_dev_format(&attr, owner, true), 0);
+	expect_description(NULL);
+}
+
 #define ON_A_FILE(fn) cmocka_unit_test_setup_teardown(fn, file_make, file_remove)
 
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		ON_A_FILE(zeroes_and_leftovers_are_blank), ON_A_FILE(a_signature_needs_force_and_is_removed),
-		ON_A_FILE(a_document_is_not_blank),        ON_A_FILE(our_superblock_wins_over_an_old_signature),
-		ON_A_FILE(a_damaged_device_is_not_blank),  ON_A_FILE(an_erased_device_is_blank_until_somebody_uses_it),
+		ON_A_FILE(zeroes_and_leftovers_are_blank),
+		ON_A_FILE(a_signature_needs_force_and_is_removed),
+		ON_A_FILE(a_document_is_not_blank),
+		ON_A_FILE(our_superblock_wins_over_an_old_signature),
+		ON_A_FILE(a_damaged_device_is_not_blank),
+		ON_A_FILE(an_erased_device_is_blank_until_somebody_uses_it),
 		ON_A_FILE(an_open_device_is_busy),
+		ON_A_FILE(an_old_device_gains_the_label),
+		ON_A_FILE(only_the_partitions_of_others_are_foreign),
+		ON_A_FILE(one_copy_of_the_description_is_enough),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,6 +28,7 @@
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/server_relay.h"
+#include "control/server/setup/server_import.h"
 #include "control/server/members/server_witness.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
@@ -367,6 +368,7 @@ join_request(const struct server_engine *eng, const char *uuid)
 	json_object_set_new(req, "ntgts", json_integer(eng->ntgts));
 	json_object_set_new(req, "replace", json_boolean(eng->replace));
 	json_object_set_new(req, "recovered", json_boolean(eng->recovered));
+	json_object_set_new(req, "db", server_import_offer(eng));
 	json_object_set_new(req, "secondary_uris", secondary_uris_json(eng));
 	return req;
 }
@@ -512,6 +514,8 @@ do_join(struct server_engine *eng)
 		pthread_mutex_unlock(&eng->srv->lock);
 		rc = join_engine(eng);
 		pthread_mutex_lock(&eng->srv->lock);
+		eng->awaits_import = rc == -DER_INPROGRESS;
+		pthread_cond_broadcast(&eng->srv->changed);
 		/* The management service starts an excluded engine when it may come back. A copy must not wait for its chance. */
 		if (rc == -DER_EXCLUDED || (rc == -DER_EXIST && eng->refused)) {
 			server_say("engine %u is stopping: %s", eng->idx, eng->error);
@@ -589,6 +593,7 @@ server_engine_want(struct server_engine *eng, bool want)
 	if (want) {
 		eng->restart_nr = 0;
 		eng->all_stop = false;
+		eng->awaits_import = false;
 	}
 	pthread_cond_broadcast(&eng->cond);
 }
@@ -621,8 +626,9 @@ server_engine_wait(struct server_engine *eng, bool running, uint32_t timeout_s)
 	while (running ? eng->state != ENGINE_JOINED : eng->pid != 0) {
 		uint64_t now = plat_now_ns();
 
-		if (running && (!eng->want || eng->state == ENGINE_AWAIT_FORMAT || eng->restart_nr > ENDS_TOLERATED ||
-				(eng->refused && eng->state == ENGINE_ERRORED && eng->restart_nr > 0))) {
+		if (running &&
+		    (!eng->want || eng->awaits_import || eng->state == ENGINE_AWAIT_FORMAT || eng->restart_nr > ENDS_TOLERATED ||
+		     (eng->refused && eng->state == ENGINE_ERRORED && eng->restart_nr > 0))) {
 			rc = -DER_CANCELED;
 			break;
 		}

@@ -13,8 +13,11 @@ extern const struct cli_cmd server_storage_cmds[];
 extern const struct cli_opt server_support_group_opts[];
 int server_run_generate(struct cli *cli);
 int server_run_topology(struct cli *cli);
-/** Writes the missing superblocks again, from the disks. Appends those engines to @recovered, unless that is NULL. */
-int server_storage_recover(const struct server_config *cfg, json_t *recovered, char *why);
+enum { RECOVER_MAY_LACK_DISKS = 1, RECOVER_JOINS = 2 /**< another host has the system database */ };
+/** Writes the missing files of engines again, from their disks. Appends those engines to @recovered, unless that is NULL. */
+int server_storage_recover(const struct server_config *cfg, unsigned flags, json_t *recovered, char *why);
+/** Makes @copy, which comes from a disk, the system database in the folder @dir. */
+int server_ms_import(json_t *copy, const char *dir, char *why);
 
 /** The configuration that --config names, or the default one; an exit code. */
 int server_cmd_config(struct cli *cli, struct server_config **ret_cfg);

@@ -1,91 +1,139 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * daos_server storage recover: writes the superblocks of a reinstalled host again. Each disk holds the UUID of its engine, and the
- * system database knows the rank of that UUID. Nothing else in an engine's scm_mount is needed to start it.
+ * daos_server storage recover, which is also the last step of `daos_server import`. It writes the files in the scm_mount of a
+ * configured engine again, from what its disks say. The superblock comes last, so an interrupted run can be repeated.
  */
 #include <daos_errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "bio/bio_probe.h"
 #include "control/common/ctl_dir.h"
+#include "control/common/ctl_new_file.h"
 #include "control/common/ctl_why.h"
 #include "control/server/server.h"
+#include "control/server/setup/server_scan.h"
 #include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_db_copy.h"
 #include "control/server/host/server_host_cmd.h"
 
-/** Adds one disk to the search for the engine's UUID. @owner is null before the first disk. */
 static int
-check_disk(uint32_t idx, const char *path, uuid_t owner, char *why)
-{
-	struct bio_probe probe;
-
-	bio_probe_path(path, &probe);
-	if (probe.content != BIO_CONTENT_OURS || uuid_is_null(probe.owner))
-		return CTL_FAIL(
-			why, -DER_UNINIT,
-			"engine %u: %s is missing, unreadable or not formatted for an engine. Correct bdev_list. If the disk is "
-			"lost, use `dmg -l HOST storage format --force --replace`",
-			idx, path);
-	if (probe.busy)
-		return CTL_FAIL(why, -DER_BUSY, "engine %u: %s is in use: stop daos_server on this host first", idx, path);
-	if (!uuid_is_null(owner) && uuid_compare(owner, probe.owner) != 0)
-		return CTL_FAIL(why, -DER_MISMATCH,
-				"engine %u: %s belongs to another engine than the disks before it; correct bdev_list", idx, path);
-	uuid_copy(owner, probe.owner);
-	return 0;
-}
-
-static int
-find_owner(const struct server_engine_config *engine, uint32_t idx, uuid_t ret_owner, char *why)
+scan_configured(const struct server_engine_config *engine, bool may_lack_disks, struct server_scan *scan, char *why)
 {
 	int rc = 0;
 
-	uuid_clear(ret_owner);
-	for (uint32_t t = 0; t < engine->storage_count; t++)
-		for (uint32_t i = 0; i < engine->storage[t].bdev_list_count && rc == 0; i++)
-			rc = check_disk(idx, engine->storage[t].bdev_list[i], ret_owner, why);
-	if (rc == 0 && uuid_is_null(ret_owner))
-		rc = CTL_FAIL(why, -DER_NONEXIST, "engine %u has no disks, so there is nothing to recover", idx);
-	return rc;
+	for (const struct server_tier *tier = engine->storage; tier < engine->storage + engine->storage_count; tier++)
+		for (uint32_t i = 0; i < tier->bdev_list_count && rc == 0; i++)
+			if (!may_lack_disks || access(tier->bdev_list[i], F_OK) == 0)
+				rc = server_scan_disk(scan, tier->bdev_list[i], why);
+	if (rc != 0)
+		return rc;
+	if (scan->engines == NULL)
+		return CTL_FAIL(why, -DER_NONEXIST, "it has no disks, so there is nothing to recover");
+	if (scan->engines->next != NULL)
+		return CTL_FAIL(why, -DER_MISMATCH, "%s belongs to another engine than the disks before it; correct bdev_list",
+				scan->engines->next->disks->path);
+	rc = server_scan_finish(scan, why);
+	return rc != 0 || may_lack_disks ? rc : server_scan_check_whole(scan, why);
+}
+
+/**
+ * The copy becomes the system database if this host has all ranks. Otherwise another host may have a newer one, and the copy is
+ * only kept for `daos_server ms recover`.
+ */
+static int
+recover_db(const struct server_config *cfg, json_t *copy, char *why)
+{
+	json_t *members = json_object_get(copy, "members"), *member;
+	char    path[4200];
+	bool    is_alone = cfg->ms_replicas_count == 1;
+	size_t  i;
+	int     rc;
+
+	snprintf(path, sizeof(path), "%s/daos_system.json", server_db_dir(cfg));
+	if (copy == NULL || access(path, F_OK) == 0)
+		return 0;
+	json_array_foreach(members, i, member)
+		is_alone = is_alone && strcmp(db_str(member, "addr"), db_str(json_array_get(members, 0), "addr")) == 0;
+	if (is_alone)
+		return server_ms_import(copy, server_db_dir(cfg), why);
+	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(cfg));
+	rc = ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(path, copy) : -DER_NO_PERM;
+	return rc == 0 ? 0 : CTL_FAIL(why, rc, "cannot write %s: %s", path, d_errdesc(rc));
+}
+
+/** With this list (engine_known.c), the engine notices a missing disk, and does not use a replaced one. */
+static int
+write_disk_list(const char *mount, const struct scan_engine *engine, char *why)
+{
+	struct ctl_new_file file;
+	char                path[4200];
+	int                 rc;
+
+	snprintf(path, sizeof(path), "%s/devices", mount);
+	rc = ctl_new_file_open(&file, path, 0644, why, CTL_WHY_BYTES);
+	if (rc != 0)
+		return rc;
+	for (const struct scan_disk *disk = engine->disks; disk != NULL; disk = disk->next)
+		if (disk->state == SCAN_DISK_FOUND)
+			fprintf(file.stream, "%s %s\n", disk->uuid, disk->path);
+		else if (disk->state != SCAN_DISK_OUTDATED)
+			fprintf(file.stream, "%s " SERVER_SCAN_MISSING "%s\n", disk->uuid, disk->uuid);
+	rc = ctl_new_file_close(&file, !ferror(file.stream), why, CTL_WHY_BYTES);
+	return rc != 0 ? rc : ctl_new_file_publish(&file, why, CTL_WHY_BYTES);
+}
+
+/** It holds the copy of the database until the engine has joined; see server_import_offer(). */
+static int
+write_super(const char *path, const char *system, const struct scan_engine *engine, char *why)
+{
+	json_t *super = server_super_doc(engine->uuid, NO_RANK, system);
+	json_t *more = json_pack("{s:b, s:O*}", "recovered", true, "db", json_object_get(engine->description, "db"));
+	int     rc = json_object_update_new(super, more) == 0 ? server_file_replace(path, super) : -DER_NOMEM;
+
+	json_decref(super);
+	return rc == 0 ? 0 : CTL_FAIL(why, rc, "cannot write %s: %s", path, d_errdesc(rc));
 }
 
 /** Appends the engine to @recovered, unless it has its superblock. */
 static int
-recover_engine(const struct server_config *cfg, uint32_t idx, json_t *recovered, char *why)
+recover_engine(const struct server_config *cfg, uint32_t idx, unsigned flags, json_t *recovered, char *why)
 {
-	const char *mount = server_ram_tier(&cfg->engines[idx])->scm_mount;
-	char        path[4200], text[UUID_STR_LEN];
-	uuid_t      owner;
-	json_t     *super;
-	int         rc;
+	const char        *mount = server_ram_tier(&cfg->engines[idx])->scm_mount;
+	struct server_scan scan = {0};
+	char               path[4200];
+	int                rc;
 
 	snprintf(path, sizeof(path), "%s/superblock.json", mount);
 	if (access(path, F_OK) == 0)
 		return 0;
-	rc = find_owner(&cfg->engines[idx], idx, owner, why);
-	if (rc != 0)
-		return rc;
-	uuid_unparse_lower(owner, text);
-	super = server_super_doc(text, NO_RANK, cfg->name);
-	rc = json_object_set_new(super, "recovered", json_true()) == 0 ? ctl_dirs_make(mount, 0700) : -DER_NOMEM;
+	rc = scan_configured(&cfg->engines[idx], flags & RECOVER_MAY_LACK_DISKS, &scan, why);
+	if (rc == 0 && ctl_dirs_make(mount, 0700) != 0)
+		rc = CTL_FAIL(why, -DER_NO_PERM, "cannot create %s", mount);
+	if (rc == 0 && !(flags & RECOVER_JOINS))
+		rc = recover_db(cfg, json_object_get(scan.newest, "db"), why);
 	if (rc == 0)
-		rc = server_file_replace(path, super);
-	json_decref(super);
-	if (rc != 0)
-		return CTL_FAIL(why, rc, "cannot write %s: %s", path, d_errdesc(rc));
-	json_array_append_new(recovered, json_pack("{s:i, s:s}", "idx", (int)idx, "uuid", text));
-	return 0;
+		rc = write_disk_list(mount, scan.engines, why);
+	if (rc == 0)
+		rc = write_super(path, cfg->name, scan.engines, why);
+	if (rc == 0)
+		json_array_append_new(recovered, json_pack("{s:i, s:s}", "idx", (int)idx, "uuid", scan.engines->uuid));
+	server_scan_free(&scan);
+	return rc;
 }
 
 int
-server_storage_recover(const struct server_config *cfg, json_t *recovered, char *why)
+server_storage_recover(const struct server_config *cfg, unsigned flags, json_t *recovered, char *why)
 {
-	int rc = 0;
+	char cause[CTL_WHY_BYTES];
 
-	for (uint32_t i = 0; rc == 0 && i < cfg->engines_count; i++)
-		rc = recover_engine(cfg, i, recovered, why);
-	return rc;
+	for (uint32_t i = 0; i < cfg->engines_count; i++) {
+		int rc = recover_engine(cfg, i, flags, recovered, cause);
+
+		if (rc != 0)
+			return CTL_FAIL(why, rc, "engine %u: %s", i, cause);
+	}
+	return 0;
 }
 
 static int
@@ -95,7 +143,8 @@ run_recover(struct cli *cli)
 	json_t               *recovered = json_array();
 	int                   rc = server_cmd_config(cli, &cfg);
 	char                  why[CTL_WHY_BYTES];
-	int                   err = rc == CLI_OK ? server_storage_recover(cfg, recovered, why) : 0;
+	unsigned              flags = cli_has(cli, "missing-disks") ? RECOVER_MAY_LACK_DISKS : 0;
+	int                   err = rc == CLI_OK ? server_storage_recover(cfg, flags, recovered, why) : 0;
 
 	for (size_t i = 0; i < json_array_size(recovered) && !cli->json; i++)
 		printf("Engine %u is recovered from its disks (UUID %s). It rejoins when daos_server is started again.\n",
@@ -113,6 +162,7 @@ run_recover(struct cli *cli)
 
 static const struct cli_opt recover_opts[] = {
 	{"config", 'o', CLI_VALUE, "PATH", "configuration file (default " CONFIG_PATH ")"},
+	{"missing-disks", 0, CLI_FLAG, NULL, "continue although a disk is lost; it counts as faulty"},
 	{0},
 };
 

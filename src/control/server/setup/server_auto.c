@@ -26,6 +26,7 @@
 #include "control/common/ctl_join.h"
 #include "control/common/ctl_new_file.h"
 #include "control/server/setup/server_cert.h"
+#include "control/server/setup/server_scan.h"
 #include "control/server/sysdb/server_db.h"
 #include "platform/platform.h"
 #include "platform/platform_cgroup.h"
@@ -74,7 +75,7 @@ fail(char *error, size_t bytes, int rc, const char *fmt, ...)
 
 /** Nothing that somebody may want is overwritten. */
 static int
-check_contents(const struct server_auto *a, const char *path, char *error, size_t bytes)
+check_contents(const char *path, char *error, size_t bytes)
 {
 	struct bio_probe probe;
 	char             remedy[PATH_MAX + 128];
@@ -83,17 +84,14 @@ check_contents(const struct server_auto *a, const char *path, char *error, size_
 	if (probe.busy)
 		return fail(error, bytes, -DER_BUSY, "cannot use %s: it is mounted, part of another device, or open in an engine",
 			    path);
-	if (probe.content == (a->keeps_data ? BIO_CONTENT_OURS : BIO_CONTENT_BLANK))
+	if (probe.content == BIO_CONTENT_BLANK)
 		return 0;
 	if (probe.content == BIO_CONTENT_MISSING || probe.content == BIO_CONTENT_UNREADABLE)
 		return fail(error, bytes, -DER_NO_PERM, "cannot use %s: it %s", path, probe.what);
-	if (a->keeps_data)
-		return fail(error, bytes, -DER_UNINIT, "--keep-data: %s is not the disk of an engine", path);
 	bio_probe_remedy(path, &probe, remedy, sizeof(remedy));
-	return fail(error, bytes, -DER_EXIST, "%s is not empty: it %s%s%s", path, probe.what, remedy,
-		    probe.content == BIO_CONTENT_OURS
-			    ? ". A reinstalled host of a cluster returns with `daos_server join --keep-data`"
-			    : "");
+	return fail(error, bytes, -DER_EXIST, "%s is not empty: it %s%s%s", path, probe.what,
+		    probe.content == BIO_CONTENT_OURS ? ". `daos_server import` brings its data back, as does --keep-data" : "",
+		    remedy);
 }
 
 static int
@@ -196,12 +194,11 @@ plan_device(const char *path, struct plan *p, char *error, size_t bytes)
 	if (!d->is_disk && d->file_bytes < FILE_MIN)
 		return fail(error, bytes, -DER_NOSPACE, "%s is smaller than 256 MiB: enlarge it, for example with truncate -s 20G",
 			    path);
-	return check_contents(p->wanted, path, error, bytes);
+	return check_contents(path, error, bytes);
 }
 
-/** Copies the first path of a list, and returns the rest, or NULL. A comma is part of a name if the whole text exists as a path. */
-static const char *
-take_path(const char *list, char path[PATH_MAX])
+const char *
+server_auto_take_path(const char *list, char path[PATH_MAX])
 {
 	size_t len = access(list, F_OK) == 0 ? strlen(list) : strcspn(list, ",");
 
@@ -236,14 +233,12 @@ plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t by
 			return fail(error, bytes, -DER_INVAL, "--storage=%s: specify an absolute path", path);
 		path = whole;
 	}
-	if (a->keeps_data && means_folder(path))
-		return fail(error, bytes, -DER_INVAL, "--keep-data needs the disks or files in --storage, such as %s/disk0", path);
 	if (has_system(path))
 		return plan_system(a, path, p, error, bytes);
 	if (means_folder(path))
 		return plan_folder(a, path, p, error, bytes);
 	while (path != NULL && rc == 0) {
-		path = take_path(path, device);
+		path = server_auto_take_path(path, device);
 		rc = plan_device(device, p, error, bytes);
 	}
 	return rc;
@@ -260,13 +255,13 @@ make_plan(const struct server_auto *a, struct plan *p, char *error, size_t bytes
 		return fail(error, bytes, -DER_INVAL, "%s: the configuration file needs an absolute path", a->config);
 	*strrchr(p->dir, '/') = '\0';
 	p->is_etc = strcmp(p->dir, CTL_ETC) == 0;
-	snprintf(p->state, sizeof(p->state), "%s", p->is_etc ? "/var/lib/daos" : p->dir);
+	snprintf(p->state, sizeof(p->state), "%s", p->is_etc ? SERVER_AUTO_STATE : p->dir);
 	p->target_nr = cores <= 3 ? 1 : MIN_OF(cores - 2, TARGET_NR_MAX); /* two are for the engine itself */
 	if (ctl_dirs_make(p->dir, 0755) != 0 || ctl_dirs_make(p->state, 0755) != 0)
 		return fail(error, bytes, -DER_NO_PERM,
 			    "cannot create the folders %s and %s: %s. Choose another location with `-o FOLDER/daos_server.yml`",
 			    p->dir, p->state, strerror(errno));
-	return plan_storage(a, p, error, bytes);
+	return a->imported != NULL ? 0 : plan_storage(a, p, error, bytes);
 }
 
 /* ---- the files ---- */
@@ -321,6 +316,68 @@ print_key_if_present(FILE *f, const struct plan *p, const char *key, const char 
 	fputc('\n', f);
 }
 
+/** Prints all of an engine but the tiers of its disks. */
+static void
+print_engine(FILE *f, const struct plan *p, uint32_t idx, uint32_t target_nr)
+{
+	fprintf(f, "- targets: %u\n  fabric_iface: %s\n  fabric_iface_port: %u\n  log_file: ", target_nr,
+		p->wanted->system != NULL ? p->wanted->iface : "lo", 31416 + 1000 * idx);
+	print_path(f, "%s/daos_engine.%u.log", p->is_etc ? "/var/log" : p->dir, idx);
+	fputs("\n  storage:\n  - class: ram\n    scm_mount: ", f);
+	print_path(f, "%s/engine%u", p->state, idx);
+	fputc('\n', f);
+}
+
+static bool
+shares_tier(const struct scan_disk *disk, const struct scan_disk *first)
+{
+	return disk->state != SCAN_DISK_OUTDATED && disk->roles == first->roles && disk->file_bytes == first->file_bytes;
+}
+
+/** Prints the tier that begins with @first, if one does. An engine may have more disks than tiers. */
+static void
+print_imported_tier(FILE *f, const struct scan_engine *engine, const struct scan_disk *first)
+{
+	static const char *const roles[] = {NULL, "wal", "meta", "wal, meta", "data", "wal, data", "meta, data"};
+	const struct scan_disk  *disk = engine->disks;
+
+	while (disk != NULL && !shares_tier(disk, first))
+		disk = disk->next;
+	if (disk != first)
+		return;
+	fprintf(f, "  - class: %s\n    bdev_list: [", first->file_bytes == 0 ? "kdev" : "file");
+	for (; disk != NULL; disk = disk->next) {
+		if (!shares_tier(disk, first))
+			continue;
+		fputs(disk != first ? ", " : "", f);
+		if (disk->state == SCAN_DISK_FOUND)
+			print_path(f, "%s", disk->path);
+		else
+			print_path(f, SERVER_SCAN_MISSING "%s", disk->uuid);
+	}
+	fputs("]\n", f);
+	if (first->file_bytes != 0)
+		fprintf(f, "    bdev_size: %lluMiB\n", (unsigned long long)first->file_bytes >> 20);
+	if (first->roles > 0 && first->roles < ARRAY_NR(roles))
+		fprintf(f, "    bdev_roles: [%s]\n", roles[first->roles]);
+}
+
+static void
+print_imported(FILE *f, const struct plan *p)
+{
+	uint32_t idx = 0;
+
+	for (const struct scan_engine *engine = p->wanted->imported; engine != NULL; engine = engine->next) {
+		uint32_t helper_nr = (uint32_t)db_int(json_object_get(engine->description, "engine"), "nr_xs_helpers");
+
+		print_engine(f, p, idx++, engine->target_nr != 0 ? engine->target_nr : p->target_nr);
+		for (const struct scan_disk *disk = engine->disks; disk != NULL; disk = disk->next)
+			print_imported_tier(f, engine, disk);
+		if (helper_nr != 0)
+			fprintf(f, "  nr_xs_helpers: %u\n", helper_nr);
+	}
+}
+
 static void
 print_server(FILE *f, const struct plan *p)
 {
@@ -341,12 +398,11 @@ print_server(FILE *f, const struct plan *p)
 		print_path(f, "%s/run", p->dir);
 		fputc('\n', f);
 	}
-	fprintf(f, "engines:\n- targets: %u\n  fabric_iface: %s\n  fabric_iface_port: 31416\n  log_file: ", p->target_nr,
-		p->wanted->system != NULL ? p->wanted->iface : "lo");
-	print_path(f, "%s/daos_engine.0.log", p->is_etc ? "/var/log" : p->dir);
-	fputs("\n  storage:\n  - class: ram\n    scm_mount: ", f);
-	print_path(f, "%s/engine0", p->state);
-	fputc('\n', f);
+	fputs("engines:\n", f);
+	if (p->wanted->imported != NULL)
+		print_imported(f, p);
+	else
+		print_engine(f, p, 0, p->target_nr);
 	for (const struct device *d = p->devices; d < p->devices + p->device_nr; d++) {
 		fprintf(f, "  - class: %s\n    bdev_list: [", d->is_disk ? "kdev" : "file");
 		print_path(f, "%s", d->path);
@@ -423,7 +479,7 @@ mentions_storage(const char *text, const char *list)
 	bool found = true;
 
 	while (list != NULL && found) {
-		list = take_path(list, path);
+		list = server_auto_take_path(list, path);
 		found = strstr(text, path) != NULL ||
 			(ctl_disk_name(CTL_DISKS_BY_ID, path, stable, sizeof(stable)) && strstr(text, stable) != NULL) ||
 			(ctl_disk_name(CTL_DISKS_BY_PATH, path, stable, sizeof(stable)) && strstr(text, stable) != NULL);
@@ -490,7 +546,7 @@ server_auto_check_unused(const struct server_auto *a, char *error, size_t error_
 		rc = fail(error, error_bytes, -DER_EXIST,
 			  "%s holds the engine of an earlier system; move it away if this host is to start over", p->state);
 	if (rc == 0 && access(p->devices[0].path, F_OK) == 0) /* the file in a folder has not been checked yet */
-		rc = check_contents(a, p->devices[0].path, error, error_bytes);
+		rc = check_contents(p->devices[0].path, error, error_bytes);
 	free(p);
 	return rc;
 }

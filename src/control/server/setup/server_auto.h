@@ -3,9 +3,12 @@
 #pragma once
 
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include "base/util.h"
+
+#define SERVER_AUTO_STATE "/var/lib/daos"
 
 struct server_auto {
 	const char *config;  /**< path of daos_server.yml */
@@ -14,7 +17,8 @@ struct server_auto {
 	json_t     *system;  /**< the keys that all storage hosts share; NULL: a system for this host alone */
 	const char *iface;   /**< with @system: the network interface */
 	bool        insecure;   /**< without @system: the server will run without certificates */
-	bool        keeps_data; /**< the disks must be those of an engine, instead of blank */
+
+	const struct scan_engine *imported; /**< the engines to configure instead of a new one, or NULL */
 };
 
 /**
@@ -26,6 +30,8 @@ struct server_auto {
 int server_auto_prepare(const struct server_auto *a, bool *ret_ours, char *error, size_t error_bytes) MUST_CHECK;
 /** Checks the storage as server_auto_prepare() does, and also that it holds no engine of another system. It writes no file. */
 int server_auto_check_unused(const struct server_auto *a, char *error, size_t error_bytes) MUST_CHECK;
+/** Copies the first path of a list, and returns the rest, or NULL. A comma is part of a name if the whole text exists as a path. */
+const char *server_auto_take_path(const char *list, char path[PATH_MAX]);
 /**
  * The text of a generated single-host configuration, changed so that other hosts reach it on @iface at @addr. All other lines stay.
  * The caller frees @ret_text. Errors: INVAL a person has edited the lines concerned | those of ctl_file_read()

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Both commands write daos_server.yml (server_auto.h), and start the server, which formats the storage. Each step keeps the
+ * The commands write daos_server.yml (server_auto.h), and start the server, which formats blank storage. Each step keeps the
  * result of an earlier run, so a command that failed or was interrupted can be repeated.
  */
 #include "control/server/setup/server_setup.h"
@@ -19,10 +19,14 @@
 #include "control/server/sysdb/server_db.h"
 #include "control/server/host/server_host_cmd.h"
 #include "control/server/setup/server_iface.h"
+#include "control/server/setup/server_import.h"
+#include "control/server/setup/server_scan.h"
 #include "platform/platform.h"
 
 #define CALL_TIMEOUT_S 300
 #define PATIENCE_MS    60000
+#define OLD_HOST_MS    1000
+#define OLD_HOSTS_MAX  16
 #define SPREAD_S       120
 #define SPREAD_POLL_US 200000
 
@@ -31,7 +35,16 @@ const struct cli_opt server_setup_opts[] = {
 	 .adds = true},
 	{"size", 0, CLI_VALUE, "SIZE", "with a folder: the space to use (default: a quarter of the free space, up to 100 GiB)"},
 	{"iface", 0, CLI_VALUE, "NAME", "the network interface through which the other hosts reach this one"},
-	{"keep-data", 0, CLI_FLAG, NULL, "with join: this host was reinstalled, and returns with the rank and data of its disks"},
+	{"keep-data", 0, CLI_FLAG, NULL, "the disks hold data: do what `daos_server import` does"},
+	{0},
+};
+const struct cli_opt server_import_opts[] = {
+	{"storage", 's', CLI_VALUE, "PATHS",
+	 "disks, files or folders to search, separated by commas (default " SERVER_SCAN_PLACES ")", .adds = true},
+	{"iface", 0, CLI_VALUE, "NAME", "the network interface through which the other hosts reach this one"},
+	{"missing-disks", 0, CLI_FLAG, NULL, "continue although a disk of this host is lost; it counts as faulty"},
+	{"missing-hosts", 0, CLI_FLAG, NULL, "start the system without the hosts that have not been imported"},
+	{"force", 'f', CLI_FLAG, NULL, "the servers that answer at the system's former addresses belong to another system"},
 	{0},
 };
 
@@ -39,12 +52,13 @@ struct setup {
 	struct cli           *cli;
 	struct server_auto    wanted;
 	struct server_iface   iface;
+	struct server_scan    scan;
 	struct server_config *cfg;    /**< daos_server.yml, once it exists */
 	json_t               *result; /**< the response of --json */
 	char                  why[CTL_WHY_BYTES];
 };
 
-/* ---- steps of both commands ---- */
+/* ---- steps of all commands ---- */
 
 static int
 load_config(struct setup *s)
@@ -104,6 +118,12 @@ await_engines(struct setup *s)
 	int     rc = call_server(s, "host/start-ranks", NULL, &response);
 
 	json_array_foreach(json_object_get(response, "results"), i, engine) {
+		const char *waits = strstr(db_str(engine, "msg"), SERVER_IMPORT_WAITS);
+
+		if (waits != NULL && rc == 0)
+			rc = CTL_FAIL(s->why, -DER_INPROGRESS, "%s", waits);
+		if (waits != NULL)
+			continue;
 		if (json_is_true(json_object_get(engine, "errored")))
 			rc = CTL_FAIL(s->why, -DER_UNREACH,
 				      "this host is configured, but its engine has not joined (state %s): %s. Correct the cause, "
@@ -180,10 +200,7 @@ run_setup(struct cli *cli, int (*steps)(struct setup *s))
 {
 	struct setup s = {
 		.cli = cli,
-		.wanted = {.config = CONFIG_PATH,
-			   .storage = cli_get(cli, "storage"),
-			   .size = cli_get(cli, "size"),
-			   .keeps_data = cli_has(cli, "keep-data")},
+		.wanted = {.config = CONFIG_PATH, .storage = cli_get(cli, "storage"), .size = cli_get(cli, "size")},
 		.result = json_object(),
 	};
 	int rc = steps(&s), code = CLI_OK;
@@ -193,6 +210,7 @@ run_setup(struct cli *cli, int (*steps)(struct setup *s))
 	else if (cli->json)
 		code = cli_json_out(cli, json_incref(s.result), NULL, 0);
 	json_decref(s.result);
+	server_scan_free(&s.scan);
 	server_config_free(s.cfg);
 	return code;
 }
@@ -212,17 +230,25 @@ choose_address(struct setup *s, uint32_t port, char addr[CTL_ADDR_TEXT])
 }
 
 static int
+check_may_issue(struct setup *s)
+{
+	if (access(CTL_CA_CERT, F_OK) != 0 || access(CTL_CERTS "/daosCA.key", F_OK) == 0)
+		return 0;
+	return CTL_FAIL(s->why, -DER_EXIST,
+			"this host has the certificates of a system already. `daos_server join` adds its storage to that "
+			"system. For a new system, move " CTL_ETC " away");
+}
+
+static int
 create_system(struct setup *s)
 {
 	char addr[CTL_ADDR_TEXT];
 	int  rc = choose_address(s, CTL_PORT_DEFAULT, addr);
 
+	if (rc == 0)
+		rc = check_may_issue(s);
 	if (rc != 0)
 		return rc;
-	if (access(CTL_CA_CERT, F_OK) == 0 && access(CTL_CERTS "/daosCA.key", F_OK) != 0)
-		return CTL_FAIL(s->why, -DER_EXIST,
-				"this host has the certificates of a system already. `daos_server join` adds its storage to that "
-				"system. For a new system, move " CTL_ETC " away");
 	s->wanted.iface = s->iface.name;
 	s->wanted.system = json_pack("{s:s, s:[s], s:b, s:s, s:s}", "name", CTL_SYS_DEFAULT, "mgmt_svc_replicas", addr,
 				     "mgmt_svc_spread", true, "provider", "ofi+tcp", "fabric_security", "signed");
@@ -271,8 +297,6 @@ init_steps(struct setup *s)
 {
 	int rc;
 
-	if (s->wanted.keeps_data)
-		return CTL_FAIL(s->why, -DER_INVAL, "--keep-data applies only to `daos_server join`");
 	if (geteuid() != 0)
 		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
 	rc = access(CONFIG_PATH, F_OK) == 0 ? open_system(s) : create_system(s);
@@ -293,7 +317,7 @@ init_steps(struct setup *s)
 int
 server_run_init(struct cli *cli)
 {
-	return run_setup(cli, init_steps);
+	return cli_has(cli, "keep-data") ? server_run_import(cli) : run_setup(cli, init_steps);
 }
 
 /* ---- join ---- */
@@ -329,6 +353,10 @@ has_spread(struct setup *s, size_t *ret_replica_nr)
 	json_array_foreach(json_object_get(system, "members"), i, member)
 		if (strcasecmp(db_str(member, "state"), "joined") == 0)
 			json_object_set_new(hosts, db_str(member, "addr"), json_true());
+	json_array_foreach(json_object_get(system, "members"), i, member) /* the hosts of an import join at the same time */
+		if (s->scan.engines != NULL && (strcmp(db_str(member, "info"), SERVER_IMPORT_ARRIVED) == 0 ||
+						strcasecmp(db_str(member, "state"), "joining") == 0))
+			known = false;
 	host_nr = json_object_size(hosts);
 	json_decref(hosts);
 	json_decref(system);
@@ -370,10 +398,6 @@ join_steps(struct setup *s)
 	if (rc == 0)
 		rc = prepare_config(s);
 	ctl_join_free(&join);
-	if (rc == 0 && s->wanted.keeps_data)
-		rc = stop_unformatted_server(s);
-	if (rc == 0 && s->wanted.keeps_data)
-		rc = server_storage_recover(s->cfg, NULL, s->why);
 	if (rc == 0)
 		rc = enter_service(s);
 	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;
@@ -382,5 +406,175 @@ join_steps(struct setup *s)
 int
 server_run_join(struct cli *cli)
 {
-	return run_setup(cli, join_steps);
+	return cli_has(cli, "keep-data") ? server_run_import(cli) : run_setup(cli, join_steps);
+}
+
+/* ---- import ---- */
+
+static int
+find_disks(struct setup *s)
+{
+	const char *places = cli_get(s->cli, "storage");
+	int         rc = server_scan_places(&s->scan, places != NULL ? places : SERVER_SCAN_PLACES, s->why);
+
+	if (rc == 0)
+		rc = server_scan_finish(&s->scan, s->why);
+	if (rc == 0 && !cli_has(s->cli, "missing-disks"))
+		rc = server_scan_check_whole(&s->scan, s->why);
+	s->wanted.imported = s->scan.engines;
+	return rc;
+}
+
+/** This spares a detour. What prevents a second system is that no engine joins before all have come (server_import.h). */
+static int
+check_system_is_down(struct setup *s, const json_t *db)
+{
+	json_t          *members = json_object_get(db, "members");
+	struct ctl_http *http;
+	int              rc = ctl_http_open_anonymous(NULL, CALL_TIMEOUT_S, &http);
+
+	if (rc != 0)
+		return CTL_FAIL(s->why, rc, "out of memory");
+	ctl_http_set_timeout(http, OLD_HOST_MS, 3 * OLD_HOST_MS);
+	for (size_t i = 0; i < MIN_OF(json_array_size(members), OLD_HOSTS_MAX) && rc == 0; i++) {
+		const char *addr = db_str(json_array_get(members, i), "addr");
+		json_t     *reply = NULL;
+
+		if (ctl_http_call(http, addr, CTL_PORT_DEFAULT, "join/authority", NULL, &reply, s->why, sizeof(s->why)) == 0)
+			rc = CTL_FAIL(
+				s->why, -DER_ALREADY,
+				"a server runs at %s, where this system had a host, so nothing was changed. Run `dmg token create "
+				"storage` there, and `daos_server import TOKEN` here. If the system database is lost, first run "
+				"`daos_server ms recover` there. If that server belongs to another system, add --force",
+				addr);
+		json_decref(reply);
+	}
+	ctl_http_close(http);
+	return rc;
+}
+
+/** Gives this host the system database from its disks. The caller frees @ret_settings. */
+static int
+import_system(struct setup *s, json_t **ret_settings)
+{
+	json_t     *db = json_object_get(s->scan.newest, "db"), *engine = json_object_get(s->scan.newest, "engine");
+	const char *provider = db_str(engine, "provider");
+	char        addr[CTL_ADDR_TEXT];
+	int         rc;
+
+	if (db == NULL)
+		return CTL_FAIL(
+			s->why, -DER_NONEXIST,
+			"these disks have no copy of the system database, because only an earlier release has used them. Import "
+			"them with a token of another host, or restore " CTL_ETC " and daos_system.json from a backup");
+	rc = server_auto_check_unused(&s->wanted, s->why, sizeof(s->why));
+	if (rc == 0)
+		rc = check_may_issue(s);
+	if (rc == 0)
+		rc = choose_address(s, (uint32_t)db_int(engine, "port"), addr);
+	if (rc == 0 && !cli_has(s->cli, "force"))
+		rc = check_system_is_down(s, db);
+	if (rc != 0)
+		return rc;
+	*ret_settings = json_pack("{s:s, s:[s], s:b, s:i, s:s%, s:s}", "name", db_str(db, "system"), "mgmt_svc_replicas", addr,
+				  "mgmt_svc_spread", true, "port", (int)db_int(engine, "port"), "provider", provider,
+				  strcspn(provider, ","), "fabric_security", db_str(engine, "fabric_security"));
+	if (*ret_settings == NULL)
+		return CTL_FAIL(s->why, -DER_NOMEM, "out of memory");
+	s->wanted.iface = s->iface.name;
+	s->wanted.system = *ret_settings;
+	return server_ms_import(db, SERVER_AUTO_STATE "/engine0", s->why);
+}
+
+/** A configuration that exists is kept. @token may be NULL. */
+static int
+configure_from_disks(struct setup *s, const char *token)
+{
+	struct ctl_join join = {0};
+	json_t         *settings = NULL;
+	int             rc = token != NULL ? ctl_join_begin(&join, token, CTL_TOKEN_STORAGE, CONFIG_PATH, s->why) : 0;
+
+	s->wanted.storage = NULL;
+	if (rc == 0 && access(CONFIG_PATH, F_OK) != 0) {
+		rc = find_disks(s);
+		if (rc == 0)
+			rc = token != NULL ? enroll_host(s, &join) : import_system(s, &settings);
+		json_object_set(s->wanted.system, "fault_path",
+				json_object_get(json_object_get(s->scan.newest, "engine"), "fault_path"));
+	} else if (rc == 0) {
+		s->wanted.storage = cli_get(s->cli, "storage");
+	}
+	if (rc == 0)
+		rc = prepare_config(s);
+	json_decref(settings);
+	ctl_join_free(&join);
+	return rc;
+}
+
+/** The engines of this host may have waited only for each other. Errors: INPROGRESS */
+static int
+await_imported_engines(struct setup *s)
+{
+	json_t *response = NULL;
+	int     rc = cli_has(s->cli, "missing-hosts") ? call_server(s, "system/finish-import", NULL, &response) : 0;
+
+	json_decref(response);
+	return rc != 0 ? rc : await_engines(s);
+}
+
+static int
+print_next_steps(struct setup *s)
+{
+	int rc = create_token(s, CTL_TOKEN_STORAGE, "storage_token");
+
+	if (rc == 0)
+		rc = create_token(s, CTL_TOKEN_CLIENT, "client_token");
+	if (rc != 0 || s->cli->json)
+		return rc;
+	if (json_object_get(s->result, "waits_for") != NULL)
+		printf("\nOn each further storage host, run:\n  daos_server import '%s'\n"
+		       "If the disks of a host are lost, run this after all others:\n  daos_server import --missing-hosts\n",
+		       db_str(s->result, "storage_token"));
+	printf("\nOn each client host with the former certificates, move " CTL_ETC " away, and run:\n  daos_agent join '%s'\n",
+	       db_str(s->result, "client_token"));
+	return 0;
+}
+
+static int
+import_steps(struct setup *s)
+{
+	const char *token = cli_arg(s->cli, 0);
+	unsigned    flags = token != NULL ? RECOVER_JOINS : 0;
+	int         rc;
+
+	if (geteuid() != 0)
+		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
+	if (s->wanted.size != NULL)
+		return CTL_FAIL(s->why, -DER_INVAL, "disks with data keep their size; leave out --size");
+	rc = configure_from_disks(s, token);
+	if (s->scan.engines != NULL || cli_has(s->cli, "missing-disks")) /* find_disks() has judged what is missing */
+		flags |= RECOVER_MAY_LACK_DISKS;
+	if (rc == 0)
+		rc = stop_unformatted_server(s);
+	if (rc == 0)
+		rc = server_storage_recover(s->cfg, flags, NULL, s->why);
+	if (rc == 0)
+		rc = enter_service(s);
+	if (rc == -DER_INPROGRESS)
+		rc = await_imported_engines(s);
+	if (rc == 0 && s->cfg->ms_spread)
+		rc = await_spread(s);
+	if (rc == -DER_INPROGRESS) {
+		json_object_set_new(s->result, "waits_for", json_string(s->why + strlen(SERVER_IMPORT_WAITS " ")));
+		if (!s->cli->json)
+			printf("This host is ready. The pools stay closed while %s.\n", s->why);
+		rc = 0;
+	}
+	return rc == 0 && token == NULL && s->scan.engines != NULL ? print_next_steps(s) : rc;
+}
+
+int
+server_run_import(struct cli *cli)
+{
+	return run_setup(cli, import_steps);
 }

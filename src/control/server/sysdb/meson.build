@@ -5,6 +5,7 @@ server_sources += files(
   'server_change.c',
   'server_db.c',
   'server_db_copy.c',
+  'server_description.c',
   'server_events.c',
   'server_file.c',
   'server_found.c',

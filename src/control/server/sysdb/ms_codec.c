@@ -89,6 +89,7 @@ static const struct field member_fields[] = {
 	{"state", AT(ms_member, state), ENUM(member_states)},
 	{"info", AT(ms_member, info), &text},
 	{"dead", AT(ms_member, silent), &boolean, UNLESS_ZERO},
+	{"awaited", AT(ms_member, awaited), &boolean, UNLESS_ZERO},
 	{"addr", AT(ms_member, addr), &text},
 	{"idx", AT(ms_member, idx), &u32},
 	{"host", AT(ms_member, host), &text, UNLESS_ZERO},
@@ -146,12 +147,19 @@ static const struct field user_fields[] = {
 	{"admin", AT(ms_user, admin), &boolean},
 	{0},
 };
+static const struct field age_fields[] = {
+	{"recovered_at", AT(ms_age, recovered_at), &u64},
+	{"map_version", AT(ms_age, map_version), &u64},
+	{"serial", AT(ms_age, serial), &u64},
+	{0},
+};
 static const struct field db_fields[] = {
 	{"version", AT(ms_db, version), &u32},
 	{"system", AT(ms_db, system), &text},
 	{"uuid", AT(ms_db, uuid), &text},
 	{"map_version", AT(ms_db, map_version), &u32},
 	{"recovered_at", AT(ms_db, recovered_at), &u64, UNLESS_ZERO},
+	{"imported", AT(ms_db, imported), RECORD(ms_age, age_fields), UNLESS_ZERO},
 	{"members", AT(ms_db, members), LIST(RECORD(ms_member, member_fields))},
 	{"pools", AT(ms_db, pools), LIST(RECORD(ms_pool, pool_fields))},
 	{"left", AT(ms_db, left), LIST(RECORD(ms_left, left_fields))},

@@ -57,6 +57,8 @@ struct ms_member {
 	uint64_t             incarnation; /**< of the process that joined last; a later process has a higher one */
 	uint32_t             ended;       /**< the life of its last process that is known to have ended, or 0 */
 
+	bool awaited; /**< an import waits for its disks (setup/server_import.h) */
+
 	MS_LIST(const char *) secondary_uris; /**< by provider; empty for one that did not come up */
 };
 
@@ -118,6 +120,12 @@ struct ms_user {
 	bool        admin;
 };
 
+/** Orders the states of one system, by these fields in turn. server_db_change() counts the document's "serial". */
+struct ms_age {
+	json_t  *stored;
+	uint64_t recovered_at, map_version, serial;
+};
+
 struct ms_db {
 	json_t     *stored; /**< the whole document */
 	uint32_t    version;
@@ -138,6 +146,8 @@ struct ms_db {
 	json_t *check;         /**< check/server_check.h */
 	json_t *replica_set;   /**< server_replica_set.h; absent until the hosts of the database first change */
 	json_t *wanted;        /**< {address: true} of the hosts that the database is moving to (server_ms_move.h) */
+
+	struct ms_age imported; /**< of the copy that the last import took from a disk */
 
 	struct ms_memory *memory;
 };

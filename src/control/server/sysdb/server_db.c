@@ -167,6 +167,7 @@ server_db_change(struct server_db *db, ms_edit_t edit, void *arg, struct answer 
 		ms_db_release(state);
 		return 0;
 	}
+	json_object_set_new(state->stored, "serial", json_integer((json_int_t)(db_int(db->now->stored, "serial") % INT64_MAX) + 1));
 	rc = db->put != NULL ? db->put(db->put_arg, state->stored) : server_file_replace(db->path, state->stored);
 	if (rc != 0) {
 		db->is_unsure = true;

@@ -9,12 +9,12 @@
 
 #include "control/common/ctl_dir.h"
 #include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_description.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_log.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "platform/platform.h"
 
-#define COPY_HOSTS_MAX  5
 #define ASKED_HOSTS_MAX 8 /* of a large system, before a start or a recovery */
 #define CONNECT_MS      500
 #define ASK_MS          1000
@@ -26,7 +26,8 @@ struct server_db_copier {
 	struct server      *srv;
 	struct plat_thread *thread;
 	pthread_cond_t      wake;
-	json_t             *doc; /**< the newest saved document, until the thread takes it */
+	json_t             *doc;              /**< the newest document that is to be sent */
+	uint64_t            doc_nr, tried_nr; /**< count such documents, and those that all hosts were offered */
 	bool                closing;
 };
 
@@ -40,7 +41,9 @@ server_db_is_newer(const json_t *a, const json_t *b)
 		return a != NULL;
 	if (db_int(a, "recovered_at") != db_int(b, "recovered_at"))
 		return db_int(a, "recovered_at") > db_int(b, "recovered_at");
-	return db_int(a, "map_version") > db_int(b, "map_version");
+	if (db_int(a, "map_version") != db_int(b, "map_version"))
+		return db_int(a, "map_version") > db_int(b, "map_version");
+	return db_int(a, "serial") > db_int(b, "serial");
 }
 
 /** Was @a recovered from the system of @b, later than @b? Answers of host/db-copy can stand for documents. */
@@ -121,6 +124,8 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 		a->response = json_pack("{s:s, s:I, s:o, s:b, s:o*}", "uuid", db_str(own, "uuid"), "recovered_at",
 					(json_int_t)db_int(own, "recovered_at"), "replicas", replica_set_names(&set), "leads",
 					server_leads(srv), SERVER_DB_REPLICA_SET, replica_set_encode(&set));
+	if (sent != NULL && !supersedes(own, sent) && !server_describe(srv, sent))
+		json_object_set_new(a->response, "disks_behind", json_true());
 	json_decref(own);
 	return rc;
 }
@@ -249,47 +254,30 @@ server_db_copy_check(struct server *srv)
 
 /* ---- the leader sends copies ---- */
 
-static bool
-is_replica(struct server *srv, const char *addr)
-{
-	struct replica_set set;
-
-	server_ms_hosts(srv, &set);
-	return replica_set_find_addr(&set, addr) >= 0 || strcmp(addr, srv->addr) == 0;
-}
-
-/** Returns {address: whether it serves} of the hosts that should have a copy of @doc. Retired hosts do not count. */
-static json_t *
-receivers_of(struct server *srv, const json_t *doc)
-{
-	json_t     *hosts = hosts_of(doc), *serves;
-	const char *addr;
-	void       *next;
-	uint32_t    serving_nr = 0;
-
-	json_object_foreach_safe(hosts, next, addr, serves)
-	{
-		serving_nr += json_is_true(serves);
-		if (is_replica(srv, addr))
-			json_object_del(hosts, addr);
-	}
-	if (serving_nr > COPY_HOSTS_MAX)
-		json_object_clear(hosts);
-	return hosts;
-}
-
 static void
 on_saved(void *arg, const struct ms_db *now)
 {
 	struct server_db_copier *copier = arg;
-	json_t                  *hosts = receivers_of(copier->srv, now->stored);
 
-	if (json_object_size(hosts) > 0) {
-		json_decref(copier->doc);
-		copier->doc = json_incref(now->stored);
-		pthread_cond_signal(&copier->wake);
-	}
-	json_decref(hosts);
+	if (server_db_differs_in_events_only(copier->doc, now->stored))
+		return;
+	json_decref(copier->doc);
+	copier->doc = json_incref(now->stored);
+	copier->doc_nr++;
+	pthread_cond_signal(&copier->wake);
+}
+
+/** Returns whether the host needs nothing more. */
+static bool
+send_copy(struct server *srv, struct ctl_http *http, json_t *doc, const char *addr)
+{
+	json_t *answer = server_is_silent(srv, addr) ? NULL : call_host(http, addr, doc);
+	bool    stored = answer != NULL && !json_is_true(json_object_get(answer, "disks_behind"));
+
+	if (answer != NULL && report_if_superseded(srv, doc, addr, answer))
+		kill(getpid(), SIGTERM);
+	json_decref(answer);
+	return stored;
 }
 
 /** Sends @doc to the @hosts that serve, and removes those that need nothing more. Without the lock. */
@@ -302,13 +290,9 @@ send_copies(struct server *srv, struct ctl_http *http, json_t *doc, json_t *host
 
 	json_object_foreach_safe(hosts, next, addr, serves)
 	{
-		json_t *answer = json_is_true(serves) && server_leads(srv) ? call_host(http, addr, doc) : NULL;
-
-		if (answer != NULL && report_if_superseded(srv, doc, addr, answer))
-			kill(getpid(), SIGTERM);
-		if (answer != NULL || !json_is_true(serves) || !server_leads(srv))
+		if (!json_is_true(serves) || !server_leads(srv) ||
+		    (strcmp(addr, srv->addr) == 0 ? server_describe(srv, doc) : send_copy(srv, http, doc, addr)))
 			json_object_del(hosts, addr);
-		json_decref(answer);
 	}
 }
 
@@ -334,14 +318,14 @@ copier_thread(void *arg)
 
 	pthread_mutex_lock(&srv->lock);
 	while (!copier->closing) {
-		if (copier->doc != NULL) {
+		uint64_t doc_nr = copier->doc_nr;
+
+		if (copier->tried_nr != doc_nr) {
 			json_decref(doc);
 			json_decref(hosts);
-			doc = copier->doc;
-			copier->doc = NULL;
-			hosts = receivers_of(srv, doc);
-		}
-		if (json_object_size(hosts) == 0) {
+			doc = json_incref(copier->doc);
+			hosts = hosts_of(doc);
+		} else if (json_object_size(hosts) == 0) {
 			pthread_cond_wait(&copier->wake, &srv->lock);
 			continue;
 		}
@@ -349,13 +333,27 @@ copier_thread(void *arg)
 		if (http != NULL || ctl_http_open(&srv->cfg->transport_config, 0, &http, errors, sizeof(errors)) == 0)
 			send_copies(srv, http, doc, hosts);
 		pthread_mutex_lock(&srv->lock);
-		if (copier->doc == NULL && json_object_size(hosts) > 0)
+		copier->tried_nr = doc_nr;
+		pthread_cond_broadcast(&srv->changed);
+		if (copier->doc_nr == doc_nr && json_object_size(hosts) > 0)
 			copier_wait(copier, RETRY_NS);
 	}
 	pthread_mutex_unlock(&srv->lock);
 	ctl_http_close(http);
 	json_decref(doc);
 	json_decref(hosts);
+}
+
+void
+server_db_copy_await(struct server *srv)
+{
+	uint64_t doc_nr;
+
+	pthread_mutex_lock(&srv->lock);
+	doc_nr = srv->copier != NULL ? srv->copier->doc_nr : 0;
+	while (srv->copier != NULL && srv->copier->tried_nr < doc_nr)
+		pthread_cond_wait(&srv->changed, &srv->lock);
+	pthread_mutex_unlock(&srv->lock);
 }
 
 int
@@ -385,6 +383,8 @@ server_db_copy_stop(struct server *srv)
 		return;
 	pthread_mutex_lock(&srv->lock);
 	server_db_watch(srv->db, NULL, NULL);
+	srv->copier = NULL;
+	pthread_cond_broadcast(&srv->changed);
 	copier->closing = true;
 	pthread_cond_signal(&copier->wake);
 	pthread_mutex_unlock(&srv->lock);
@@ -393,5 +393,4 @@ server_db_copy_stop(struct server *srv)
 	pthread_cond_destroy(&copier->wake);
 	json_decref(copier->doc);
 	free(copier);
-	srv->copier = NULL;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Copies of the system database. In a system of at most five hosts, the leader of the management service sends each new document to
- * the hosts that have no replica. They keep it in daos_system.copy.json, for `daos_server ms recover`.
+ * Copies of the system database. The leader of the management service sends each change to all hosts in service, except new
+ * events. Each host writes it to its data disks (server_description.h). A host without a replica also keeps it in
+ * daos_system.copy.json, for `daos_server ms recover`.
  *
  * A recovery stamps the database with "recovered_at". A server that holds an older database of the same system is superseded. It
  * does not start, or stops when it finds out, so that a system does not get two management services.
@@ -18,7 +19,9 @@
 int  server_db_copy_check(struct server *srv) MUST_CHECK;
 int  server_db_copy_start(struct server *srv) MUST_CHECK;
 void server_db_copy_stop(struct server *srv);
-/** Stores "db", if the request has one. Answers {"uuid", "recovered_at", "replicas", "leads", "mgmt_svc"} about this host. */
+/** Waits until each host in service has stored the present database, or has failed to. Without the lock. */
+void server_db_copy_await(struct server *srv);
+/** Stores "db", if the request has one. Answers {"uuid", "recovered_at", "replicas", "leads", "mgmt_svc", "disks_behind"}. */
 int  method_db_copy(struct server *srv, json_t *req, struct answer *a);
 
 /** The newest document in this host's replica or copy. It may be out of date. New; NULL: the host has none. */

@@ -10,7 +10,9 @@
 
 #include "cli/cli_text.h"
 #include "control/common/ctl_dir.h"
+#include "control/common/ctl_why.h"
 #include "control/server/pools/server_arbiter.h"
+#include "control/server/setup/server_import.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/host/server_host_cmd.h"
@@ -149,31 +151,46 @@ newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200]
 	return 0;
 }
 
-/** Writes @c as this host's database. The stamp tells the hosts that return with an older database that theirs is superseded. */
+/** Writes @from as the database in @dir. The stamp tells the hosts that return with an older database that theirs is superseded. */
 static int
-install_db(struct copy *c, const struct server_config *cfg, char ret_path[4200])
+write_db(json_t *from, void (*prepare)(struct ms_db *draft), const char *dir, char ret_path[4200])
 {
 	const struct ms_db *old;
 	struct ms_db       *draft;
 	json_t             *doc = NULL;
-	int                 rc = ms_db_decode(c->db, &old, NULL);
+	int                 rc = ms_db_decode(from, &old, NULL);
 
-	db_path(cfg, ret_path, 4200);
+	snprintf(ret_path, 4200, "%s/daos_system.json", dir);
 	if (rc != 0)
 		return rc;
 	draft = ms_db_draft(old);
 	if (draft != NULL) {
+		prepare(draft);
 		draft->recovered_at = MAX_OF(plat_realtime_ns() / NSEC_PER_SEC, old->recovered_at + 1);
 		draft->wanted = NULL;
-		arbiter_forget_mirrors(draft);
 		doc = ms_db_encode(draft);
 	}
-	c->replicated = false;
-	rc = ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(ret_path, doc) : -DER_NO_PERM;
+	rc = ctl_dirs_make(dir, 0700) == 0 ? server_file_replace(ret_path, doc) : -DER_NO_PERM;
 	json_decref(doc);
 	ms_db_release(draft);
 	ms_db_release(old);
 	return rc;
+}
+
+static int
+install_db(struct copy *c, const struct server_config *cfg, char ret_path[4200])
+{
+	c->replicated = false;
+	return write_db(c->db, arbiter_forget_mirrors, server_db_dir(cfg), ret_path);
+}
+
+int
+server_ms_import(json_t *copy, const char *dir, char *why)
+{
+	char path[4200];
+	int  rc = write_db(copy, server_import_begin, dir, path);
+
+	return rc == 0 ? 0 : CTL_FAIL(why, rc, "%s cannot be written: %s", path, d_errdesc(rc));
 }
 
 static int
