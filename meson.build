@@ -75,11 +75,11 @@ assert(has_fcontext or not needs_boost, 'libboost_context does not export jump_f
 # Layers, lowest first: a folder may use only what stands before it (scripts/check-layers).
 folders = ['base', 'platform', 'ult', 'tse', 'na', 'bio', 'security', 'seal', 'placement', 'cart', 'umem',
   'drpc', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dc', 'mgmt', 'pool', 'container', 'dtx', 'object', 'rebuild',
-  'client', 'compat', 'dfs', 'dfuse', 'intercept', 'cli', 'control', 'embed', 'pydaos', 's3', 'console', 'tools']
+  'client', 'compat', 'dfs', 'dfuse', 'intercept', 'cli', 'http', 'control', 'embed', 'pydaos', 's3', 'console', 'tools']
 # The other folders of an engine have a server's part after the client's.
 server_folders = ['umem', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dtx', 'rebuild', 'embed']
 foreach folder : folders
-  skip = get_option('sim') and folder in ['pydaos', 'dfuse', 'cli', 'control', 'embed', 's3', 'console', 'tools']
+  skip = get_option('sim') and folder in ['pydaos', 'dfuse', 'cli', 'http', 'control', 'embed', 's3', 'console', 'tools']
   skip = skip or (not has_server and folder in server_folders)
   if not skip and fs.exists('src' / folder / 'meson.build')
     subdir('src' / folder)

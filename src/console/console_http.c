@@ -17,6 +17,7 @@
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_admission.h"
 #include "control/pki/ctl_cert.h"
+#include "http/http_server.h"
 
 #define BODY_MAX        (1u << 20)
 #define LOGIN_BODY_MAX  (8u << 10) /* of a request without a session */
@@ -304,58 +305,28 @@ load_certs(struct console *con)
 	return rc;
 }
 
-/** Which options of TLS there are. With an authority for clients, they are asked for a certificate, and may have none. */
-static void
-tls_options(const struct console *con, struct MHD_OptionItem opts[5])
-{
-	int n = 0;
-
-	if (con->pem_cert != NULL) {
-		opts[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, con->pem_key};
-		opts[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, con->pem_cert};
-		opts[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"};
-	}
-	if (con->pem_ca != NULL)
-		opts[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_TRUST, 0, con->pem_ca};
-	opts[n] = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
-}
-
-static int
-listen_at(const struct console *con, struct sockaddr_storage *at, unsigned *flags)
-{
-	int rc = ctl_host_resolve_ip(con->address, at);
-
-	if (rc != 0)
-		return rc;
-	if (at->ss_family == AF_INET6) {
-		((struct sockaddr_in6 *)at)->sin6_port = htons((uint16_t)con->port);
-		*flags |= strcmp(con->address, "::") == 0 ? MHD_USE_DUAL_STACK : MHD_USE_IPv6;
-	} else {
-		((struct sockaddr_in *)at)->sin_port = htons((uint16_t)con->port);
-	}
-	return 0;
-}
-
 int
 con_http_start(struct console *con)
 {
-	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
-	struct MHD_OptionItem   tls[5], limits[CTL_ADMISSION_OPTION_NR];
-	struct sockaddr_storage at;
+	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
+	struct http_server_args args = {.port = (uint16_t)con->port,
+					.is_ipv6_only = strcmp(con->address, "::") != 0,
+					.may_block = true,
+					.on_request = on_request,
+					.on_end = on_end,
+					.arg = con,
+					.buffer_bytes = BUFFER_BYTES,
+					.admission = limits};
 	int                     rc = con->cert != NULL ? load_certs(con) : 0;
 
 	if (rc == 0)
-		rc = listen_at(con, &at, &flags);
+		rc = ctl_host_resolve_ip(con->address, &args.addr);
 	if (rc == 0)
 		rc = ctl_admission_create(CONNECTIONS_MAX, limits, &con->admission);
 	if (rc != 0)
 		return rc;
-	tls_options(con, tls);
-	errno = 0;
-	con->http =
-		MHD_start_daemon(flags | (con->cert != NULL ? MHD_USE_TLS : 0), (uint16_t)con->port, NULL, NULL, on_request, con,
-				 MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL, MHD_OPTION_ARRAY, limits,
-				 MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+	args.tls = (struct http_tls){.cert = con->pem_cert, .key = con->pem_key, .client_ca = con->pem_ca};
+	con->http = http_server_start(&args);
 	if (con->http != NULL)
 		return 0;
 	fprintf(stderr, "ERROR: daos_console: cannot listen on console_port %u: %s\n", con->port,

@@ -12,4 +12,4 @@ executable('daos_console', console_assets, 'console_access.c', 'console_admin.c'
   'console_file.c', 'console_http.c', 'console_load.c', 'console_main.c', 'console_metrics.c', 'console_open.c', 'console_ops.c', 'console_path.c',
   'console_quota.c', 'console_s3.c', 'console_session.c', 'console_snap.c', 'console_undo.c',
   include_directories: inc, install: true,
-  dependencies: [dfs_dep, ctl_common_dep, ctl_cred_dep, ctl_peer_dep, microhttpd_dep])
+  dependencies: [dfs_dep, ctl_common_dep, ctl_cred_dep, ctl_peer_dep, http_dep])

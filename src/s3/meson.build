@@ -14,7 +14,7 @@ s3_text_lib = static_library('s3_text', 's3_accept.c', 's3_action.c', 's3_chunk.
   's3_cipher.c', 's3_key.c', 's3_part_table.c', 's3_retention.c',
   s3_access_text, include_directories: inc, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, xxhash_dep, threads_dep])
 s3_text_dep = declare_dependency(link_with: s3_text_lib, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, threads_dep])
-daos_s3_deps = [s3_text_dep, ctl_common_dep, ctl_peer_dep, dfs_dep, microhttpd_dep]
+daos_s3_deps = [s3_text_dep, ctl_common_dep, ctl_peer_dep, dfs_dep, http_dep]
 # It needs transactions on names, which are below the public interface, so it has its own copy of the client.
 daos_s3 = executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_http.c', 's3_join_sum.c', 's3_lifecycle.c', 's3_list.c',
   's3_main.c', 's3_meta.c', 's3_new.c', 's3_object.c', 's3_op_bucket.c', 's3_op_config.c', 's3_op_delete.c', 's3_op_object.c',

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "control/common/ctl_admission.h"
+#include "http/http_server.h"
 #include "platform/platform.h"
 #include "s3/s3_access_log.h"
 #include "s3/s3_metrics.h"
@@ -252,7 +253,7 @@ resolve_address(const char *address, uint16_t port, struct sockaddr_storage *ret
 	return true;
 }
 
-/** After MHD_start_daemon() has failed. */
+/** After http_server_start() has failed. */
 static void
 explain_failure(uint16_t port, const char *option, char *why, size_t why_bytes)
 {
@@ -266,37 +267,32 @@ explain_failure(uint16_t port, const char *option, char *why, size_t why_bytes)
 static bool
 start_s3_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
 {
-	/* With select() instead of poll(), the library would refuse all sockets above 1023. */
-	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
-	struct sockaddr_storage addr;
 	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
-	struct MHD_OptionItem   tls[] = {
-		  {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}};
+	struct http_server_args args = {.port = l->port,
+					.is_ipv6_only = true,
+					.may_block = true,
+					.on_request = on_request,
+					.on_end = on_end,
+					.on_target = on_target,
+					.arg = gw,
+					.buffer_bytes = BUFFER_BYTES,
+					.admission = limits};
 
-	if (!resolve_address(l->address, l->port, &addr, why, why_bytes))
+	if (!resolve_address(l->address, l->port, &args.addr, why, why_bytes))
 		return false;
-	if (addr.ss_family == AF_INET6)
-		flags |= MHD_USE_IPv6;
 	if (l->cert != NULL) {
 		gw->cert = read_pem(l->cert, false, why, why_bytes);
 		gw->key = gw->cert == NULL ? NULL : read_pem(l->key, true, why, why_bytes);
 		if (gw->key == NULL)
 			return false;
-		flags |= MHD_USE_TLS;
-		tls[0] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, gw->key};
-		tls[1] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, gw->cert};
-		tls[2] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"};
+		args.tls = (struct http_tls){.cert = gw->cert, .key = gw->key};
 		gw->secure = true;
 	}
 	if (ctl_admission_create(l->connection_max, limits, &gw->admission) != 0) {
 		snprintf(why, why_bytes, "out of memory");
 		return false;
 	}
-	errno = 0;
-	gw->http = MHD_start_daemon(flags, l->port, NULL, NULL, on_request, gw, MHD_OPTION_SOCK_ADDR, &addr,
-				    MHD_OPTION_URI_LOG_CALLBACK, on_target, gw, MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL,
-				    MHD_OPTION_ARRAY, limits, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES,
-				    MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+	gw->http = http_server_start(&args);
 	if (gw->http == NULL)
 		explain_failure(l->port, "--port", why, why_bytes);
 	return gw->http != NULL;
@@ -305,17 +301,16 @@ start_s3_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, siz
 static bool
 start_metrics_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
 {
-	unsigned                flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
-	struct sockaddr_storage addr;
+	struct http_server_args args = {.port = l->metrics_port,
+					.is_ipv6_only = true,
+					.on_request = on_scrape,
+					.arg = gw,
+					.connection_max = SCRAPERS_MAX,
+					.idle_s = CTL_ANONYMOUS_IDLE_S};
 
-	if (!resolve_address(l->metrics_address, l->metrics_port, &addr, why, why_bytes))
+	if (!resolve_address(l->metrics_address, l->metrics_port, &args.addr, why, why_bytes))
 		return false;
-	if (addr.ss_family == AF_INET6)
-		flags |= MHD_USE_IPv6;
-	errno = 0;
-	gw->metrics_http = MHD_start_daemon(flags, l->metrics_port, NULL, NULL, on_scrape, gw, MHD_OPTION_SOCK_ADDR, &addr,
-					    MHD_OPTION_CONNECTION_LIMIT, SCRAPERS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-					    CTL_ANONYMOUS_IDLE_S, MHD_OPTION_END);
+	gw->metrics_http = http_server_start(&args);
 	if (gw->metrics_http == NULL)
 		explain_failure(l->metrics_port, "--metrics-port", why, why_bytes);
 	return gw->metrics_http != NULL;

@@ -5,11 +5,11 @@
 
 #include <errno.h>
 #include <microhttpd.h>
-#include <netinet/in.h>
 #include <string.h>
 #include <time.h>
 
 #include "control/common/ctl_addr.h"
+#include "http/http_server.h"
 
 #define PORT_DEFAULT   9193
 #define CONNECTION_MAX 64u
@@ -79,8 +79,8 @@ int
 follow_metrics_start(struct cli *cli, struct follow_metrics *metrics)
 {
 	const char             *text = cli_get(cli, "metrics");
-	unsigned                flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
-	struct sockaddr_storage sa;
+	struct http_server_args args = {
+		.on_request = handle_request, .arg = metrics, .connection_max = CONNECTION_MAX, .idle_s = IDLE_S};
 	struct ctl_addr         addr;
 	char                    why[256];
 
@@ -88,17 +88,10 @@ follow_metrics_start(struct cli *cli, struct follow_metrics *metrics)
 		return CLI_OK;
 	if (ctl_addr_parse(text, PORT_DEFAULT, &addr, why, sizeof(why)) != 0)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--metrics=%s: %s", text, why);
-	if (ctl_host_resolve(addr.host, &sa) != 0)
+	if (ctl_host_resolve(addr.host, &args.addr) != 0)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--metrics=%s: the host is not known", text);
-	if (sa.ss_family == AF_INET6) {
-		((struct sockaddr_in6 *)&sa)->sin6_port = htons((uint16_t)addr.port);
-		flags |= MHD_USE_DUAL_STACK;
-	} else {
-		((struct sockaddr_in *)&sa)->sin_port = htons((uint16_t)addr.port);
-	}
-	metrics->server = MHD_start_daemon(flags, (uint16_t)addr.port, NULL, NULL, handle_request, metrics, MHD_OPTION_SOCK_ADDR,
-					   &sa, MHD_OPTION_CONNECTION_LIMIT, CONNECTION_MAX, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S,
-					   MHD_OPTION_END);
+	args.port = (uint16_t)addr.port;
+	metrics->server = http_server_start(&args);
 	return metrics->server != NULL ? CLI_OK : daos_cli_errno(cli, "cannot listen on --metrics", text, errno ?: EINVAL);
 }
 

@@ -11,7 +11,7 @@ foreach folder : ['sysdb', 'members', 'pools', 'host', 'setup', 'check', 'status
   subdir(folder)
 endforeach
 server_deps = [ctl_common_dep, ctl_cred_dep, ctl_fabric_dep, ctl_peer_dep, drpc_dep, raft_dep, base_dep, platform_dep, security_dep, na_dep,
-  microhttpd_dep, gnutls_dep, openssl_dep, placement_dep, threads_dep, dependency('libzstd', version: '>=1.5')]
+  http_dep, gnutls_dep, openssl_dep, placement_dep, threads_dep, dependency('libzstd', version: '>=1.5')]
 # Unit tests link this library too.
 server_dep = declare_dependency(dependencies: server_deps,
   link_with: static_library('server', server_sources, include_directories: inc, dependencies: server_deps))

@@ -19,6 +19,7 @@
 #include "control/server/server.h"
 #include "control/server/setup/server_tls.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "http/http_server.h"
 
 #define BODY_MAX       (16u << 20)
 #define AGENT_BODY_MAX (64u << 10)
@@ -227,29 +228,22 @@ int
 server_http_start(struct server *srv)
 {
 	const struct ctl_transport *t = &srv->cfg->transport_config;
-	unsigned                    flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
 	struct MHD_OptionItem       limits[CTL_ADMISSION_OPTION_NR];
-	struct sockaddr_storage     sa;
-	int                         rc = server_listen_addr(srv->cfg, srv->cfg->port, &sa);
+	struct http_server_args     args = {.port = (uint16_t)srv->cfg->port,
+					    .may_block = true,
+					    .on_request = handle,
+					    .on_end = completed,
+					    .arg = srv,
+					    .admission = limits};
+	int                         rc = server_listen_addr(srv->cfg, srv->cfg->port, &args.addr);
 
 	if (rc == 0)
 		rc = ctl_admission_create(CONNECTION_MAX, limits, &srv->http_admission);
 	if (rc != 0)
 		return rc;
-	if (sa.ss_family == AF_INET6)
-		flags |= MHD_USE_DUAL_STACK;
-	if (t->allow_insecure) {
-		srv->http =
-			MHD_start_daemon(flags, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv, MHD_OPTION_SOCK_ADDR, &sa,
-					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
-	} else {
-		errno = 0;
-		srv->http = MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
-					     MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_CERT_CALLBACK, server_tls_retrieve,
-					     MHD_OPTION_HTTPS_MEM_TRUST, server_tls_pem()->ca, MHD_OPTION_HTTPS_PRIORITIES,
-					     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2", MHD_OPTION_NOTIFY_COMPLETED, completed,
-					     NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
-	}
+	if (!t->allow_insecure)
+		args.tls = (struct http_tls){.retrieve = server_tls_retrieve, .client_ca = server_tls_pem()->ca};
+	srv->http = http_server_start(&args);
 	if (srv->http == NULL) {
 		server_say("cannot listen on port %u: %s; %s", srv->cfg->port, strerror(errno),
 			   errno == EADDRINUSE ? "another program uses it: stop that program, or change `port`"

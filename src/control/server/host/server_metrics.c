@@ -21,6 +21,7 @@
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/host/server_prom.h"
 #include "control/server/status/status.h"
+#include "http/http_server.h"
 #include "platform/platform.h"
 
 #define CONNECTION_MAX 64u
@@ -249,21 +250,18 @@ int
 server_metrics_start(struct server *srv)
 {
 	uint32_t                port = srv->cfg->telemetry_port;
-	unsigned                flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
 	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
-	struct sockaddr_storage sa;
+	struct http_server_args args = {.port = (uint16_t)port, .on_request = handle, .arg = srv, .admission = limits};
 	int                     rc;
 
 	if (port == 0)
 		return 0;
-	rc = server_listen_addr(srv->cfg, port, &sa);
+	rc = server_listen_addr(srv->cfg, port, &args.addr);
 	if (rc == 0)
 		rc = ctl_admission_create(CONNECTION_MAX, limits, &srv->metrics_admission);
 	if (rc != 0)
 		return rc;
-	errno = 0;
-	srv->metrics = MHD_start_daemon(flags | (sa.ss_family == AF_INET6 ? MHD_USE_DUAL_STACK : 0), (uint16_t)port, NULL, NULL,
-					handle, srv, MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
+	srv->metrics = http_server_start(&args);
 	if (srv->metrics != NULL)
 		return 0;
 	server_say("cannot listen on telemetry_port %u: %s%s", port, strerror(errno),
