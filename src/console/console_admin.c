@@ -10,11 +10,11 @@
 #include "control/pki/ctl_password.h"
 
 /** Methods that pages call. Each answers as docs/reference/management-api.md says. */
-static const char *const methods[] = {"console/remove-user", "console/set-user",   "console/users",     "pool/create",
-				      "pool/delete-acl",     "pool/destroy",       "pool/get-acl",      "pool/get-prop",
-				      "pool/query",          "pool/rebuild-start", "pool/rebuild-stop", "pool/set-prop",
-				      "pool/update-acl",     "system/events",      "system/query",      "system/start",
-				      "system/stop",         "system/drain",       "system/get-attr",   "system/set-attr"};
+static const char *const methods[] = {
+	"console/remove-user", "console/set-user", "console/users", "pool/create",        "pool/delete-acl",   "pool/destroy",
+	"pool/get-acl",        "pool/get-prop",    "pool/query",    "pool/rebuild-start", "pool/rebuild-stop", "pool/set-prop",
+	"pool/update-acl",     "system/events",    "system/query",  "system/start",       "system/stop",       "system/drain",
+	"system/get-attr",     "system/set-attr",  "pool/extend",   "pool/grow",          "system/guard",      "system/remove"};
 /** Methods below host/ that pages call. */
 static const char *const host_methods[] = {"storage-add", "storage-replace", "storage-set-faulty"};
 

@@ -3,7 +3,7 @@ if not has_server or not client_ready
   subdir_done()
 endif
 pages = files('web/access.js', 'web/admin.js', 'web/api.js', 'web/app.js', 'web/chart.js', 'web/cont.js', 'web/dialog.js', 'web/dom.js',
-  'web/files.js', 'web/hosts.js', 'web/icon.svg', 'web/index.html', 'web/overview.js', 'web/pool.js', 'web/quotas.js',
+  'web/files.js', 'web/hosts.js', 'web/layout.js', 'web/icon.svg', 'web/index.html', 'web/overview.js', 'web/pool.js', 'web/quotas.js',
   'web/past.js', 'web/snapshots.js', 'web/status.js', 'web/style.css')
 console_assets = custom_target('console_assets.c', output: 'console_assets.c', input: ['console_assets.py', pages],
   command: [find_program('python3'), '@INPUT0@', '@OUTPUT@', pages])

@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include "mgmt/mgmt_server.h"
 
-#define MGMT_TABLE_NR_MAX 8
+#define MGMT_TABLE_NR_MAX 12
 
 /** Clients inside this engine: mgmt_engine_client.c */
 struct mgmt_clients {

@@ -55,6 +55,7 @@ struct pool_entry {
 	d_list_t             link;
 	struct pool_heal_job heal;
 	uint64_t             counted_epoch;   /**< The counts of copied objects belong to the round with this epoch. */
+	struct damage       *damages;         /**< the list of pool_tgt_damage.c */
 	bool                 replica_unnamed; /**< the service said last that it has no replica here */
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
 	uint32_t             damaged_nr;      /**< of shards that pool_tgt_damage.c keeps closed */
@@ -128,6 +129,10 @@ MAY_YIELD int pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, ui
 int pool_shard_damaged(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 /** The same of one that is open, on its target's xstream; once. */
 MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;
+/** Says what has become of one damaged shard of the pool, in a static text. Empty: none is damaged. On xstream 0. */
+const char *pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt);
+/* pool_tgt_health.c */
+extern const struct ds_mgmt_drpc_method pool_health_methods[];
 /* pool_tgt_worn.c */
 /** On a target's xstream: it is to be drained. An event says what came of it. */
 MAY_YIELD int pool_shard_worn(struct ds_pool_child *child) MUST_CHECK;

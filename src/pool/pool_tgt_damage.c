@@ -32,6 +32,7 @@ enum damage_outcome {
 };
 
 static const char *const outcome_texts[] = {
+	[DAMAGE_UNDECIDED] = "It is kept until the service of the pool answers",
 	[DAMAGE_SERVES] = "It keeps serving readable data, because the pool has too few replicas. Bring back the ranks that are "
 			  "offline, or restore the pool from a backup",
 	[DAMAGE_NEEDED] = "It is kept but serves no requests, because the pool has too few replicas. Bring back the ranks that are "
@@ -52,6 +53,9 @@ struct damage {
 	bool            open;              /**< still */
 	uint64_t        since;             /**< the epoch after which the others must have read their data; 0: none yet */
 	bool            others_had_damage; /**< in the passes since then */
+
+	enum damage_outcome told; /**< by the last event */
+	struct damage      *next; /**< of the same pool */
 };
 
 static struct pool_entry *
@@ -253,20 +257,26 @@ damage_ult(void *arg)
 {
 	struct damage      *d = arg;
 	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
-	enum damage_outcome outcome = DAMAGE_UNDECIDED, told = DAMAGE_UNDECIDED;
+	enum damage_outcome outcome = DAMAGE_UNDECIDED;
+	struct damage     **link = &entry_of(d)->damages;
 	uint64_t            pause_ns = PAUSE_NS;
 	int                 stopped;
 
 	D_ASSERT_SYS_XS();
+	d->next = *link;
+	*link = d;
 	while (outcome != DAMAGE_ERASED && outcome != DAMAGE_GONE) {
 		(void)!ult_eventual_timedwait(&pm->heal_stop, pause_ns, &stopped);
 		pause_ns = MIN_OF(pause_ns + pause_ns / 4, PAUSE_NS_MAX);
 		outcome = pm->heal_stopping ? DAMAGE_GONE : damage_step(d);
-		if (outcome != told && outcome != DAMAGE_UNDECIDED && outcome != DAMAGE_GONE) {
+		if (outcome != d->told && outcome != DAMAGE_UNDECIDED && outcome != DAMAGE_GONE) {
 			damage_tell(d, outcome);
-			told = outcome;
+			d->told = outcome;
 		}
 	}
+	while (*link != d)
+		link = &(*link)->next;
+	*link = d->next;
 	entry_of(d)->damaged_nr -= !d->open;
 	ds_pool_put(d->pool);
 	free(d);
@@ -299,6 +309,15 @@ damage_start(void *arg)
 		pool_heal_left(pm);
 	}
 	return rc;
+}
+
+const char *
+pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt)
+{
+	if (entry->damages == NULL)
+		return "";
+	*ret_tgt = entry->damages->tgt;
+	return outcome_texts[entry->damages->told];
 }
 
 int

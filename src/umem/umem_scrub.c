@@ -10,6 +10,7 @@
 #include "bio/bio_group.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_page.h"
+#include "umem/umem_probe.h"
 
 #define SCRUB_NR 32U /**< pages that are read at once */
 
@@ -88,4 +89,12 @@ umem_scrub(struct umem *u, struct umem_scrub *scrub, uint64_t bytes)
 	}
 	scrub->ended = u->table == NULL || scrub->page >= u->table->page_top;
 	return rc;
+}
+
+MAY_YIELD int
+umem_probe(struct umem *u)
+{
+	struct meta_hdr_df hdr;
+
+	return u->table != NULL ? table_hdr_read(u->table->blob, u->table->hdr->uuid, &hdr) : 0;
 }

@@ -378,9 +378,20 @@ async function manageHosts() {
 	await heading('Healthy');
 	await visit('hosts');
 	await heading(os.hostname());
+	assert.equal(await button('Reintegrate rank 2').count(), 0);
 	await act('Stop', 'rank 2');
 	await page.locator('.verdict code', {hasText: 'dmg system start --ranks 2'}).waitFor();
 	await outside('disabled', 1);
+	for (const name of ['Stop rank 1', `Mark faulty ${DIR}/disk1`]) {
+		await button(name).dispatchEvent('click');
+		await dialog.getByText('would lose the last copy').waitFor();
+		await accessible();
+		await button('Close').click();
+	}
+	await visit('');
+	await row(/tank degraded .* no loss of a host/);
+	await accessible();
+	await visit('hosts');
 	await act('Start', 'rank 2');
 	await outside('disabled', 0);
 	await act('Drain', 'rank 2');
@@ -396,6 +407,23 @@ async function manageHosts() {
 	fs.unlinkSync(`${DIR}/disk2`);
 	await act('Replace', `${DIR}/disk2`);
 	await heading('Healthy');
+}
+
+async function reshapePool() {
+	await visit('pool/small');
+	await page.getByText('the pool now survives no loss of a host').waitFor();
+	await accessible();
+	await button('Grow small').dispatchEvent('click');
+	await dialog.getByLabel('New raw size in GB').fill('0.2');
+	await confirm('Grow');
+	await page.getByText('Pool small has grown').waitFor();
+	await act('Extend', 'small');
+	await row(/ 1 in service/);
+	await visit('hosts');
+	await act('Remove', (await page.getByText(/:10002$/).and(page.locator('.hint')).innerText()));
+	await button('Drain rank 1').waitFor({state: 'detached'});
+	await button('Add a host').click();
+	await dialog.getByText('dmg token create storage').waitFor();
 }
 
 async function filterEvents() {
@@ -422,6 +450,7 @@ async function showVerdictAlone() {
 
 const SCRIPTS = {
 	pictures: [takePictures],
+	reshape: [reshapePool],
 	use: [showCertificate, makePool, makeContainer, giveAccess, useFiles, watchChart, watchRebuild, lookAround, changePool],
 	operate: [openForeignContainer, pageThroughFolder, cancelUpload, useSnapshotsAndQuotas, showDay, manageHosts, filterEvents,
 		showVerdictAlone],

@@ -72,6 +72,8 @@ class Site(Installed):
                 assert any('systemctl restart daos_server' in text for text in problem['advice'])
                 self.start_server(host)
             return
+        if problem['id'] == 'rank_removed':
+            lose_host(self, int(problem['subject'][-1]))
         for text in problem['advice']:
             if 'NEW_RANKS' in text and self.engines < self.nr:
                 self.join(self.engines)
@@ -123,7 +125,8 @@ def test_a_pair_of_accidents(seed):
             print(f'host{host}: {name}', flush=True)
             accidents[name](c, host)
         c.recover()
-        c.power_off(rng.choice(c.running()))
+        members = c.dmg('-j', 'system', 'query', check=True).json['response']['members']
+        c.power_off(rng.choice([i for i in c.running() if any(m['addr'].startswith(f'{c.address_of(i)}:') for m in members)]))
         c.write('after')
         c.verify()
 

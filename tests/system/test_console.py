@@ -138,6 +138,19 @@ def test_operating_in_a_browser():
         browse(c, 'operate', disabled=wait_disabled)
 
 
+@needs_browser
+def test_growing_and_shrinking_in_a_browser():
+    with ConsoleCluster(engines=2, targets=1, secure=True).up() as c:
+        c.pool('small', '100MB', '--ranks=0', '--user=ann')
+        browse(c, 'reshape')
+        assert len(c.dmg('-j', 'system', 'query', check=True).json['response']['members']) == 1
+        ann = Visitor(c)
+        ann.login(user='ann', password=PASSWORD)
+        [(addr, host)] = ann.ask('GET', '/api/hosts')[1]['hosts'].items()
+        refusal = ann.ask('POST', f'/api/host/storage-set-faulty?host={addr}', {'uuid': host['bdevs'][0]['uuid'], 'force': False})
+        assert 'last copy' in str(refusal)
+
+
 def check_past_states(c, writer, reader, home):
     c.daos('cont', 'set-prop', 'tank', 'home', 'history:1h', check=True)
     then = wait_until('the history has a moment', lambda: reader.ask('GET', f'/api/moment?{home}&at=now')[1].get('name'))

@@ -9,6 +9,7 @@ from hosts import Hosts, sh
 from test_membership import Network
 
 NAMED_WITHIN = int(os.environ.get('NAMED_WITHIN', 240))
+META_HEADER_MAGIC = b'ddaometa'
 bad_disk = test_disk_faults.bad_disk
 
 
@@ -172,6 +173,38 @@ def test_dead_or_hung_disk(bad_disk, trouble):
             test_disk_faults.check(c.mount(name='other'), 10)
 
 
+def test_the_check_itself_finds_a_dead_disk_of_an_idle_pool(bad_disk):
+    with test_disk_faults.System(engines=1) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 0) as switch:
+            c.pool('tank', '200MB')
+            for mode in 'lazy', 'off':
+                c.dmg('pool', 'set-prop', 'tank', f'scrub:{mode}', check=True)
+                assert wait_healthy(c)['pools'][0]['scrubs'] == (mode != 'off')
+            assert not c.daos('-j', 'cont', 'list', 'tank', check=True).json['response']
+            switch('fail').touch()
+            assert 'a write failed' in c.dmg('status').out
+
+
+def test_a_damaged_shard_is_named_before_and_after_a_restart():
+    with cluster.Cluster(targets=1, disk='256MiB') as c:
+        c.up()
+        c.pool('tank', '100MB')
+        wait_healthy(c)
+        with open(c.dir / 'disk0', 'r+b', buffering=0) as disk:
+            headers = [at for at in range(0, 256 << 20, 1 << 20) if os.pread(disk.fileno(), 8, at) == META_HEADER_MAGIC]
+            os.pwrite(disk.fileno(), bytes(8192), headers[0])  # the shard was created before the service
+            os.fsync(disk.fileno())
+        assert 'fails a test write or read on rank 0' in c.dmg('status').out
+        c.dmg('system', 'stop', check=True)
+        c.dmg('system', 'start', check=True)
+        assert advice(wait_named(c, 'shard_damaged', 'tank on target 0 of rank 0'), 'It is kept')
+        c.stop('server0')
+        c.start_server()
+        events = wait_until('the events', lambda: c.dmg('system', 'events').out)
+        assert 'stops all ranks' in events and 'shut down with its server' in events
+
+
 def test_full_pool():
     """The pool also holds as much as the report has promised."""
     with cluster.Cluster(engines=2, targets=1) as c:
@@ -186,6 +219,7 @@ def test_full_pool():
                 os.fsync(f.fileno())
         assert error.value.errno == errno.ENOSPC and 0.95 < written / pool['available_bytes'] < 1.1, (written, pool)
         assert 'delete files' in advice(wait_named(c, 'pool_full', 'tank', 'no data space'), 'Destroy snapshots')
+        assert 'probe_' not in c.dmg('-j', 'status').out
         path.unlink()
         wait_healthy(c)
 

@@ -41,6 +41,12 @@ export async function recent(path, args) {
 /** A method of the management API. */
 export const call = async (method, request = {}) => (await post(`/api/call/${method}`, request)).response;
 
+/** A method that makes one step with each request. */
+export async function callUntilDone(method, request) {
+	while ((await call(method, request)).waits_for)
+		await new Promise(resolve => setTimeout(resolve, 1000));
+}
+
 /** A method that reports a result for each rank, or for each rank of each pool. Fails if one of them has failed. */
 export async function callForRanks(method, request) {
 	const response = await call(method, request);

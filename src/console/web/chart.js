@@ -36,7 +36,8 @@ function rate(name, pool) {
 		({t: s.t, y: Math.max(0, (sum(s, name, pool) - sum(before, name, pool)) / (s.t - before.t) * 1000)}));
 }
 
-const used = pool => samples.map(s => ({t: s.t, y: sum(s, 'data_used', pool) + sum(s, 'meta_used', pool)}));
+/** Engines that have not opened their pools yet report no space, which does not mean that none is used. */
+const used = pool => samples.map(s => ({t: s.t, y: sum(s, 'data_used', pool) + sum(s, 'meta_used', pool)})).filter(p => p.y > 0);
 
 /** How often each bucket of a histogram was hit up to a sample. */
 function buckets(sample, name, pool) {
@@ -96,5 +97,5 @@ export function charts(again, pool) {
 		chart('Throughput', [{name: 'read', points: rate('read', pool)}, {name: 'written', points: rate('written', pool)}], speed, 1e6),
 		chart('Latency, 99th percentile', [{name: 'read', points: quantile('read_latency', pool, 0.99)},
 			{name: 'write', points: quantile('write_latency', pool, 0.99)}], duration, 1e-3),
-		chart('Raw space', [{name: 'used', points: used(pool), lags: true}], bytes, 1e6));
+		chart('Raw space', [{name: 'used on all running engines', points: used(pool), lags: true}], bytes, 1e6));
 }

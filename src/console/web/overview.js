@@ -4,6 +4,7 @@ import {el, badge, bytes, count, duration, link, notes, say, sentence, table, us
 import {call, get, promptly} from './api.js';
 import {charts, collect} from './chart.js';
 import {ask} from './dialog.js';
+import {survives} from './layout.js';
 import {statusReport, verdict} from './status.js';
 
 /** All tiers of a pool together. */
@@ -60,16 +61,15 @@ function createPool(again) {
 
 /** @report: of `dmg status`, which only administrators get. */
 function poolTable(pools, admin, report) {
-	const redundancy = factor => factor === 0 ? 'none' : `tolerates ${count(factor, 'failed node')}`;
 	const lines = pools.map(p => {
 		const {size, used} = space(p), available = report?.pools.find(r => r.uuid === p.uuid)?.available_bytes;
 		return [el('a', {href: link('pool', p.label || p.uuid)}, p.label || p.uuid),
 			available === 0 && p.state === 'Ready' ? badge('bad', 'full') : health(p),
-			p.usage ? usage(`Space of ${p.label}`, used, size) : '–', p.rd_fac == null ? '–' : redundancy(p.rd_fac),
+			p.usage ? usage(`Space of ${p.label}`, used, size) : '–', survives(p),
 			...admin ? [available == null ? '–' : `${bytes(available)} for files`] : []];
 	});
 	if (lines.length > 0)
-		return table('Pools', ['Pool', 'State', 'Raw space used', 'Redundancy', ...admin ? ['Available'] : []], lines);
+		return table('Pools', ['Pool', 'State', 'Raw space used', 'Survives now', ...admin ? ['Available'] : []], lines);
 	return el('p', {}, admin ? 'There is no pool yet.'
 		: 'You have no access to any pool. Ask an administrator to add you to an access list.');
 }

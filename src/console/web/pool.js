@@ -5,6 +5,7 @@ import {call, get, post, recent, remove} from './api.js';
 import {charts, collect} from './chart.js';
 import {ask, tell} from './dialog.js';
 import {accessList, properties} from './access.js';
+import {poolHosts, redundancy} from './layout.js';
 import {health, rebuilding} from './overview.js';
 
 const TIERS = {SCM: 'Metadata', NVME: 'Data'};
@@ -116,7 +117,7 @@ async function s3Users(pool, again) {
 
 async function forAdmins(pool, again) {
 	const id = pool.uuid, [props, acl] = await Promise.all([call('pool/get-prop', {id}), call('pool/get-acl', {id})]);
-	return [properties(props.filter(p => p.name !== 'acl'),
+	return [await poolHosts(pool, again), properties(props.filter(p => p.name !== 'acl'),
 		{again, set: (name, value) => call('pool/set-prop', {id, properties: [{name, value}]})}),
 	accessList(acl.entries, LEVELS, {again, add: entry => call('pool/update-acl', {id, entries: [entry]}),
 		remove: principal => call('pool/delete-acl', {id, principal})}),
@@ -130,7 +131,7 @@ export async function pool({session, rest: [name], again}) {
 		return el('div', {}, el('h1', {}, name), el('p', {}, 'There is no such pool, or you may not see it.'));
 	return el('div', {}, el('div', {class: 'title'}, el('h1', {}, found.label || found.uuid), health(found),
 		session.admin && el('button', {type: 'button', class: 'danger', onclick: () => destroyPool(found)}, 'Destroy')),
-	notes(found.notes ?? []), rebuilding(found),
+	redundancy(found), notes(found.notes ?? []), rebuilding(found),
 	(found.usage ?? []).map(t => el('div', {class: 'tier'}, el('span', {}, TIERS[t.tier_name] ?? t.tier_name),
 		usage(TIERS[t.tier_name] ?? t.tier_name, t.size - t.free, t.size))),
 	charts(again, found.uuid),

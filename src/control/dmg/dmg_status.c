@@ -22,7 +22,7 @@ const struct cli_opt dmg_status_opts[] = {
 static int
 request_report(const struct dmg *dmg, const char *host, json_t **ret_report, char *error, size_t error_bytes)
 {
-	json_t *version = NULL;
+	json_t *version = NULL, *request;
 	int     rc;
 
 	ctl_http_set_timeout(dmg->http, ALIVE_MS, ALIVE_MS);
@@ -31,7 +31,9 @@ request_report(const struct dmg *dmg, const char *host, json_t **ret_report, cha
 	if (rc != 0)
 		return rc;
 	ctl_http_set_timeout(dmg->http, ALIVE_MS, REPORT_MS);
-	rc = ctl_http_call(dmg->http, host, dmg->config->port, "system/status", NULL, ret_report, error, error_bytes);
+	request = json_pack("{s:b}", "probe", 1);
+	rc = ctl_http_call(dmg->http, host, dmg->config->port, "system/status", request, ret_report, error, error_bytes);
+	json_decref(request);
 	if (rc == -DER_NONEXIST)
 		snprintf(error, error_bytes, "%s: the server is of an earlier release; upgrade it, or use `dmg system query`",
 			 host);
@@ -50,13 +52,14 @@ static void
 print_pools(const json_t *pools)
 {
 	struct text_table *table =
-		text_table_new(6, (const char *[]){"Pool", "Usable", "Available", "Used", "Redundancy", "Survives"});
+		text_table_new(7, (const char *[]){"Pool", "Usable", "Available", "Used", "Redundancy", "Survives", "Scrubbing"});
 	json_t            *pool;
 	size_t             i;
 
 	json_array_foreach(pools, i, pool) {
 		char     usable[32] = "-", available[32] = "-", used[16] = "-", redundancy[32] = "-", survives[32] = "-";
 		unsigned host_nr = (unsigned)jint(pool, "survives");
+		json_t  *scrubs = json_object_get(pool, "scrubs");
 
 		if (json_object_get(pool, "usable_bytes") != NULL) {
 			text_bytes(jint(pool, "usable_bytes"), usable, sizeof(usable));
@@ -66,7 +69,10 @@ print_pools(const json_t *pools)
 		}
 		if (json_object_get(pool, "survives") != NULL)
 			snprintf(survives, sizeof(survives), "%u failed host%s", host_nr, host_nr == 1 ? "" : "s");
-		text_table_row(table, (const char *[]){jstr(pool, "label"), usable, available, used, redundancy, survives});
+		text_table_row(table, (const char *[]){jstr(pool, "label"), usable, available, used, redundancy, survives,
+						       scrubs == NULL         ? "-"
+						       : json_is_true(scrubs) ? "on"
+									      : "off"});
 	}
 	text_table_print(table, stdout);
 	text_table_free(table);
@@ -146,7 +152,7 @@ dmg_run_status(struct cli *cli)
 	/* The list that `daos_server init` writes has only the first host. This call also tries the cached database hosts. */
 	if (rc != 0 && dmg->config->discover_hosts) {
 		ctl_http_set_timeout(dmg->http, ALIVE_MS, REPORT_MS);
-		rc = dmg_ms_quiet(cli, "system/status", json_object(), &report);
+		rc = dmg_ms_quiet(cli, "system/status", json_pack("{s:b}", "probe", 1), &report);
 	}
 	if (rc != 0)
 		return cli_fail(cli, cli_has(cli, "nagios") ? NAGIOS_UNKNOWN : CLI_FAILED, rc,

@@ -10,6 +10,7 @@
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_guard.h"
 #include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_events.h"
 #include "platform/platform.h"
 
 /** {addr: [ranks]} of the selected members, grouped by host. */
@@ -202,6 +203,9 @@ start_or_stop(struct server *srv, json_t *req, const struct server_fan *fan, str
 	sel.but_excluded = true;
 	if (rc == 0 && fan->guarded)
 		rc = method_system_guard(srv, req, a);
+	if (rc == 0 && fan->all_stop)
+		server_event(srv, &(struct server_event){"system_stopped", SEVERITY_NOTICE, .state_change = true},
+			     "an administrator stops all ranks");
 	if (rc == 0 && fan->before != NULL)
 		json_decref(server_fan_out(srv, &sel, fan->before));
 	if (rc == 0) {

@@ -147,6 +147,9 @@ test_engines(void **state)
 	expect_report("critical engine_unresponsive", "the other ranks");
 	engines[1].process = STATUS_PROCESS_ABSENT;
 	expect_report("warning rank_absent", "remove --ranks 1 --force");
+	engines[1].is_removed = true;
+	expect_report("warning rank_removed", "Switch b off");
+	engines[1].is_removed = false;
 	engines[1].process = STATUS_PROCESS_STARTING;
 	expect_report("warning engine_starting", "rank 1 on b");
 	engines[1].process = STATUS_PROCESS_UNFORMATTED;
@@ -255,6 +258,8 @@ test_a_last_copy_is_not_given_up(void **state)
 	expect_report("critical host_down data_unavailable", "last copy of some data of pool tank.\"]");
 	pool.reply = STATUS_FAILED;
 	expect_report("critical host_down pool_unresponsive", "recover-service tank`");
+	engines[1].process = STATUS_PROCESS_STOPPED;
+	expect_report("critical host_down engine_stopped pool_unresponsive", "half a minute.\"]");
 }
 
 int

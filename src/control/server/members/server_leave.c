@@ -64,6 +64,10 @@ method_ended(struct server *srv, json_t *req, struct answer *a)
 	bool     tell;
 	int      rc;
 
+	/* The change below stores the event too. There may be no later one. */
+	if (json_is_true(json_object_get(req, "host_stops")))
+		server_event(srv, &(struct server_event){"engine_shut_down", SEVERITY_NOTICE, .state_change = true},
+			     "engine %u of %s was shut down with its server", (unsigned)db_int(req, "idx"), db_str(req, "addr"));
 	pthread_mutex_lock(&srv->lock);
 	version = srv->db->now->map_version;
 	server_change_soon(srv, note_end, req);

@@ -23,11 +23,11 @@ struct status_cache {
 };
 
 static json_t *
-check_and_cache(struct server *srv)
+check_and_cache(struct server *srv, bool probe)
 {
 	struct status_cache *cache = srv->status;
 	uint64_t             begun_ns = plat_now_ns();
-	json_t              *report = status_check_system(srv);
+	json_t              *report = status_check_system(srv, probe);
 
 	pthread_mutex_lock(&cache->lock);
 	if (begun_ns > cache->begun_ns) {
@@ -45,7 +45,7 @@ refresh_cache(void *arg)
 {
 	struct server *srv = arg;
 
-	json_decref(check_and_cache(srv));
+	json_decref(check_and_cache(srv, false));
 	pthread_mutex_lock(&srv->status->lock);
 	srv->status->is_refreshing = false;
 	pthread_mutex_unlock(&srv->status->lock);
@@ -78,7 +78,7 @@ method_system_status(struct server *srv, json_t *req, struct answer *a)
 	if (json_is_true(json_object_get(req, "cached")))
 		a->response = cached_report(srv, CONSOLE_AGE_NS);
 	if (a->response == NULL)
-		a->response = check_and_cache(srv);
+		a->response = check_and_cache(srv, json_is_true(json_object_get(req, "probe")));
 	return a->response != NULL ? 0 : -DER_NOMEM;
 }
 

@@ -16,19 +16,19 @@ struct prom;
 int  status_start(struct server *srv) MUST_CHECK;
 /** Call it when no request can arrive any more. */
 void status_stop(struct server *srv);
-/** {"cached"}: a report of the last half minute will do. */
+/** {"cached"}: a report of the last half minute will do. {"probe"}: each shard is written and read. */
 int  method_system_status(struct server *srv, json_t *req, struct answer *a);
 /** Adds the last report to the metrics, and starts the next check. It does not wait for other hosts. */
 void status_add_metrics(struct server *srv, struct prom *prom);
 
 /* ---- status_gather.c ---- */
 /** Checks the whole system, and returns a new report. Without the lock. NULL: no memory. */
-json_t *status_check_system(struct server *srv);
+json_t *status_check_system(struct server *srv, bool probe);
 
 /* ---- status_local.c ---- */
 /** The members and pools that this host knows, and whether it leads. */
 int method_status_roster(struct server *srv, json_t *req, struct answer *a);
-/** {"peers"}, as status_closed_ports() takes them. Replies with the clock, the certificate, the engines and their disks. */
+/** {"peers"}, as status_closed_ports() takes them, and {"probe"}. Replies with the clock, the certificate, and the engines. */
 int method_status_host(struct server *srv, json_t *req, struct answer *a);
 /** {"id", "timeout_s", "names"}. Replies with {"error"}, with {"gone"}, or as pool/query does with more members. */
 int method_status_pool(struct server *srv, json_t *req, struct answer *a);

@@ -26,6 +26,7 @@
 
 struct check {
 	struct server      *srv;
+	bool                probe;
 	struct replica_set  replicas;
 	struct status_call  rosters[REPLICA_SET_MAX + 1]; /**< to each replica, and then to this host */
 	json_t             *roster;                       /**< the best response to those calls */
@@ -139,13 +140,15 @@ request_facts(struct check *c)
 	size_t  i;
 
 	for (i = 0; i < c->facts.host_nr; i++)
-		c->calls[c->call_nr++] = (struct status_call){.addr = c->facts.hosts[i].addr,
-							      .method = "status/host",
-							      .request = json_pack("{s:o}", "peers", peers_of(c, i)),
-							      .timeout_ms = FACTS_MS};
+		c->calls[c->call_nr++] =
+			(struct status_call){.addr = c->facts.hosts[i].addr,
+					     .method = "status/host",
+					     .request = json_pack("{s:o, s:b}", "peers", peers_of(c, i), "probe", c->probe),
+					     .timeout_ms = FACTS_MS};
 	MS_EACH(pool, c->db->pools) {
 		bool    can_reply = c->facts.leader != NULL && pool->state != MS_POOL_CREATING;
-		json_t *request = json_pack("{s:s, s:i, s:[s]}", "id", pool->uuid, "timeout_s", POOL_S, "names", "space_rb");
+		json_t *request =
+			json_pack("{s:s, s:i, s:[s, s]}", "id", pool->uuid, "timeout_s", POOL_S, "names", "space_rb", "scrub");
 
 		c->calls[c->call_nr++] = (struct status_call){.addr = can_reply ? c->facts.leader->addr : NULL,
 							      .method = "status/pool",
@@ -169,20 +172,23 @@ static bool
 allocate_facts(struct check *c)
 {
 	struct status_facts *f = &c->facts;
-	size_t               engine_nr = c->db->members.n, disk_nr = 0, closed_nr = 0, k;
+	size_t               engine_nr = c->db->members.n, disk_nr = 0, shard_nr = 0, closed_nr = 0, k;
 	json_t              *engine;
 
 	for (size_t i = 0; i < f->host_nr; i++) {
 		closed_nr += json_array_size(host_list(c, i, "closed_ports"));
 		engine_nr += json_array_size(host_list(c, i, "engines"));
-		json_array_foreach(host_list(c, i, "engines"), k, engine)
+		json_array_foreach(host_list(c, i, "engines"), k, engine) {
 			disk_nr += json_array_size(json_object_get(engine, "disks"));
+			shard_nr += json_array_size(json_object_get(engine, "shards"));
+		}
 	}
 	f->engines = calloc(engine_nr + 1, sizeof(*f->engines));
 	f->disks = calloc(disk_nr + 1, sizeof(*f->disks));
 	f->links = calloc(closed_nr + engine_nr + 1, sizeof(*f->links));
 	f->pools = calloc(c->db->pools.n + 1, sizeof(*f->pools));
-	return f->engines != NULL && f->disks != NULL && f->links != NULL && f->pools != NULL;
+	f->shards = calloc(shard_nr + 1, sizeof(*f->shards));
+	return f->shards != NULL && f->engines != NULL && f->disks != NULL && f->links != NULL && f->pools != NULL;
 }
 
 static void
@@ -252,7 +258,7 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 {
 	struct status_engine *eng = find_or_add_engine(f, host, idx, (uint32_t)db_int(doc, "rank"));
 	uint64_t              process = db_int(doc, "process");
-	json_t               *disk;
+	json_t               *disk, *shard;
 	size_t                i;
 
 	eng->process = process <= STATUS_PROCESS_SERVING ? (enum status_process)process : STATUS_PROCESS_FAILED;
@@ -260,6 +266,13 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 		eng->member = MS_MEMBER_JOINED;
 	eng->error = db_str(doc, "error");
 	eng->damaged_nr = db_int(doc, "damaged");
+	eng->shards_error = json_string_value(json_object_get(doc, "shards_error"));
+	json_array_foreach(json_object_get(doc, "shards"), i, shard)
+		f->shards[f->shard_nr++] = (struct status_shard){.engine = eng,
+								 .pool = db_str(shard, "pool"),
+								 .error = db_str(shard, "error"),
+								 .damage = db_str(shard, "damage"),
+								 .target = (uint32_t)db_int(shard, "target")};
 	json_array_foreach(json_object_get(doc, "disks"), i, disk)
 		f->disks[f->disk_nr++] = (struct status_disk){.engine = eng,
 							      .path = db_str(disk, "path"),
@@ -336,6 +349,7 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 	struct status_pool pool = {.label = record->label[0] != '\0' ? record->label : record->uuid,
 				   .uuid = record->uuid,
 				   .ranks = record->ranks,
+				   .scrub = db_str(doc, "scrub"),
 				   .rank_target_nr =
 					   (uint32_t)(db_int(doc, "total_targets") / MAX_OF(db_int(doc, "total_engines"), 1u)),
 				   .survives = read_survival(json_object_get(doc, "survives")),
@@ -387,6 +401,8 @@ evaluate_responses(struct check *c)
 			read_engine(f, &f->hosts[i], (uint32_t)k, item);
 	for (i = 0; i < f->host_nr; i++)
 		read_links(c, i);
+	for (i = 0; i < f->engine_nr; i++)
+		f->engines[i].is_removed = ms_db_rank_is_removed(c->db, f->engines[i].rank);
 	for (i = 0; i < c->db->pools.n; i++)
 		read_pool(f, &c->db->pools.v[i], &c->calls[f->host_nr + i]);
 	f->now_s = status_now_ms() / 1000;
@@ -396,10 +412,10 @@ evaluate_responses(struct check *c)
 }
 
 json_t *
-status_check_system(struct server *srv)
+status_check_system(struct server *srv, bool probe)
 {
 	static const struct ms_db no_db;
-	struct check c = {.srv = srv, .facts.system = srv->cfg->name};
+	struct check              c = {.srv = srv, .probe = probe, .facts.system = srv->cfg->name};
 	uint64_t     elected_ns = plat_now_ns() + ELECTION_NS;
 	json_t      *report = NULL;
 	size_t       host_max;
@@ -423,6 +439,7 @@ status_check_system(struct server *srv)
 	free(c.facts.hosts);
 	free(c.facts.engines);
 	free(c.facts.disks);
+	free(c.facts.shards);
 	free(c.facts.links);
 	for (size_t i = 0; i < c.facts.pool_nr; i++)
 		free((void *)c.facts.pools[i].disabled.v);

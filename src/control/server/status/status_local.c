@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The facts that one server contributes to a health check. These methods only read, and send no request to a data disk. */
+/** The facts that one server contributes to a health check. Only a request with "probe" touches the data disks. */
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +35,7 @@ method_status_roster(struct server *srv, json_t *req, struct answer *a)
 	a->response = json_pack("{s:s, s:s, s:b, s:I, s:O*, s:O*}", "uuid", db_str(doc, "uuid"), "addr", srv->addr, "leads", leads,
 				"map_version", (json_int_t)db_int(doc, "map_version"), "members", json_object_get(doc, "members"),
 				"pools", json_object_get(doc, "pools"));
+	json_object_set(a->response, "removed", json_object_get(doc, "removed"));
 	json_decref(doc);
 	return 0;
 }
@@ -88,6 +89,36 @@ disks_json(struct server_engine *eng)
 	return disks;
 }
 
+/** Adds "shards", or "shards_error" if the engine does not answer in time. */
+static void
+add_shard_faults(struct server_engine *eng, bool probe, json_t *doc)
+{
+	Mgmt__ShardHealthReq   req = MGMT__SHARD_HEALTH_REQ__INIT;
+	Mgmt__ShardHealthResp *resp = NULL;
+	json_t                *faults = json_array();
+	int                    rc;
+
+	req.probe = probe;
+	rc = server_engine_call(eng, DRPC_METHOD_MGMT_SHARD_HEALTH, &req.base, &mgmt__shard_health_resp__descriptor,
+				MAX_OF(ENGINES_TIMEOUT_S / eng->srv->cfg->engines_count, 2u), (ProtobufCMessage **)&resp);
+	if (rc == 0) {
+		rc = resp->status;
+		for (size_t i = 0; i < resp->n_faults; i++) {
+			const Mgmt__ShardFault *fault = resp->faults[i];
+
+			json_array_append_new(faults, json_pack("{s:s, s:s, s:s, s:I}", "pool", fault->uuid, "error",
+								d_errdesc(fault->status), "damage", fault->damage, "target",
+								(json_int_t)fault->target));
+		}
+		mgmt__shard_health_resp__free_unpacked(resp, NULL);
+	}
+	if (rc != 0)
+		json_object_set_new(doc, "shards_error", json_string(d_errdesc(rc)));
+	if (probe && json_array_size(faults) > 0) /* The probe may have made a disk faulty. */
+		json_object_set_new(doc, "disks", disks_json(eng));
+	json_object_set_new(doc, "shards", faults);
+}
+
 static int
 add_metric(const struct d_tm_visit *visit, void *arg)
 {
@@ -104,7 +135,7 @@ add_metric(const struct d_tm_visit *visit, void *arg)
 }
 
 static json_t *
-engine_json(struct server_engine *eng)
+engine_json(struct server_engine *eng, bool probe)
 {
 	enum status_process process;
 	struct d_tm        *tm;
@@ -117,6 +148,8 @@ engine_json(struct server_engine *eng)
 	pthread_mutex_unlock(&eng->srv->lock);
 	if (process == STATUS_PROCESS_SERVING && json_object_set_new(doc, "disks", disks_json(eng)) != 0)
 		process = STATUS_PROCESS_HUNG;
+	if (process == STATUS_PROCESS_SERVING)
+		add_shard_faults(eng, probe, doc);
 	json_object_set_new(doc, "process", json_integer(process));
 	d_tm_engine_name(eng->srv->cfg->socket_dir, eng->idx, name, sizeof(name));
 	if (process == STATUS_PROCESS_SERVING && d_tm_open(name, &tm) == 0) {
@@ -162,7 +195,8 @@ method_status_host(struct server *srv, json_t *req, struct answer *a)
 	json_object_set_new(host, "name", json_string(name));
 	json_object_set_new(host, "closed_ports", status_closed_ports(json_object_get(req, "peers")));
 	for (uint32_t i = 0; i < srv->cfg->engines_count; i++) {
-		json_array_append_new(json_object_get(host, "engines"), engine_json(&srv->engines[i]));
+		json_array_append_new(json_object_get(host, "engines"),
+				      engine_json(&srv->engines[i], json_is_true(json_object_get(req, "probe"))));
 		add_dir_if_full(host, server_ram_tier(srv->engines[i].cfg)->scm_mount);
 	}
 	add_dir_if_full(host, server_db_dir(srv->cfg));
@@ -209,7 +243,8 @@ method_status_pool(struct server *srv, json_t *req, struct answer *a)
 	else
 		a->response = json_incref(query.response);
 	json_array_foreach(props.response, i, prop)
-		json_object_set(a->response, db_str(prop, "name"), json_object_get(prop, "number"));
+		json_object_set(a->response, db_str(prop, "name"),
+				json_object_get(prop, json_object_get(prop, "number") != NULL ? "number" : "value"));
 	json_decref(query.response);
 	json_decref(props.response);
 	pthread_mutex_lock(&srv->lock);

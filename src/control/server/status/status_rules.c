@@ -310,6 +310,15 @@ check_process(struct verdict *v, const struct status_engine *eng, const char *na
 	}
 }
 
+static bool
+host_has_member(const struct status_facts *f, const struct status_host *host)
+{
+	for (size_t i = 0; i < f->engine_nr; i++)
+		if (f->engines[i].host == host && !f->engines[i].is_removed)
+			return true;
+	return false;
+}
+
 static void
 check_engine(struct verdict *v, const struct status_engine *eng)
 {
@@ -319,8 +328,24 @@ check_engine(struct verdict *v, const struct status_engine *eng)
 	if (eng->member == MS_MEMBER_BARRED)
 		return;
 	snprintf(name, sizeof(name), "%s %u on %s", has_rank ? "rank" : "engine", has_rank ? eng->rank : eng->idx, eng->host->name);
+	if (eng->is_removed) {
+		if (!host_has_member(v->facts, eng->host)) {
+			add_problem(v, WARNING, "rank_removed", json_string(name), "An administrator has removed %s permanently.",
+				    name);
+			add_advice(v,
+				   "Switch %s off, and take it out of `hostlist`. \"Remove a host\" in the manual says how it can "
+				   "join again.",
+				   eng->host->name);
+		}
+		return;
+	}
 	if (!engine_serves(v->facts, eng))
 		check_process(v, eng, name);
+	if (eng->shards_error != NULL) {
+		add_problem(v, WARNING, "probe_incomplete", json_string(name), "The test of the pools of %s has not finished (%s).",
+			    name, eng->shards_error);
+		add_advice(v, "A disk is overloaded or hangs. Run `dmg status` again in a minute.");
+	}
 	if (eng->damaged_nr == 0)
 		return;
 	add_problem(v, CRITICAL, "blocks_corrupt", json_string(name), "Corrupt blocks of %s are not repaired: %llu in all.", name,
@@ -486,8 +511,41 @@ check_data(struct verdict *v, const struct status_pool *pool)
 }
 
 static void
+check_shard(struct verdict *v, const struct status_pool *pool, const struct status_shard *shard)
+{
+	const struct status_engine *eng = shard->engine;
+	json_t                     *subject = json_sprintf("%s on rank %u", pool->label, eng->rank);
+
+	if (shard->damage[0] != '\0') {
+		add_problem(v, CRITICAL, "shard_damaged", subject,
+			    "The metadata of pool %s on target %u of rank %u on %s is damaged.", pool->label, shard->target,
+			    eng->rank, eng->host->name);
+		add_advice(v, "%s.", shard->damage);
+		return;
+	}
+	add_problem(v, CRITICAL, "probe_failed", subject, "Pool %s fails a test write or read on rank %u on %s (%s).", pool->label,
+		    eng->rank, eng->host->name, shard->error);
+	add_advice(v, "The log of that engine names the disk. Run `dmg -l %s storage replace disk NEW_DISK --old DISK --force`.",
+		   eng->host->addr);
+}
+
+/** Such a rank may have the newest replica of the service, so it has to start before any recovery. */
+static bool
+has_stopped_rank(const struct status_facts *f, const struct status_pool *pool)
+{
+	for (const struct status_engine *eng = f->engines; eng < f->engines + f->engine_nr; eng++)
+		if (ms_ranks_have(pool->ranks, eng->rank) &&
+		    (eng->process == STATUS_PROCESS_STOPPED || eng->process == STATUS_PROCESS_STARTING))
+			return true;
+	return false;
+}
+
+static void
 check_pool(struct verdict *v, const struct status_pool *pool)
 {
+	for (size_t i = 0; i < v->facts->shard_nr; i++)
+		if (strcmp(v->facts->shards[i].pool, pool->uuid) == 0)
+			check_shard(v, pool, &v->facts->shards[i]);
 	if (pool->reply == STATUS_REPLIED) {
 		check_data(v, pool);
 		check_space(v, pool);
@@ -497,8 +555,9 @@ check_pool(struct verdict *v, const struct status_pool *pool)
 			    pool->label, pool->error);
 		add_advice(v, "Solve the problems of hosts, engines and disks first. A failover can take half a minute.");
 		(void)status_advise_ranks(v, pool);
-		add_advice(v, "If most replicas of its service are lost permanently, run `dmg pool recover-service %s`.",
-			   pool->label);
+		if (!has_stopped_rank(v->facts, pool))
+			add_advice(v, "If most replicas of its service are lost permanently, run `dmg pool recover-service %s`.",
+				   pool->label);
 	}
 }
 
@@ -532,6 +591,8 @@ pool_json(const struct status_pool *pool)
 						      file_bytes(pool, space.size), "available_bytes",
 						      file_bytes(pool, meta_pct < 100 ? space.free : 0), "used_percent",
 						      (int)MAX_OF(meta_pct, tier_used_pct(pool, &pool->bulk))));
+	if (pool->reply == STATUS_REPLIED && pool->scrub != NULL && pool->scrub[0] != '\0')
+		json_object_set_new(doc, "scrubs", json_boolean(strcmp(pool->scrub, "off") != 0));
 	if (pool->reply == STATUS_REPLIED && pool->survives.text != NULL)
 		json_object_set_new(doc, "survives", json_integer(pool->survives.now));
 	return doc;
@@ -549,7 +610,7 @@ counts_json(const struct status_facts *f)
 		host_ok_nr += f->hosts[i].reply == STATUS_REPLIED || f->hosts[i].reply == STATUS_OUTDATED;
 	}
 	for (size_t i = 0; i < f->engine_nr; i++) {
-		engine_nr += f->engines[i].member != MS_MEMBER_BARRED;
+		engine_nr += f->engines[i].member != MS_MEMBER_BARRED && !f->engines[i].is_removed;
 		engine_ok_nr += engine_serves(f, &f->engines[i]);
 	}
 	for (size_t i = 0; i < f->disk_nr; i++) {

@@ -54,7 +54,18 @@ struct status_engine {
 	enum status_process       process;
 	const char               *error;      /**< of STATUS_PROCESS_FAILED */
 	uint64_t                  damaged_nr; /**< corrupt blocks that are not repaired */
+	bool                      is_removed; /**< from the system, permanently */
 	uint32_t                  target_nr;
+	const char               *shards_error; /**< why it has not reported on its shards, or NULL */
+};
+
+/** A pool whose part on one engine does not work. */
+struct status_shard {
+	const struct status_engine *engine;
+	const char                 *pool; /**< its UUID */
+	const char *damage; /**< what has become of @target, whose metadata is damaged. If empty, a probe has failed with @error. */
+	const char *error;
+	uint32_t    target;
 };
 
 struct status_disk {
@@ -106,6 +117,7 @@ struct status_pool {
 
 	struct ms_ranks        disabled; /**< ranks with a target that is out of service */
 	uint32_t               rank_target_nr;
+	const char            *scrub; /**< the value of that property; NULL or empty: not known */
 	struct status_survival survives;
 };
 
@@ -119,6 +131,8 @@ struct status_facts {
 	struct status_link       *links;
 	struct status_pool       *pools;
 	size_t                    host_nr, engine_nr, disk_nr, link_nr, pool_nr;
+	struct status_shard      *shards;
+	size_t                    shard_nr;
 };
 
 /** Returns the response of system/status, as docs/reference/management-api.md describes it. NULL: no memory. */
