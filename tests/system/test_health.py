@@ -273,6 +273,7 @@ def test_metadata_larger_than_memory():
     with Cluster(disk='1GiB') as c:
         c.up()
         refuses(c.dmg('pool', 'create', 'tank', '--scm-size', '900TB', '--nvme-size', '10MB'), 'kept in memory', '--scm-size')
+        refuses(c.dmg('pool', 'create', 'tank', '-z', '1PB'), 'No space', 'the largest pool that fits')
 
 
 def test_another_system_than_is_named():

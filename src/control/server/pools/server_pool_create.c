@@ -17,6 +17,7 @@
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/pools/server_pool_call.h"
+#include "control/server/pools/server_pool_room.h"
 #include "control/server/pools/server_pool_service.h"
 #include "control/server/sysdb/server_sysprop.h"
 #include "drpc/drpc_modules.h"
@@ -167,56 +168,6 @@ choose_svc(struct server *srv, const json_t *req, struct create *c, struct answe
 	return 0;
 }
 
-/** The hosts of the pool's ranks: {addr: true}. */
-static json_t *
-hosts_of(struct server *srv, const struct rank_array *ranks)
-{
-	json_t *hosts = json_object();
-	size_t  i;
-
-	pthread_mutex_lock(&srv->lock);
-	for (i = 0; i < ranks->n; i++)
-		json_object_set_new(hosts, ms_db_addr_of(srv->db->now, ranks->v[i]), json_true());
-	pthread_mutex_unlock(&srv->lock);
-	return hosts;
-}
-
-/** The largest pool that fits on each of the ranks: bytes of one. */
-static int
-largest(struct server *srv, const struct create *c, double meta_percent, uint64_t *ret_meta, uint64_t *ret_data, struct answer *a)
-{
-	json_t     *hosts = hosts_of(srv, &c->ranks), *req = json_pack("{s:f}", "meta_percent", meta_percent), *value, *eng;
-	uint64_t    meta = UINT64_MAX, data = UINT64_MAX;
-	const char *addr;
-	size_t      i;
-	int         rc = 0;
-
-	json_object_foreach(hosts, addr, value) {
-		struct answer one = {0};
-
-		rc = server_host_call(srv, addr, "host/pool-room", req, &one);
-		if (rc != 0) {
-			answer_fail(a, rc, "%s did not report its free space: %s", addr, one.error);
-			break;
-		}
-		json_array_foreach(json_object_get(one.response, "engines"), i, eng) {
-			if (is_in(&c->ranks, (uint32_t)db_int(eng, "rank")) &&
-			    db_int(eng, "meta_bytes") + db_int(eng, "data_bytes") < meta + data) {
-				meta = db_int(eng, "meta_bytes");
-				data = db_int(eng, "data_bytes");
-			}
-		}
-		json_decref(one.response);
-	}
-	json_decref(hosts);
-	json_decref(req);
-	if (rc == 0 && meta == UINT64_MAX)
-		rc = answer_fail(a, -DER_UNREACH, "no rank reported its free space; see `dmg system query`");
-	*ret_meta = meta;
-	*ret_data = data;
-	return rc;
-}
-
 static double
 meta_percent_of(const json_t *req)
 {
@@ -230,7 +181,8 @@ choose_sizes(struct server *srv, const json_t *req, struct create *c, struct ans
 {
 	const json_t *tiers = json_object_get(req, "tier_bytes");
 	double        meta_pct = meta_percent_of(req), pct = json_number_value(json_object_get(req, "total_percent"));
-	uint64_t      total = db_int(req, "total_bytes") / c->ranks.n, meta, data;
+	uint64_t             total = db_int(req, "total_bytes") / c->ranks.n;
+	struct ms_pool_bytes room;
 	int           rc;
 
 	if (json_array_size(tiers) > 0) {
@@ -238,14 +190,14 @@ choose_sizes(struct server *srv, const json_t *req, struct create *c, struct ans
 		c->msg.data_bytes = (uint64_t)json_integer_value(json_array_get(tiers, 1));
 	} else {
 		if (pct > 0) {
-			rc = largest(srv, c, meta_pct, &meta, &data, a);
+			rc = pool_room_of(srv, pool_ranks_view(&c->ranks), meta_pct, &room, a);
 			if (rc != 0)
 				return rc;
-			if (meta + data == 0)
+			if (room.meta + room.data == 0)
 				return answer_fail(a, -DER_NOSPACE,
 						   "one of the ranks has no space for another pool; see `dmg storage query usage "
 						   "--show-usable`");
-			total = (uint64_t)((double)(meta + data) * pct / 100);
+			total = (uint64_t)((double)(room.meta + room.data) * pct / 100);
 		}
 		c->msg.meta_bytes = (uint64_t)((double)total * meta_pct / 100);
 		c->msg.data_bytes = total - c->msg.meta_bytes;
@@ -255,22 +207,27 @@ choose_sizes(struct server *srv, const json_t *req, struct create *c, struct ans
 	return 0;
 }
 
-/** Why there was no space, in figures. */
-static void
+/** Why there was no space, in figures. Returns the error to report, because the engines test their memory before their disks. */
+static int
 explain_space(struct server *srv, const json_t *req, const struct create *c, int rc, char *buf, size_t bytes)
 {
 	struct answer a = {0};
-	uint64_t      meta, data;
-	char          text[32];
+	struct ms_pool_bytes room = {0};
+	char                 text[32];
+	bool                 has_figures = (rc == -DER_NOSPACE || rc == -DER_NOMEM) &&
+			   pool_room_of(srv, pool_ranks_view(&c->ranks), meta_percent_of(req), &room, &a) == 0;
 
 	buf[0] = '\0';
-	if (rc == -DER_NOSPACE && largest(srv, c, meta_percent_of(req), &meta, &data, &a) == 0)
+	if (has_figures && db_int(req, "total_bytes") / c->ranks.n > room.meta + room.data)
+		rc = -DER_NOSPACE;
+	if (has_figures && rc == -DER_NOSPACE)
 		snprintf(buf, bytes, "; the largest pool that fits has %s (-z 100%%)",
-			 text_bytes((meta + data) * c->ranks.n, text, sizeof(text)));
+			 text_bytes((room.meta + room.data) * c->ranks.n, text, sizeof(text)));
 	if (rc == -DER_NOMEM)
 		snprintf(buf, bytes,
 			 "; the metadata index is kept in memory: reduce the metadata size (--scm-size, --tier-ratio), or raise "
 			 "the memory limit");
+	return rc;
 }
 
 /** "bob" becomes "bob@"; none: who runs the server. */
@@ -409,7 +366,7 @@ create_make(struct server_engine *eng, const json_t *req, struct create *c, stru
 	if (rc == 0)
 		rc = resp->status;
 	if (rc != 0) {
-		explain_space(eng->srv, req, c, rc, why, sizeof(why));
+		rc = explain_space(eng->srv, req, c, rc, why, sizeof(why));
 		answer_fail(a, rc, "pool %s cannot be created: %s%s%s%s", c->msg.label, d_errdesc(rc),
 			    resp && resp->message[0] ? "; " : "", resp ? resp->message : "", why);
 	} else {
