@@ -217,6 +217,7 @@ lock_fd(struct bio_dev *dev)
 static void
 dev_free(struct bio_dev *dev)
 {
+	bio_patrol_end(dev);
 	if (dev->fd >= 0)
 		close(dev->fd);
 	if (dev->ram_owned)
@@ -502,6 +503,22 @@ bio_dev_open(const struct bio_dev_attr *attr, struct bio_dev **ret_dev)
 		dev_free(dev);
 		return rc;
 	}
+	*ret_dev = dev;
+	return 0;
+}
+
+int
+bio_dev_open_absent(const struct bio_dev_attr *attr, const unsigned char owner[16], struct bio_dev **ret_dev)
+{
+	struct bio_dev *dev;
+	int             rc = dev_new(attr, &dev);
+
+	if (rc != 0)
+		return rc;
+	memcpy(dev->uuid, attr->uuid, sizeof(dev->uuid));
+	memcpy(dev->system_uuid, owner, sizeof(dev->system_uuid));
+	dev->cluster_nr = BIO_FIRST_CLUSTER;
+	dev->fault = BIO_FAULT_ABSENT;
 	*ret_dev = dev;
 	return 0;
 }

@@ -2,6 +2,8 @@
 /** The health of a device: its counters, and the errors that make it faulty. bio_timeout.c notices a device that hangs. */
 #define D_LOGFAC LOG_FAC_BIO
 
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
 
@@ -16,6 +18,9 @@ bio_fault_text(enum bio_fault fault)
 		[BIO_FAULT_ERRORS] = "too many requests failed",
 		[BIO_FAULT_CSUMS] = "too many blocks did not match their checksums",
 		[BIO_FAULT_HUNG] = "it does not answer",
+		[BIO_FAULT_DELETED] = "its file was deleted",
+		[BIO_FAULT_DEAD] = "it has lost its capacity, or cannot be read",
+		[BIO_FAULT_ABSENT] = "it was missing or unreadable when the engine started",
 	};
 
 	return texts[fault];
@@ -38,7 +43,7 @@ bio_dev_refuses(const struct bio_dev *dev, enum bio_op op)
 {
 	enum bio_fault fault = bio_dev_fault(dev);
 
-	return fault != BIO_FAULT_NONE && (op != BIO_OP_READ || fault > BIO_FAULT_FULL);
+	return fault != BIO_FAULT_NONE && (op != BIO_OP_READ || (fault > BIO_FAULT_FULL && fault != BIO_FAULT_DELETED));
 }
 
 /** A later cause in the enum replaces an earlier one, but only the first is reported. */
@@ -55,7 +60,7 @@ bio_dev_fail(struct bio_dev *dev, enum bio_fault fault)
 		return;
 	D_CRIT("%s: the device is faulty, because %s (%lu failed requests, %lu checksum errors). Pools continue without the "
 	       "targets on this device, where they can. Remove the cause and restart the engine, or put another device in "
-	       "its place with `dmg storage replace nvme`\n",
+	       "its place with `dmg storage replace disk`\n",
 	       dev->name, bio_fault_text(fault), __atomic_load_n(&dev->health.err_nr, __ATOMIC_RELAXED),
 	       __atomic_load_n(&dev->health.csum_err_nr, __ATOMIC_RELAXED));
 	if (dev->faulty_fn != NULL)
@@ -68,13 +73,24 @@ bio_dev_set_faulty(struct bio_dev *dev)
 	bio_dev_fail(dev, BIO_FAULT_ASKED);
 }
 
+/** Linux also answers ENOSPC to a write beyond the end of a disk, and a dead disk often has a capacity of zero. */
+static enum bio_fault
+fault_of_no_space(const struct bio_dev *dev)
+{
+	uint64_t bytes = 0;
+
+	if (dev->kind == BIO_KDEV && (ioctl(dev->fd, BLKGETSIZE64, &bytes) != 0 || bytes < dev->size_bytes))
+		return BIO_FAULT_DEAD;
+	return BIO_FAULT_FULL;
+}
+
 int
 bio_dev_note_error(struct bio_dev *dev, enum bio_op op, int rc)
 {
 	uint64_t nr = __atomic_add_fetch(&dev->health.err_nr, 1, __ATOMIC_RELAXED);
 
 	if (op != BIO_OP_READ && dev->write_errors_forbidden && rc != -DER_NOMEM) { /* callers retry after NOMEM */
-		bio_dev_fail(dev, rc == -DER_NOSPACE ? BIO_FAULT_FULL : BIO_FAULT_WRITE);
+		bio_dev_fail(dev, rc == -DER_NOSPACE ? fault_of_no_space(dev) : BIO_FAULT_WRITE);
 		rc = -DER_IO; /* NOSPACE would tell the client that the pool is full, and it would not retry */
 	}
 	if (dev->err_limit != 0 && nr >= dev->err_limit)

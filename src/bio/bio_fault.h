@@ -10,10 +10,13 @@ enum bio_fault {
 	BIO_FAULT_WRITE, /**< a write or a flush failed */
 	BIO_FAULT_FULL,  /**< the same, because the file system or the thin volume under the device is full */
 	/* After these, it refuses every request. */
-	BIO_FAULT_ASKED,  /**< bio_dev_set_faulty() */
-	BIO_FAULT_ERRORS, /**< bio_dev_set_err_limit() */
-	BIO_FAULT_CSUMS,  /**< bio_dev_set_csum_limit() */
-	BIO_FAULT_HUNG,   /**< bio_dev_set_time_limit() */
+	BIO_FAULT_ASKED,   /**< bio_dev_set_faulty() */
+	BIO_FAULT_ERRORS,  /**< bio_dev_set_err_limit() */
+	BIO_FAULT_CSUMS,   /**< bio_dev_set_csum_limit() */
+	BIO_FAULT_HUNG,    /**< bio_dev_set_time_limit() */
+	BIO_FAULT_DELETED, /**< its file has no name any more; as an exception, it still serves reads */
+	BIO_FAULT_DEAD,    /**< it has lost its capacity, or neither of its superblocks can be read */
+	BIO_FAULT_ABSENT,  /**< bio_dev_open_absent() */
 };
 
 enum bio_fault bio_dev_fault(const struct bio_dev *dev);
@@ -38,3 +41,12 @@ struct bio_latency bio_dev_latency(const struct bio_dev *dev);
  * It runs on the scheduler and must not yield. NULL removes it.
  */
 void bio_blob_set_stuck_fn(struct bio_blob *blob, void (*fn)(void *arg, const struct bio_blob *blob), void *arg);
+
+/** Makes a faulty device without space or blobs, which stands for the disk @attr->uuid. Errors: NOMEM */
+int bio_dev_open_absent(const struct bio_dev_attr *attr, const unsigned char owner[16], struct bio_dev **ret_dev) MUST_CHECK;
+/** Tests a device with a time limit, which may be idle. One thread calls this every @period_s. It does not block. */
+void bio_dev_patrol(struct bio_dev *dev, uint32_t period_s);
+/** Does the kernel keep a request that bio_dev_abandon() cannot end? A read may still fill its buffer at any time. */
+bool bio_dev_is_pinned(const struct bio_dev *dev);
+/** Gives up the content of a faulty device. Its stuck writes and flushes fail, and may later write any bytes. */
+void bio_dev_abandon(struct bio_dev *dev);

@@ -28,3 +28,8 @@ int bio_blob_extend(struct bio_dev *dev, const struct bio_blob_id *id, uint64_t 
 int bio_blob_set_role(struct bio_dev *dev, const struct bio_blob_id *id, uint32_t role) MUST_CHECK;
 /** Destroys the unfinished successors, and lets the finished ones replace their blobs. After an error, no blob may be written. */
 int bio_successors_settle(struct bio_dev *const *devs, uint32_t dev_nr) MUST_CHECK;
+/**
+ * The same for an engine that may run without some of its disks. A blob that still exists wins, because it may have been written
+ * while its successor was away. Without @has_all, no successor is promoted, because its blob may be on an absent disk.
+ */
+int bio_successors_recover(struct bio_dev *const *devs, uint32_t dev_nr, bool has_all) MUST_CHECK;

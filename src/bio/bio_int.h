@@ -38,6 +38,11 @@ struct bio_dev {
 	enum bio_fault        fault;  /**< atomic */
 	void (*faulty_fn)(void *arg); /**< NULL: nobody wants to know */
 	void *faulty_arg;
+
+	struct timed_read *patrol; /**< bio_timeout.c, as the rest; NULL: none is under way */
+	uint32_t           patrol_age_s;
+	uint32_t           pin_nr;       /**< atomic; stuck requests that cannot be abandoned */
+	bool               is_abandoned; /**< atomic */
 };
 
 /** Blocking I/O on the device, for superblock and table. Memory and offsets are block aligned. */
@@ -92,7 +97,7 @@ struct bio_seg {
 struct bio_io {
 	d_list_t       link; /**< on the context's free, backlog or done list */
 	struct bio_ctx *ctx;
-	struct bio_blob *blob;
+	struct bio_blob *blob; /**< NULL: the request was abandoned, and only the kernel still has it */
 	enum bio_op    op;
 	bool           flush;    /**< a flush is still to be done */
 	bool           flushes;  /**< one was asked for */
@@ -103,6 +108,7 @@ struct bio_io {
 	uint64_t         start_ns;   /**< likewise */
 	uint32_t         age_s;      /**< since the device last answered it */
 	bool             on_thread;  /**< atomic; a helper thread is doing it */
+	bool             pins;       /**< it counts in the pin_nr of its device */
 	int            rc;
 	bio_cb_t       cb;
 	void          *arg;
@@ -183,6 +189,7 @@ bool bio_dev_refuses(const struct bio_dev *dev, enum bio_op op);
 /** Count a request that failed with @rc, which may make the device faulty. Returns the error for the caller. */
 int  bio_dev_note_error(struct bio_dev *dev, enum bio_op op, int rc) MUST_CHECK;
 void bio_timeout_init(struct bio_ctx *ctx);
+void bio_patrol_end(struct bio_dev *dev);
 /** Watch a request of a device with a time limit, until it leaves timed_ios. */
 void bio_timeout_start(struct bio_io *io);
 /** The request is complete. It may or may not have been watched. */

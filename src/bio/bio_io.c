@@ -369,6 +369,7 @@ io_create(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const
 	io->retry_nr = 0;
 	io->rc       = 0;
 	io->on_thread = false;
+	io->pins = false;
 	seg_nr       = count_segs(blob, off, total);
 	io->segs     = io->seg_inline;
 	io->iov      = io->iov_inline;
@@ -501,6 +502,10 @@ bio_io_advance(struct bio_io *io)
 {
 	struct bio_ctx *ctx = io->ctx;
 
+	if (UNLIKELY(io->blob == NULL)) {
+		io_put(io);
+		return;
+	}
 	bio_io_check_invariants(io);
 	io->age_s = 0;
 	if (UNLIKELY(io->retry_nr > 0))

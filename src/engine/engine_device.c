@@ -12,6 +12,7 @@
 #include "base/text_parse.h"
 #include "bio/bio_fault.h"
 #include "bio/bio_grow.h"
+#include "engine/engine_absent.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
 #include "platform/platform.h"
@@ -98,6 +99,39 @@ limits_set(struct engine_dev *dev, const struct engine_bdev *bdev)
 	}
 }
 
+static void
+report_faulty(struct engine *eng, const struct engine_dev *dev)
+{
+	uuid_t uuid;
+
+	bio_dev_uuid(dev->dev, uuid);
+	dss_ras(eng,
+		&(struct dss_ras){
+			.id = "device_set_faulty", .sev = DSS_RAS_ERROR, .state_change = true, .of_rank = true, .hwid = uuid},
+		"device %s is faulty: %s", bio_dev_name(dev->dev), bio_fault_text(bio_dev_fault(dev->dev)));
+}
+
+static bool
+is_absent(const struct engine_dev *dev)
+{
+	return dev->state == ENGINE_DEV_ABSENT || dev->state == ENGINE_DEV_UNNAMED;
+}
+
+void
+engine_devs_report(struct engine *eng)
+{
+	for (uint32_t i = 0; i < eng->dev_nr; i++)
+		if (is_absent(&eng->devs[i]))
+			report_faulty(eng, &eng->devs[i]);
+}
+
+/** Without daos_server there are no other engines that could take over. */
+static uint32_t
+time_limit_s(const struct engine *eng)
+{
+	return eng->drpc_dir[0] != '\0' ? text_period_of_env("DAOS_BDEV_TIMEOUT", UINT32_MAX, ENGINE_IO_TIMEOUT_S) : 0;
+}
+
 /** @arg: its place in eng->devs. Whoever notices may be any xstream. */
 static void
 dev_failed(void *arg)
@@ -105,13 +139,8 @@ dev_failed(void *arg)
 	struct engine_dev  *dev = arg;
 	struct engine      *eng = dev->eng;
 	dss_dev_failed_fn_t fn = eng->dev_failed_fn;
-	uuid_t              uuid;
 
-	bio_dev_uuid(dev->dev, uuid);
-	dss_ras(eng,
-		&(struct dss_ras){
-			.id = "device_set_faulty", .sev = DSS_RAS_ERROR, .state_change = true, .of_rank = true, .hwid = uuid},
-		"device %s is faulty: %s", bio_dev_name(dev->dev), bio_fault_text(bio_dev_fault(dev->dev)));
+	report_faulty(eng, dev);
 	if (fn != NULL)
 		fn(eng, (uint32_t)(dev - eng->devs));
 }
@@ -125,9 +154,7 @@ engine_dev_watch(struct engine_dev *dev)
 	if (dev->never_faulty)
 		return;
 	bio_dev_forbid_write_errors(dev->dev);
-	/* Without daos_server there are no other engines that could take over. */
-	if (dev->eng->drpc_dir[0] != '\0')
-		bio_dev_set_time_limit(dev->dev, text_period_of_env("DAOS_BDEV_TIMEOUT", UINT32_MAX, ENGINE_IO_TIMEOUT_S));
+	bio_dev_set_time_limit(dev->dev, time_limit_s(dev->eng));
 }
 
 static int
@@ -179,21 +206,80 @@ dev_take(struct engine *eng, const struct engine_bdev *entry, const struct bio_d
 	return dev->configured != NULL ? 0 : -DER_NOMEM;
 }
 
+/** The same for a device that is absent or removed. @entry may be NULL. */
+static int
+dev_take_absent(struct engine *eng, const uuid_t owner, const struct engine_bdev *entry, const struct engine_found *found)
+{
+	struct engine_dev  *dev = &eng->devs[eng->dev_nr];
+	struct bio_dev_attr attr = found->attr;
+	uuid_t              made_up;
+	int                 rc;
+
+	dev->state = uuid_is_null(found->uuid) ? ENGINE_DEV_UNNAMED : ENGINE_DEV_ABSENT;
+	plat_uuid_generate(made_up);
+	attr.uuid = dev->state == ENGINE_DEV_UNNAMED ? made_up : found->uuid;
+	rc = bio_dev_open_absent(&attr, owner, &dev->dev);
+	if (rc != 0)
+		return rc;
+	eng->dev_nr++;
+	if (found->result == ENGINE_FOUND_REMOVED)
+		dev->state = ENGINE_DEV_REMOVED;
+	dev->eng = eng;
+	dev->roles = dev->state == ENGINE_DEV_REMOVED ? 0 : attr.roles;
+	dev->kind = attr.kind;
+	dev->size_bytes = attr.size_bytes;
+	dev->lacks_entry = entry == NULL;
+	dev->configured = strdup(entry != NULL ? entry->attr.path : attr.path);
+	if (entry != NULL)
+		limits_set(dev, entry);
+	return dev->configured != NULL ? 0 : -DER_NOMEM;
+}
+
+/** Takes the devices that the engine had before. A disk that is broken counts as absent, unless no other one opens. */
+static int
+devs_take_listed(struct engine *eng, const struct engine_attr *attr, const struct engine_found *found, uint32_t nr)
+{
+	bool any_open = false;
+	int  rc = 0, broken_rc = 0;
+
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		if (found[i].result == ENGINE_FOUND_BLANK || found[i].result == ENGINE_FOUND_UNLISTED)
+			continue;
+		if (found[i].result == ENGINE_FOUND_KNOWN) {
+			rc = dev_take(eng, &attr->bdevs[i], &found[i].attr);
+			any_open = any_open || rc == 0;
+			if (uuid_is_null(found[i].uuid) || (rc != -DER_IO && rc != -DER_DF_INVAL && rc != -DER_NONEXIST))
+				continue;
+			broken_rc = rc;
+		}
+		rc = dev_take_absent(eng, attr->uuid, i < attr->bdev_nr ? &attr->bdevs[i] : NULL, &found[i]);
+	}
+	return rc != 0 || any_open ? rc : broken_rc;
+}
+
+/** May one of the devices before the last one have this blob too? */
+static int
+may_be_superseded(const struct bio_blob_id *id, uint64_t bytes, void *arg)
+{
+	const struct engine *eng = arg;
+
+	for (uint32_t i = 0; i + 1 < eng->dev_nr; i++)
+		if (eng->devs[i].state == ENGINE_DEV_ABSENT || bio_blob_exists(eng->devs[i].dev, id))
+			return 1;
+	return 0;
+}
+
 /**
- * A device that is not in the engine's list is empty if the engine ended between formatting it and writing the list.
- * If it holds pools, it is one that was replaced, and its data is out of date.
+ * A device that is not in the engine's list is empty if the engine ended between formatting it and writing the list. Otherwise it
+ * was away when the list was made, and may have the last copy of some data. Or it was replaced, and its shards were made again.
  */
 static int
-check_unlisted(const struct engine *eng, struct bio_dev *dev)
+check_unlisted(struct engine *eng, struct bio_dev *dev)
 {
-	struct bio_dev_space space;
-
-	bio_dev_space(dev, &space);
-	if (space.free_bytes == space.total_bytes)
+	if (bio_blob_list(dev, may_be_superseded, eng) == 0)
 		return 0;
-	D_ERROR("%s: %s was replaced or removed earlier, and holds old data of pools. Remove it from bdev_list, or erase it. If "
-		"its data is current, delete %s/devices",
-		eng->name, bio_dev_name(dev), eng->storage_path);
+	D_ERROR("%s: %s was replaced or removed earlier, and holds old data of pools. Remove it from bdev_list, or erase it",
+		eng->name, bio_dev_name(dev));
 	return -DER_EXIST;
 }
 
@@ -242,16 +328,15 @@ check_target_nr(const struct engine *eng)
 int
 engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 {
-	struct engine_found *found = calloc(attr->bdev_nr + 1, sizeof(*found));
-	int                  rc;
+	struct engine_found *found;
+	uint32_t             nr;
+	int                  rc = engine_devs_find(attr, time_limit_s(eng), &found, &nr);
 
-	eng->devs = calloc(attr->bdev_nr + 1, sizeof(eng->devs[0]));
-	rc = found == NULL || eng->devs == NULL ? -DER_NOMEM : engine_devs_find(attr, found);
-	for (uint32_t i = 0; i < attr->bdev_nr && rc == 0; i++)
-		if (found[i].result == ENGINE_FOUND_KNOWN)
-			rc = dev_take(eng, &attr->bdevs[i], &found[i].attr);
+	eng->devs = calloc(nr + 1, sizeof(eng->devs[0]));
+	if (rc == 0)
+		rc = eng->devs == NULL ? -DER_NOMEM : devs_take_listed(eng, attr, found, nr);
 	for (uint32_t i = 0; i < attr->bdev_nr && rc == 0; i++) /* only when all others are open */
-		if (found[i].result != ENGINE_FOUND_KNOWN)
+		if (found[i].result == ENGINE_FOUND_BLANK || found[i].result == ENGINE_FOUND_UNLISTED)
 			rc = dev_add(eng, attr->uuid, &attr->bdevs[i], &found[i]);
 	free(found);
 	if (rc == 0)
@@ -260,7 +345,7 @@ engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 		rc = check_target_nr(eng);
 	if (rc == 0)
 		rc = roles_collect(eng);
-	return rc != 0 ? rc : bio_successors_settle(eng->all.devs, eng->all.nr);
+	return rc != 0 ? rc : bio_successors_recover(eng->all.devs, eng->all.nr, dss_absent_dev_nr(eng) == 0);
 }
 
 void
@@ -286,10 +371,14 @@ engine_devs_close(struct engine *eng)
 static struct bio_dev *
 role_dev(const struct engine_role *role, uint32_t tgt)
 {
+	uint32_t at = tgt == BIO_TGT_SYS ? 0 : tgt;
+
 	if (role->nr == 0)
 		return NULL;
 	D_ASSERT(tgt == BIO_TGT_SYS || tgt < ENGINE_TGT_MAX);
-	return role->devs[tgt == BIO_TGT_SYS ? 0 : tgt % role->nr];
+	for (uint32_t i = 0; i < role->nr && bio_dev_fault(role->devs[at % role->nr]) == BIO_FAULT_ABSENT; i++)
+		at++;
+	return role->devs[at % role->nr];
 }
 
 void
@@ -310,6 +399,28 @@ dss_dev_failed_set(struct engine *eng, dss_dev_failed_fn_t fn)
 	eng->dev_failed_fn = fn;
 }
 
+uint32_t
+dss_absent_dev_nr(const struct engine *eng)
+{
+	uint32_t nr = 0;
+
+	for (uint32_t i = 0; i < eng->dev_nr; i++)
+		nr += is_absent(&eng->devs[i]);
+	return nr;
+}
+
+bool
+dss_has_blob(const struct engine *eng, const uuid_t pool, uint32_t tgt, uint32_t role)
+{
+	struct bio_blob_id id = {.tgt = tgt, .role = role};
+
+	uuid_copy(id.pool, pool);
+	for (uint32_t i = 0; i < eng->dev_nr; i++)
+		if (bio_blob_exists(eng->devs[i].dev, &id))
+			return true;
+	return false;
+}
+
 bool
 dss_dev_serves(const struct engine *eng, uint32_t idx, const uuid_t pool, uint32_t tgt)
 {
@@ -321,6 +432,10 @@ dss_dev_serves(const struct engine *eng, uint32_t idx, const uuid_t pool, uint32
 	for (size_t i = 0; i < ARRAY_NR(roles); i++) {
 		id.role = roles[i];
 		if (bio_blob_exists(eng->devs[idx].dev, &id))
+			return true;
+		/* Not every shard has a blob for data, so only opening the shard tells whether that one is missing. */
+		if (is_absent(&eng->devs[idx]) && (eng->devs[idx].roles & id.role & ~BIO_ROLE_DATA) != 0 &&
+		    !dss_has_blob(eng, pool, tgt, id.role))
 			return true;
 	}
 	return false;
@@ -348,8 +463,8 @@ dss_dev_info(struct engine *eng, uint32_t idx, struct dss_dev_info *ret_info)
 	bio_dev_space(eng->devs[idx].dev, &ret_info->space);
 	bio_dev_uuid(eng->devs[idx].dev, ret_info->uuid);
 	bio_dev_health(eng->devs[idx].dev, &ret_info->health);
-	ret_info->faulty = bio_dev_is_faulty(eng->devs[idx].dev);
-	ret_info->fault = bio_dev_fault(eng->devs[idx].dev);
+	ret_info->fault = eng->devs[idx].state == ENGINE_DEV_REMOVED ? BIO_FAULT_NONE : bio_dev_fault(eng->devs[idx].dev);
+	ret_info->faulty = ret_info->fault != BIO_FAULT_NONE;
 	ret_info->slow = __atomic_load_n(&eng->devs[idx].slow, __ATOMIC_RELAXED);
 	ret_info->max_io_errs = eng->devs[idx].max_io_errs;
 	ret_info->max_csum_errs = eng->devs[idx].max_csum_errs;

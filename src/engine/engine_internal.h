@@ -55,7 +55,15 @@ struct engine_module {
 
 /** Devices by role. Borrowed from engine.devs. */
 struct engine_role { struct bio_dev **devs; uint32_t nr; };
+enum engine_dev_state {
+	ENGINE_DEV_OPEN,
+	ENGINE_DEV_ABSENT,  /**< see engine_absent.h */
+	ENGINE_DEV_UNNAMED, /**< absent, and the list of devices was lost: its UUID is made up */
+	ENGINE_DEV_REMOVED,
+};
 struct engine_dev {
+	_Atomic enum engine_dev_state state;
+	bool                          lacks_entry; /**< it is absent, and bdev_list has no entry left for it */
 	struct engine  *eng;
 	struct bio_dev *dev;
 	uint32_t        roles;
@@ -122,6 +130,8 @@ struct engine {
 /* engine_device.c */
 int  engine_devs_open(struct engine *eng, const struct engine_attr *attr) MUST_CHECK;
 void engine_devs_close(struct engine *eng);
+/** Raises an event for each absent device, once the engine has its rank. */
+void engine_devs_report(struct engine *eng);
 /** Errors count, and make it faulty: when it was opened, before the first request. */
 void engine_dev_watch(struct engine_dev *dev);
 

@@ -2,6 +2,7 @@
 /**
  * The list of an engine's devices, <storage path>/devices. It has a line for each device, "UUID PATH". PATH is the entry of
  * bdev_list that the device stood for, or the device's own path if nothing existed at that entry.
+ * The line of a removed device begins with "removed ". It stays while bdev_list has that entry, which the engine then ignores.
  * The symbolic link <storage path>/devices.UUID leads to a device that has replaced another one under a new path.
  */
 #define D_LOGFAC LOG_FAC_BIO
@@ -17,6 +18,7 @@
 #include "engine/engine_internal.h"
 
 #define UUID_CHARS (UUID_STR_LEN - 1)
+#define REMOVED    "removed "
 
 static bool
 has_folder(const char *storage_path)
@@ -30,16 +32,19 @@ add_line(struct engine_known *known, char *line)
 	struct engine_known_dev *devs;
 	char                     link[PATH_MAX + UUID_STR_LEN];
 	ssize_t                  len;
+	bool                     is_removed = strncmp(line, REMOVED, strlen(REMOVED)) == 0;
 
 	line[strcspn(line, "\r\n")] = '\0';
 	if (line[0] == '\0')
 		return 0;
+	line += is_removed ? strlen(REMOVED) : 0;
 	if (strlen(line) <= UUID_CHARS || line[UUID_CHARS] != ' ')
 		return -DER_DF_INVAL;
 	devs = reallocarray(known->devs, known->nr + 1, sizeof(*devs));
 	if (devs == NULL)
 		return -DER_NOMEM;
 	known->devs = devs;
+	devs[known->nr].is_removed = is_removed;
 	line[UUID_CHARS] = '\0';
 	snprintf(devs[known->nr].path, sizeof(devs->path), "%s", line + UUID_CHARS + 1);
 	snprintf(link, sizeof(link), "%s.%s", known->file, line);
@@ -51,7 +56,7 @@ add_line(struct engine_known *known, char *line)
 int
 engine_known_read(const char *storage_path, struct engine_known *ret_known)
 {
-	char     line[UUID_STR_LEN + PATH_MAX];
+	char     line[sizeof(REMOVED) + UUID_STR_LEN + PATH_MAX];
 	uint32_t line_nr = 0;
 	int      rc = 0;
 	FILE    *f;
@@ -91,12 +96,17 @@ list_write(const struct engine *eng, const char *path)
 
 	for (uint32_t i = 0; ok && i < eng->dev_nr; i++) {
 		const struct engine_dev *dev = &eng->devs[i];
+		const char              *name = dev->configured;
 
 		if (dev->kind == BIO_RAM)
 			continue;
 		bio_dev_uuid(dev->dev, uuid);
+		if (dev->state == ENGINE_DEV_UNNAMED)
+			uuid_clear(uuid);
 		uuid_unparse_lower(uuid, text);
-		ok = fprintf(f, "%s %s\n", text, access(dev->configured, F_OK) == 0 ? dev->configured : bio_dev_name(dev->dev)) > 0;
+		if (dev->state != ENGINE_DEV_REMOVED && access(name, F_OK) != 0)
+			name = bio_dev_name(dev->dev);
+		ok = fprintf(f, "%s%s %s\n", dev->state == ENGINE_DEV_REMOVED ? REMOVED : "", text, name) > 0;
 	}
 	ok = ok && fflush(f) == 0 && fsync(fileno(f)) == 0;
 	return f != NULL && fclose(f) == 0 && ok;

@@ -6,7 +6,8 @@
 #include "engine/engine.h"
 
 struct engine_known_dev {
-	uuid_t uuid;
+	uuid_t uuid; /**< null: the device was already absent when the list was made */
+	bool   is_removed;
 	char   path[PATH_MAX];
 	char   linked[PATH_MAX]; /**< as engine_known_link() recorded it, or "" */
 };
@@ -18,7 +19,7 @@ struct engine_known {
 };
 /** Errors, which are logged: DF_INVAL the file is damaged | IO | NOMEM */
 int  engine_known_read(const char *storage_path, struct engine_known *ret_known) MUST_CHECK;
-/** Record the devices that the engine has open. */
+/** Record the devices that the engine has, with the absent and the removed ones. */
 void engine_known_write(const struct engine *eng);
 /** Records the path of a replacement that bdev_list does not name. Does nothing without @storage_path. Blocks. Errors: IO */
 int engine_known_link(const char *storage_path, const struct bio_dev *dev) MUST_CHECK;
@@ -28,13 +29,20 @@ int  engine_known_forget(const char *storage_path) MUST_CHECK;
 enum engine_find_result {
 	ENGINE_FOUND_NOTHING,
 	ENGINE_FOUND_KNOWN,    /**< one of the engine's devices */
-	ENGINE_FOUND_UNLISTED, /**< formatted for this engine, but not in its list: usable only if it holds no pool */
+	ENGINE_FOUND_UNLISTED, /**< formatted for this engine, but not in its list: it may be out of date */
 	ENGINE_FOUND_BLANK,    /**< a new one, which is to be formatted */
+	ENGINE_FOUND_ABSENT,   /**< one of the engine's devices, which no path leads to */
+	ENGINE_FOUND_REMOVED,  /**< the entry is that of a removed device */
 };
 struct engine_found {
 	enum engine_find_result result;
 	struct bio_dev_attr     attr; /**< its path points to the next member */
 	char                    path[PATH_MAX];
+	uuid_t                  uuid; /**< null: not known */
 };
-/** The device for each entry of attr->bdevs, in ret_found[attr->bdev_nr], which is zeroed. Writes nothing. Errors are logged. */
-int engine_devs_find(const struct engine_attr *attr, struct engine_found *ret_found) MUST_CHECK;
+/**
+ * Finds the device for each entry of attr->bdevs. Absent devices without an entry follow them. Writes nothing. Errors are logged.
+ * A disk that is silent for @timeout_s is absent; 0: no limit. The caller frees *ret_found, also after an error.
+ */
+int engine_devs_find(const struct engine_attr *attr, uint32_t timeout_s, struct engine_found **ret_found,
+		     uint32_t *ret_nr) MUST_CHECK;

@@ -10,6 +10,8 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "bio/bio_df.h"
+#include "bio/bio_fault.h"
+#include "engine/engine_absent.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
 
@@ -53,6 +55,8 @@ spare_create(struct engine_dev *slot, const char *path, uuid_t ret_uuid)
 	struct bio_dev_space space;
 	int                  rc;
 
+	if (slot->lacks_entry || slot->state == ENGINE_DEV_REMOVED)
+		return -DER_NOTSUPPORTED;
 	if (strcmp(path, slot->configured) != 0)
 		add.storage_path = slot->eng->storage_path;
 	bio_dev_space(slot->dev, &space);
@@ -80,8 +84,8 @@ slot_for_path(struct engine *eng, const char *path)
 	for (uint32_t i = 0; i < eng->dev_nr; i++) {
 		struct engine_dev *slot = &eng->devs[i];
 
-		if (slot->kind == BIO_KDEV && bio_dev_is_faulty(slot->dev) && slot->spare == NULL &&
-		    access(bio_dev_name(slot->dev), F_OK) != 0)
+		if (slot->kind == BIO_KDEV && slot->state != ENGINE_DEV_REMOVED && bio_dev_is_faulty(slot->dev) &&
+		    slot->spare == NULL && access(bio_dev_name(slot->dev), F_OK) != 0)
 			return slot;
 	}
 	return NULL;
@@ -162,8 +166,8 @@ known_write(void *eng)
 	return 0;
 }
 
-MAY_YIELD int
-dss_dev_swap(struct engine *eng, uint32_t idx)
+MAY_YIELD static int
+swap(struct engine *eng, uint32_t idx, enum engine_dev_state state)
 {
 	struct engine_dev *slot = &eng->devs[idx];
 	struct bio_dev    *old = slot->dev;
@@ -175,6 +179,9 @@ dss_dev_swap(struct engine *eng, uint32_t idx)
 	eng->retired[eng->retired_nr++] = old;
 	slot->dev = slot->spare;
 	slot->spare = NULL;
+	slot->state = state;
+	if (state == ENGINE_DEV_REMOVED)
+		slot->roles = 0;
 	engine_dev_watch(slot);
 	role_renew(&eng->wal, old, slot->dev);
 	role_renew(&eng->meta, old, slot->dev);
@@ -184,4 +191,37 @@ dss_dev_swap(struct engine *eng, uint32_t idx)
 	for (uint32_t t = 0; t < eng->tgt_nr && rc == 0; t++)
 		rc = dss_ult_execute(eng, DSS_XS_OF_TGT(t), store_renew, eng);
 	return rc != 0 ? rc : dss_ult_execute(eng, DSS_TAG_SYS, store_renew, eng);
+}
+
+MAY_YIELD int
+dss_dev_swap(struct engine *eng, uint32_t idx)
+{
+	return swap(eng, idx, ENGINE_DEV_OPEN);
+}
+
+bool
+dss_dev_is_removable(const struct engine *eng, uint32_t idx)
+{
+	uint32_t roles = eng->devs[idx].roles;
+
+	for (uint32_t i = 0; i < eng->dev_nr; i++)
+		if (i != idx && !bio_dev_is_faulty(eng->devs[i].dev))
+			roles &= ~eng->devs[i].roles;
+	return roles == 0;
+}
+
+MAY_YIELD int
+dss_dev_remove(struct engine *eng, uint32_t idx)
+{
+	struct engine_dev  *slot = &eng->devs[idx];
+	uuid_t              uuid, owner;
+	struct bio_dev_attr attr = {.kind = slot->kind, .path = bio_dev_name(slot->dev), .uuid = uuid};
+	int                 rc;
+
+	bio_dev_uuid(slot->dev, uuid);
+	bio_dev_system_uuid(slot->dev, owner);
+	bio_dev_close(slot->spare);
+	slot->spare = NULL;
+	rc = bio_dev_open_absent(&attr, owner, &slot->spare);
+	return rc != 0 ? rc : swap(eng, idx, ENGINE_DEV_REMOVED);
 }

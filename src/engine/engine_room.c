@@ -43,7 +43,7 @@ take(struct room *room, const struct engine_role *role, struct bio_dev *with, ui
 	struct bio_dev *best = together ? with : NULL;
 
 	for (uint32_t i = 0; i < role->nr && !together; i++)
-		if (best == NULL || *left_on(room, role->devs[i]) > *left_on(room, best))
+		if (best == NULL || bio_dev_is_faulty(best) || *left_on(room, role->devs[i]) > *left_on(room, best))
 			best = role->devs[i];
 	if (best != NULL)
 		*left_on(room, best) -= MIN_OF(bytes, *left_on(room, best));

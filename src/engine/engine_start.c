@@ -305,6 +305,7 @@ sys_cleanup(void *arg)
 MAY_YIELD static int
 sys_setup(void *arg)
 {
+	engine_devs_report(arg);
 	return engine_modules_setup(arg);
 }
 

@@ -3,7 +3,7 @@
  * Watching the own xstreams. A ULT that does not give way keeps its xstream from the network, from timers and from all
  * other ULTs. When it has, the xstream itself says so (ult_xs_attr.long_ns); here, on the monitoring xstream, is said that
  * one still does, since it may never end. And what the xstreams' accounts say goes into the metrics.
- * The same timer looks for devices that are slow (engine_slow.h).
+ * The same timer looks for devices that are slow (engine_slow.h), or have died while idle.
  */
 #define D_LOGFAC LOG_FAC_SERVER
 #include <stdlib.h>
@@ -106,6 +106,8 @@ watch_tick(void *arg)
 	}
 	if (watch->tick_nr++ % LOOK_EACH == 0) {
 		engine_metrics_look(eng);
+		for (uint32_t i = 0; i < eng->dev_nr; i++)
+			bio_dev_patrol(eng->devs[i].dev, LOOK_EACH);
 		if (watch->devs != NULL)
 			look_for_slow(eng, watch->devs);
 	}

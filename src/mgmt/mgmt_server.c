@@ -109,16 +109,20 @@ mgmt_pool_find_handler(crt_rpc_t *rpc)
 	out->svc_ranks = NULL;
 }
 
+MAY_YIELD int
+ds_mgmt_pool_list(struct engine *eng, struct mgmt_pools *ret_pools)
+{
+	struct mgmt *mgmt = mgmt_of(eng);
+
+	return mgmt->resolver->pool_list == NULL ? -DER_NOSYS : mgmt->resolver->pool_list(eng, mgmt->resolver_arg, ret_pools);
+}
+
 MAY_YIELD static void
 mgmt_pool_list_handler(crt_rpc_t *rpc)
 {
 	struct mgmt_pool_list_out *out = rpc->cr_output;
-	struct engine             *eng = dss_engine();
-	struct mgmt               *mgmt = mgmt_of(eng);
 
-	out->rc = mgmt->resolver->pool_list == NULL
-			  ? -DER_NOSYS
-			  : mgmt->resolver->pool_list(eng, mgmt->resolver_arg, &out->pools);
+	out->rc = ds_mgmt_pool_list(dss_engine(), &out->pools);
 	crt_reply_send(rpc);
 	mgmt_pools_free(&out->pools);
 }

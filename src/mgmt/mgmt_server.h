@@ -40,6 +40,8 @@ struct ds_mgmt_resolver {
 void ds_mgmt_set_resolver(struct engine *eng, const struct ds_mgmt_resolver *resolver, void *arg);
 
 MAY_YIELD int ds_mgmt_pool_svc(struct engine *eng, const uuid_t pool, d_rank_list_t **ret_ranks) MUST_CHECK;
+/** All pools of the system; mgmt_pools_free(). Errors: NOSYS nobody can say | of the call */
+MAY_YIELD int ds_mgmt_pool_list(struct engine *eng, struct mgmt_pools *ret_pools) MUST_CHECK;
 /** Who leads a pool's service says who its replicas are, after a change. */
 MAY_YIELD int ds_mgmt_pool_svc_changed(struct engine *eng, const uuid_t pool, const d_rank_list_t *ranks) MUST_CHECK;
 /** Can the control plane decide claims? */

@@ -7,6 +7,7 @@
 #include "bio/bio_fault.h"
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
+#include "engine/engine_absent.h"
 #include "mgmt/mgmt_internal.h"
 #include "mgmt/mgmt_probe.h"
 #include "mgmt/mgmt_rpc.h"
@@ -385,12 +386,13 @@ list_devs(struct engine *eng, struct dss_drpc_call *call)
 		resp.status = -DER_NOMEM;
 	for (uint32_t i = 0; i < nr && resp.status == 0; i++) {
 		resp.status = dev_fill(eng, i, &devs[i], uuids[i]);
-		ptrs[i] = &devs[i];
+		if (devs[i].roles != 0) /* else it was removed */
+			ptrs[resp.n_devices++] = &devs[i];
 	}
 	dss_dev_space(eng, &resp.scm_total, &resp.scm_free, &resp.nvme_total, &resp.nvme_free);
 	resp.io_refusal = dss_io_refusal(eng);
 	resp.devices = ptrs;
-	resp.n_devices = resp.status == 0 ? nr : 0;
+	resp.n_devices = resp.status == 0 ? resp.n_devices : 0;
 	ds_mgmt_drpc_reply(call, &resp);
 	for (uint32_t i = 0; devs != NULL && i < nr; i++)
 		free(devs[i].tgt_ids);
@@ -451,6 +453,8 @@ list_pools(struct engine *eng, struct dss_drpc_call *call)
 	}
 	resp.blobs = blobs.v;
 	resp.n_blobs = resp.status == 0 ? blobs.nr : 0;
+	if (resp.status == 0 && dss_absent_dev_nr(eng) > 0) /* the list is incomplete */
+		resp.status = -DER_NVME_IO;
 	ds_mgmt_drpc_reply(call, &resp);
 	for (uint32_t i = 0; i < blobs.nr; i++)
 		free(blobs.v[i]);

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 #include "base/rank_list.h"
+#include "engine/engine_absent.h"
 #include "mgmt/mgmt_server.h"
 #include "pool/pool_df.h"
 #include "pool/pool_metrics.h"
@@ -60,6 +61,8 @@ struct pool_entry {
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
 	uint32_t             damaged_nr;      /**< of shards that pool_tgt_damage.c keeps closed */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
+	bool                 tending;         /**< a ULT of pool_tgt_missing.c runs */
+	_Atomic bool         is_missing[];    /**< [dss_tgt_nr()] the disks here lack the shard, or a part of it */
 };
 /** ds_pool_child and what others need not see. */
 struct pool_child {
@@ -118,12 +121,30 @@ MAY_YIELD int pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t 
 /* pool_tgt_disk.c */
 /** A device of this engine is faulty: its pools go on without it, where they can. Any xstream. */
 void pool_disk_failed(struct engine *eng, uint32_t idx);
-/** Do the devices work that targets with a state of @status lie on? */
-bool pool_tgts_disks_work(const struct ds_pool *pool, uint32_t status);
+/** Does the target have its shard, on disks that work? */
+bool pool_tgt_is_usable(struct ds_pool *pool, uint32_t tgt);
+/** Does the target keep something on device @idx? A missing shard may be on any absent device. */
+bool pool_tgt_lies_on(struct ds_pool *pool, uint32_t tgt, uint32_t idx);
+/** Has its service other replicas, which could lead? */
+bool pool_has_other_replicas(struct ds_pool *pool);
 /** Tell the pool's service what became (POOL_MAP_DISK_*) of the targets here that lie on a device. 0, too: there are none */
 MAY_YIELD int pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change) MUST_CHECK;
 /** The same of the targets @tgts. */
 MAY_YIELD int pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change) MUST_CHECK;
+/** The same for a pool that need not be open here. */
+MAY_YIELD int pool_tgts_tell_at(const uuid_t uuid, const d_rank_list_t *svc, struct crt_u32_array tgts, uint32_t change) MUST_CHECK;
+/* pool_tgt_missing.c */
+static inline _Atomic bool *
+pool_missing_of(struct ds_pool *pool)
+{
+	return CONTAINER_OF(pool, struct pool_entry, pub)->is_missing;
+}
+/** The answer for a pool that is not open here: NONEXIST, or NVME_IO if it may be on an absent disk. */
+int pool_unknown_rc(struct engine *eng);
+/** Did the shard fail to open with @rc because a part of it is on no disk here? */
+bool pool_shard_is_missing(struct ds_pool *pool, uint32_t tgt, int rc);
+/** The map or the disks have changed: a ULT looks after the missing shards. On xstream 0. */
+void pool_missing_tend(struct ds_pool *pool);
 /* pool_tgt_damage.c */
 /** The shard of @tgt cannot be opened, for what is stored is wrong: it is emptied when the others are verified. */
 int pool_shard_damaged(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
@@ -137,6 +158,8 @@ extern const struct ds_mgmt_drpc_method pool_health_methods[];
 /** On a target's xstream: it is to be drained. An event says what came of it. */
 MAY_YIELD int pool_shard_worn(struct ds_pool_child *child) MUST_CHECK;
 /* pool_tgt_replace.c */
+/** Makes new shards for the targets @tgts, which the map knows as lost. With start_stop. A failure is logged. */
+MAY_YIELD void pool_shards_remake(struct ds_pool *pool, struct crt_u32_array tgts);
 extern const struct ds_mgmt_drpc_method pool_disk_methods[];
 
 /* pool_tgt_grow.c */

@@ -96,7 +96,14 @@ struct begin {
 	uint32_t             lost; /**< sizes of groups that have members beside those that are DOWN */
 	const d_rank_list_t *back;
 	uint32_t             stuck; /**< sizes of groups that may have all their data on failed targets: they keep their places */
+	const bool          *unusable;
 };
+
+static bool
+comes_back(const struct pool_target *tgt, const struct begin *begin)
+{
+	return is_among(tgt, begin->back) && !tgt->held && (begin->unusable == NULL || !begin->unusable[tgt->id]);
+}
 
 /** What placement shall pass over the target for. */
 static struct pool_place
@@ -110,7 +117,7 @@ wanted_place(const struct pool_target *tgt, const struct begin *begin)
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
 	if (tgt->status == PO_COMP_ST_DRAIN)
 		return tgt->now;
-	if (tgt->status == PO_COMP_ST_DOWNOUT && (!is_among(tgt, begin->back) || tgt->held))
+	if (tgt->status == PO_COMP_ST_DOWNOUT && !comes_back(tgt, begin))
 		return (struct pool_place){.out = (uint8_t)(tgt->now.out | (begin->lost & PO_SIZES_FROM(2) & ~tgt->now.fresh)),
 					   .fresh = tgt->now.fresh};
 	return (struct pool_place){0};
@@ -118,16 +125,16 @@ wanted_place(const struct pool_target *tgt, const struct begin *begin)
 
 /** What is stuck there keeps all groups of its size where they are. */
 static uint32_t
-stuck_sizes(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back)
+stuck_sizes(const struct pool_map *map, const struct begin *begin)
 {
-	uint32_t stuck = 0;
+	uint32_t stuck = 0, lost = begin->lost;
 
 	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
 
 		if (tgt->status == PO_COMP_ST_DOWN && (!tgt->given_up || lost == 0))
 			stuck |= PO_SIZES_ALL & ~lost;
-		else if (tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && (!is_among(tgt, back) || tgt->held))
+		else if (tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && !comes_back(tgt, begin))
 			stuck |= PO_SIZES_ALL & ~(tgt->now.out | tgt->now.fresh);
 	}
 	return stuck;
@@ -146,7 +153,7 @@ static void
 begin_fn(struct pool_target *tgt, void *arg)
 {
 	const struct begin *begin = arg;
-	bool                returns = is_among(tgt, begin->back) && tgt->status == PO_COMP_ST_DOWNOUT && !tgt->held;
+	bool                returns = tgt->status == PO_COMP_ST_DOWNOUT && comes_back(tgt, begin);
 
 	tgt->next = next_place(tgt, begin);
 	if (!pool_target_moves(tgt) || (!returns && tgt->status != PO_COMP_ST_NEW))
@@ -156,13 +163,15 @@ begin_fn(struct pool_target *tgt, void *arg)
 }
 
 int
-pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, bool per_group, struct pool_map **ret_map)
+pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, const bool *unusable, bool per_group,
+		struct pool_map **ret_map)
 {
-	struct begin     begin = {lost, back, D_PLANTED(D_PLANTED_MOVE_ALL) ? 0 : stuck_sizes(map, lost, back)};
+	struct begin     begin = {.lost = lost, .back = back, .unusable = unusable};
 	struct pool_map *after;
 	int              rc;
 
 	D_ASSERT(!pool_map_moves(map) && pool_map_count(map, PO_COMP_ST_UP) == 0);
+	begin.stuck = D_PLANTED(D_PLANTED_MOVE_ALL) ? 0 : stuck_sizes(map, &begin);
 	if (per_group)
 		begin.stuck &= PO_SIZE(1);
 	rc = pool_map_edit(map, begin_fn, &begin, &after);
@@ -179,14 +188,14 @@ pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *
 static void
 resync_fn(struct pool_target *tgt, void *arg)
 {
-	if (tgt->status == PO_COMP_ST_DOWN && !tgt->held && is_among(tgt, arg))
+	if (tgt->status == PO_COMP_ST_DOWN && comes_back(tgt, arg))
 		tgt->status = PO_COMP_ST_UP;
 }
 
 int
-pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, struct pool_map **ret_map)
+pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, const bool *unusable, struct pool_map **ret_map)
 {
-	int rc = pool_map_edit(map, resync_fn, (void *)ranks, ret_map);
+	int rc = pool_map_edit(map, resync_fn, &(struct begin){.back = ranks, .unusable = unusable}, ret_map);
 
 	D_ASSERT(!pool_map_is_copying(map));
 	if (rc == 0)
@@ -199,7 +208,7 @@ pool_move_is_wanted(const struct pool_map *map)
 {
 	struct pool_map *after;
 
-	if (pool_map_count(map, PO_COMP_ST_DOWN) > 0 || pool_move_begin(map, 0, NULL, false, &after) != 0)
+	if (pool_map_count(map, PO_COMP_ST_DOWN) > 0 || pool_move_begin(map, 0, NULL, NULL, false, &after) != 0)
 		return false;
 	pool_map_decref(after);
 	return true;

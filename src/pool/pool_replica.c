@@ -40,6 +40,8 @@ pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 
 	if (!pool_module_of(eng)->set_up)
 		return -DER_AGAIN;
+	if (db == NULL && dss_tgt_is_faulty(eng, uuid, BIO_TGT_SYS)) /* an absent disk could bring a second replica */
+		return -DER_NVME_IO;
 	if (db != NULL && rdb_status(db).fenced) { /* the leader that asks holds all that counts */
 		D_NOTE("pool " DF_UUID ": the fenced replica of its service gives way to a new one", DP_UUID(uuid));
 		if (rsvc_stop(eng, RSVC_CLASS_POOL, uuid, true) != 0)
@@ -79,7 +81,7 @@ pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t *ret_rank)
 		d_rank_list_del(ranks, crt_rank_self(dss_crt(eng)));
 		/* Any: the first one may be dead, and whoever asks comes again. */
 		*ret_rank = ranks->rl_nr == 0 ? CRT_NO_RANK : ranks->rl_ranks[plat_random() % ranks->rl_nr];
-		rc = pool == NULL && ranks->rl_nr == 0 ? -DER_NONEXIST : 0;
+		rc = pool == NULL && ranks->rl_nr == 0 && dss_absent_dev_nr(eng) == 0 ? -DER_NONEXIST : 0;
 		if (pool != NULL && pool->sp_map != NULL && ds_mgmt_has_arbiter(eng))
 			mirrored = pool_map_nodes_with(pool->sp_map, PO_ST_SERVES) == 2;
 		if (ranks->rl_nr == 0 && mirrored)

@@ -51,11 +51,13 @@ uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d
  * A group that may have all its data on targets out of service must keep its places. With @per_group, the map's history sees to
  * that. Otherwise, and always for unreplicated objects, all groups of that size keep their places, unless an administrator has
  * given those targets up. Errors: ALREADY there is nothing to move
+ * @unusable  By target ID: those that stay out although their rank is back. NULL: none.
  */
-int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, bool per_group,
+int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, const bool *unusable, bool per_group,
 		    struct pool_map **ret_map) MUST_CHECK;
 /** A map in which the targets of @ranks that are DOWN, and not held, are resynced. @ranks may be empty. */
-int pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, struct pool_map **ret_map) MUST_CHECK;
+int pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, const bool *unusable,
+		      struct pool_map **ret_map) MUST_CHECK;
 /** Is there data that could be at its place by now, or a rank that is NEW? */
 bool pool_move_is_wanted(const struct pool_map *map);
 /** Do targets get places while an absent one keeps its own? Only a history can then tell which groups still have that member. */

@@ -37,7 +37,7 @@ struct ds_pool {
 	_Atomic uint32_t sp_reclaiming;    /**< So many targets of this engine are reclaiming space for writes that wait. */
 	_Atomic uint64_t sp_apart_clock;   /**< The engine's clock when it learned that a target is DOWN or UP. 0: none is. */
 	_Atomic uint8_t *sp_tgt_status;  /**< [sp_tgt_nr] PO_COMP_ST_* in sp_map; set before sp_map_version */
-	uint32_t         sp_tgt_nr;      /**< targets of this engine it has shards on: 0 .. sp_tgt_nr - 1 */
+	_Atomic uint32_t sp_tgt_nr;      /**< it has the targets 0 .. sp_tgt_nr - 1 here; the first map adds missing ones */
 	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
 	bool             sp_has_props;   /**< the service has sent the properties that targets act upon; on xstream 0 */
 	struct cont_iv  *sp_iv;          /**< the pool's incast variables, kept by the container module; on xstream 0 */

@@ -208,6 +208,8 @@ struct space_cast {
 static void
 space_add(struct daos_pool_space *ps, const uint64_t *v)
 {
+	if (v[0] == 0) /* a target without an open shard is not a full one */
+		return;
 	for (int m = 0; m < DAOS_MEDIA_MAX; m++) {
 		uint64_t total = v[2 * m], free_bytes = v[2 * m + 1];
 

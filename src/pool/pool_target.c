@@ -276,7 +276,7 @@ children_stop(struct engine *eng, struct ds_pool *pool)
 static struct ds_pool *
 pool_alloc(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 {
-	struct pool_entry *entry = calloc(1, sizeof(*entry));
+	struct pool_entry *entry = calloc(1, sizeof(*entry) + dss_tgt_nr(eng) * sizeof(entry->is_missing[0]));
 
 	if (entry == NULL)
 		return NULL;
@@ -285,12 +285,12 @@ pool_alloc(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 	entry->pub.sp_tgt_nr = tgt_nr;
 	entry->pub.sp_ref = 1;
 	entry->pub.sp_reclaim = DAOS_RECLAIM_LAZY;
-	entry->pub.sp_tgt_status = calloc(MAX_OF(tgt_nr, 1u), sizeof(*entry->pub.sp_tgt_status));
+	entry->pub.sp_tgt_status = calloc(dss_tgt_nr(eng), sizeof(*entry->pub.sp_tgt_status));
 	if (entry->pub.sp_tgt_status == NULL) {
 		free(entry);
 		return NULL;
 	}
-	for (uint32_t i = 0; i < tgt_nr; i++)
+	for (uint32_t i = 0; i < dss_tgt_nr(eng); i++)
 		entry->pub.sp_tgt_status[i] = PO_COMP_ST_UPIN; /* until a map says otherwise */
 	d_list_init(&entry->link);
 	return &entry->pub;
@@ -419,6 +419,10 @@ note_status(struct ds_pool *pool, const struct pool_map *map)
 {
 	d_rank_t self = crt_rank_self(dss_crt(pool->sp_engine));
 
+	while (pool->sp_tgt_nr < dss_tgt_nr(pool->sp_engine) && pool_map_find(map, self, pool->sp_tgt_nr) != NULL) {
+		pool_missing_of(pool)[pool->sp_tgt_nr] = true;
+		pool->sp_tgt_nr++;
+	}
 	pool->sp_moving = pool_map_moves(map);
 	pool->sp_copy_nr += !pool->sp_filling && pool_map_is_copying(map);
 	pool->sp_filling = pool->sp_moving || pool_map_count(map, PO_COMP_ST_UP) > 0;
@@ -469,11 +473,14 @@ ds_pool_learn(struct ds_pool *pool, const d_iov_t *map_iov, const d_rank_list_t 
 {
 	struct pool_map *map = NULL;
 	int              rc = 0;
+	uint32_t         version = pool->sp_map_version;
 
 	if (map_iov->iov_len > 0)
 		rc = pool_map_unpack(map_iov->iov_buf, map_iov->iov_len, &map);
 	if (rc == 0)
 		set_map_and_ranks(pool, map, svc_ranks);
+	if (pool->sp_map_version != version)
+		pool_missing_tend(pool);
 	return rc;
 }
 
@@ -558,8 +565,9 @@ start_on(void *arg, uint32_t tgt)
 	struct start *start = arg;
 	int           rc = child_start_on(start->pool, tgt);
 
+	pool_missing_of(start->pool)[tgt] = pool_shard_is_missing(start->pool, tgt, rc);
 	/* If the pool did not start, its service would conclude that this rank has lost its data. */
-	if (rc != 0 && dss_tgt_is_faulty(start->pool->sp_engine, start->pool->sp_uuid, tgt))
+	if (rc != 0 && !pool_tgt_is_usable(start->pool, tgt))
 		return 0;
 	if (rc != -DER_DF_INVAL && rc != -DER_CSUM)
 		return rc;
@@ -567,7 +575,7 @@ start_on(void *arg, uint32_t tgt)
 	return 0;
 }
 
-/** All but those that are damaged or on a faulty device, or none. */
+/** All but those that are damaged, missing or on a faulty device, or none. */
 MAY_YIELD static int
 children_start(struct ds_pool *pool)
 {

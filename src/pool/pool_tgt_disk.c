@@ -7,6 +7,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
+#include "bio/bio_fault.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 
@@ -19,17 +20,23 @@ struct disk {
 };
 
 bool
-pool_tgts_disks_work(const struct ds_pool *pool, uint32_t status)
+pool_tgt_is_usable(struct ds_pool *pool, uint32_t tgt)
 {
-	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++)
-		if ((pool->sp_tgt_status[t] & status) != 0 && dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, t))
-			return false;
-	return true;
+	return !pool_missing_of(pool)[tgt] && !dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, tgt);
 }
 
-/** Has its service other replicas, which could lead? */
-static bool
-has_others(struct ds_pool *pool)
+bool
+pool_tgt_lies_on(struct ds_pool *pool, uint32_t tgt, uint32_t idx)
+{
+	struct dss_dev_info info;
+
+	if (pool_missing_of(pool)[tgt] && dss_dev_info(pool->sp_engine, idx, &info) == 0 && info.fault == BIO_FAULT_ABSENT)
+		return true;
+	return dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, tgt);
+}
+
+bool
+pool_has_other_replicas(struct ds_pool *pool)
 {
 	struct pool_module *pm = pool_module_of(pool->sp_engine);
 	struct rdb         *db = rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid);
@@ -44,20 +51,30 @@ has_others(struct ds_pool *pool)
 }
 
 MAY_YIELD int
-pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change)
+pool_tgts_tell_at(const uuid_t uuid, const d_rank_list_t *svc, struct crt_u32_array tgts, uint32_t change)
 {
-	d_rank_t                  self = crt_rank_self(dss_crt(pool->sp_engine));
-	d_rank_list_t             ranks = {.rl_ranks = &self, .rl_nr = 1}, *svc = NULL;
+	d_rank_t                  self = crt_rank_self(dss_crt(dss_engine()));
+	d_rank_list_t             ranks = {.rl_ranks = &self, .rl_nr = 1};
 	struct pool_map_change_in in = {.change = change, .ranks = &ranks, .tgts = tgts};
 	crt_rpc_t                *rpc;
-	int                       rc = ds_pool_svc_ranks(pool, &svc);
+	int                       rc;
 
 	D_ASSERT(tgts.nr > 0);
-	uuid_copy(in.pool.b, pool->sp_uuid);
-	if (rc == 0)
-		rc = ds_pool_svc_call(svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), ASK_TIMEOUT_S, &rpc);
+	uuid_copy(in.pool.b, uuid);
+	rc = ds_pool_svc_call(svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), ASK_TIMEOUT_S, &rpc);
 	if (rc == 0)
 		crt_req_decref(rpc);
+	return rc;
+}
+
+MAY_YIELD int
+pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change)
+{
+	d_rank_list_t *svc = NULL;
+	int            rc = ds_pool_svc_ranks(pool, &svc);
+
+	if (rc == 0)
+		rc = pool_tgts_tell_at(pool->sp_uuid, svc, tgts, change);
 	d_rank_list_free(svc);
 	return rc;
 }
@@ -69,7 +86,7 @@ pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change)
 	int                  rc = tgts.v == NULL ? -DER_NOMEM : 0;
 
 	for (uint32_t t = 0; t < pool->sp_tgt_nr && rc == 0; t++)
-		if (dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, t))
+		if (pool_tgt_lies_on(pool, t, idx))
 			tgts.v[tgts.nr++] = t;
 	if (tgts.nr > 0)
 		rc = pool_tgts_tell(pool, tgts, change);
@@ -80,7 +97,7 @@ pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change)
 MAY_YIELD static void
 replica_end(struct ds_pool *pool, const struct disk *disk)
 {
-	if (dss_dev_serves(pool->sp_engine, disk->idx, pool->sp_uuid, BIO_TGT_SYS) && has_others(pool) &&
+	if (dss_dev_serves(pool->sp_engine, disk->idx, pool->sp_uuid, BIO_TGT_SYS) && pool_has_other_replicas(pool) &&
 	    rsvc_stop(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, false) == 0)
 		D_NOTE("pool " DF_UUID ": the replica of its service here ends, since its device is faulty",
 		       DP_UUID(pool->sp_uuid));

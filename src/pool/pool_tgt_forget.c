@@ -40,7 +40,7 @@ tgt_ids(struct ds_pool *pool, const struct pool_tgt_old_ids_in *in, struct pool_
 
 	if (in->version != pool->sp_map_version)
 		return -DER_AGAIN;
-	job.found = calloc(pool->sp_tgt_nr, sizeof(*job.found));
+	job.found = calloc(dss_tgt_nr(pool->sp_engine), sizeof(*job.found));
 	if (job.found == NULL)
 		return -DER_NOMEM;
 	rc = dss_tgt_collective(pool->sp_engine, ids_on, &job);

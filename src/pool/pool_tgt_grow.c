@@ -186,6 +186,8 @@ pool_grow_at_start(struct engine *eng)
 	if (pm->grow_rc != 0)
 		D_ERROR("pool " DF_UUID ": its shards could not grow, and keep their data: " DF_RC, DP_UUID(growth.req.pool),
 			DP_RC(pm->grow_rc));
+	if (dss_absent_dev_nr(eng) > 0) /* then the growth has not begun */
+		return 0;
 	return bio_successors_settle(dss_self()->dx_store.devs, dss_self()->dx_store.dev_nr);
 }
 

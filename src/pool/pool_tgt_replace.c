@@ -2,7 +2,8 @@
 /**
  * A device that failed is replaced while the engine serves. The targets that lay on it are out of service in all pools (else it is
  * refused); the services note that they have lost what they had. Then their shards are closed, and made anew on the new device.
- * They come back like a rank that has lost its disks: src/rebuild.
+ * They come back like a rank that has lost its disks: src/rebuild. A device is removed in the same way, and its shards
+ * are made on the other devices if those have room.
  *
  * A target without its shard is not brought back: rebuild/rebuild_job.c.
  */
@@ -10,6 +11,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "bio/bio_fault.h"
 #include "drpc/drpc_modules.h"
 #include "drpc/mgmt.pb-c.h"
 #include "pool/pool_internal.h"
@@ -20,7 +22,7 @@ struct pools {
 	uint32_t         nr;
 };
 
-/** All that have targets on the device. */
+/** All that may have targets or a replica on the device. */
 static int
 pools_on(struct engine *eng, uint32_t idx, struct pools *ret)
 {
@@ -35,7 +37,7 @@ pools_on(struct engine *eng, uint32_t idx, struct pools *ret)
 	if (ret->v == NULL)
 		return -DER_NOMEM;
 	d_list_for_each(entry, &pm->pools, link) {
-		bool on = false;
+		bool on = dss_absent_dev_nr(eng) > 0 || dss_dev_serves(eng, idx, entry->pub.sp_uuid, BIO_TGT_SYS);
 
 		for (uint32_t t = 0; t < entry->pub.sp_tgt_nr; t++)
 			on = on || dss_dev_serves(eng, idx, entry->pub.sp_uuid, t);
@@ -55,12 +57,60 @@ pools_put(struct pools *pools)
 	free(pools->v);
 }
 
+static bool
+has_only_replica_on(struct ds_pool *pool, uint32_t idx)
+{
+	return rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid) != NULL &&
+	       dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, BIO_TGT_SYS) && !pool_has_other_replicas(pool);
+}
+
+/** The service refuses a target that its map lacks, so this tries fewer and fewer. In the end, the rank is not in the pool. */
+MAY_YIELD static int
+note_all_lost(const struct mgmt_pool *pool, struct crt_u32_array tgts)
+{
+	for (; tgts.nr > 0; tgts.nr--) {
+		int rc = pool_tgts_tell_at(pool->uuid.b, pool->svc_ranks, tgts, POOL_MAP_DISK_LOST);
+
+		if (rc != -DER_NONEXIST && rc != -DER_INVAL)
+			return rc;
+	}
+	return 0;
+}
+
+/** note_lost() for the pools that this engine knows nothing of. All their shards may be on the absent device. */
+MAY_YIELD static int
+note_unknown_lost(struct engine *eng)
+{
+	struct crt_u32_array tgts = {.v = calloc(dss_tgt_nr(eng), sizeof(*tgts.v))};
+	struct mgmt_pools    all = {0};
+	int                  rc = tgts.v == NULL ? -DER_NOMEM : ds_mgmt_pool_list(eng, &all);
+
+	for (; rc == 0 && tgts.nr < dss_tgt_nr(eng); tgts.nr++)
+		tgts.v[tgts.nr] = tgts.nr;
+	for (uint32_t i = 0; i < all.nr && rc == 0; i++) {
+		struct ds_pool *pool = ds_pool_lookup(eng, all.v[i].uuid.b);
+
+		if (pool != NULL)
+			ds_pool_put(pool);
+		else
+			rc = note_all_lost(&all.v[i], tgts);
+	}
+	mgmt_pools_free(&all);
+	free(tgts.v);
+	return rc;
+}
+
 /** Its service notes that the targets have lost everything. Errors: BUSY they are in service | RF they are needed */
 MAY_YIELD static int
 note_lost(struct ds_pool *pool, uint32_t idx)
 {
-	int rc = pool_disk_tell(pool, idx, POOL_MAP_DISK_LOST);
+	int rc;
 
+	if (pool->sp_map_version == 0 && dss_absent_dev_nr(pool->sp_engine) > 0) { /* only the map tells which shards are missing */
+		ds_pool_behind(pool);
+		return -DER_BUSY;
+	}
+	rc = pool_disk_tell(pool, idx, POOL_MAP_DISK_LOST);
 	if (rc != 0)
 		D_ERROR("pool " DF_UUID ": a device cannot be replaced, since the pool needs its targets there, or its service "
 			"does not answer: " DF_RC,
@@ -76,16 +126,12 @@ struct remake {
 };
 
 static int
-remake_init(struct ds_pool *pool, uint32_t idx, struct remake *ret)
+remake_init(struct ds_pool *pool, struct remake *ret)
 {
 	*ret = (struct remake){.pool = pool,
-			       .lost = calloc(pool->sp_tgt_nr, sizeof(*ret->lost)),
-			       .stores = calloc(pool->sp_tgt_nr, sizeof(*ret->stores))};
-	if (ret->lost == NULL || ret->stores == NULL)
-		return -DER_NOMEM;
-	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++)
-		ret->lost[t] = dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, t);
-	return 0;
+			       .lost = calloc(dss_tgt_nr(pool->sp_engine), sizeof(*ret->lost)),
+			       .stores = calloc(dss_tgt_nr(pool->sp_engine), sizeof(*ret->stores))};
+	return ret->lost == NULL || ret->stores == NULL ? -DER_NOMEM : 0;
 }
 
 MAY_YIELD static int
@@ -104,10 +150,14 @@ make_on(void *arg, uint32_t tgt)
 
 	if (tgt >= remake->pool->sp_tgt_nr || !remake->lost[tgt])
 		return 0;
+	pool_missing_of(remake->pool)[tgt] = true;
 	rc = vos_pool_destroy(&dss_self()->dx_store, remake->pool->sp_uuid); /* what another device has of it */
 	if (rc == 0 || rc == -DER_NONEXIST)
 		rc = pool_shard_create(&remake->stores[tgt], remake->pool->sp_uuid, &remake->size);
-	return rc != 0 ? rc : pool_child_open(remake->pool, tgt);
+	if (rc == 0)
+		rc = pool_child_open(remake->pool, tgt);
+	pool_missing_of(remake->pool)[tgt] = rc != 0;
+	return rc;
 }
 
 /** As large as the largest shard here. */
@@ -128,15 +178,49 @@ size_of(struct ds_pool *pool, struct vos_pool_size *ret_size)
 	return rc == 0 && heap_bytes == 0 ? -DER_NONEXIST : rc;
 }
 
+MAY_YIELD static void
+remake_run(struct remake *remake)
+{
+	struct ds_pool      *pool = remake->pool;
+	struct vos_pool_size space;
+	int                  rc;
+
+	vos_pool_space(&remake->size, &space);
+	rc = dss_stores_choose(pool->sp_engine, pool->sp_tgt_nr, remake->lost, &space, remake->stores);
+	if (rc == 0)
+		rc = dss_tgt_collective(pool->sp_engine, make_on, remake);
+	if (rc != 0)
+		D_ERROR("pool " DF_UUID ": its new shards, with %lu bytes for metadata and %lu for data, cannot be created: " DF_RC
+			"; the targets stay out of service until a disk is added",
+			DP_UUID(pool->sp_uuid), (unsigned long)remake->size.meta_bytes, (unsigned long)remake->size.data_bytes,
+			DP_RC(rc));
+}
+
+MAY_YIELD void
+pool_shards_remake(struct ds_pool *pool, struct crt_u32_array tgts)
+{
+	struct remake remake;
+
+	if (remake_init(pool, &remake) == 0 && size_of(pool, &remake.size) == 0) {
+		for (uint32_t i = 0; i < tgts.nr; i++)
+			remake.lost[tgts.v[i]] = true;
+		remake_run(&remake);
+	}
+	free(remake.lost);
+	free(remake.stores);
+}
+
 /** With start_stop: no pool is opened or closed meanwhile. */
 MAY_YIELD static int
-replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools)
+replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools, bool removes)
 {
 	struct remake *remakes = calloc(pools->nr + 1, sizeof(*remakes));
-	int            rc = remakes == NULL ? -DER_NOMEM : 0, one;
+	int            rc = remakes == NULL ? -DER_NOMEM : 0;
 
 	for (uint32_t i = 0; i < pools->nr && rc == 0; i++) {
-		rc = remake_init(pools->v[i], idx, &remakes[i]);
+		rc = remake_init(pools->v[i], &remakes[i]);
+		for (uint32_t t = 0; t < pools->v[i]->sp_tgt_nr && rc == 0; t++) /* pool_tgt_missing.c makes the missing ones */
+			remakes[i].lost[t] = !pool_missing_of(pools->v[i])[t] && pool_tgt_lies_on(pools->v[i], t, idx);
 		if (rc == 0)
 			rc = size_of(pools->v[i], &remakes[i].size);
 		rc = rc == -DER_NONEXIST ? 0 : rc; /* see stop_without_shards() */
@@ -148,22 +232,10 @@ replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools)
 		rc = rc == -DER_NONEXIST ? 0 : rc;
 	}
 	if (rc == 0)
-		rc = dss_dev_swap(eng, idx);
-	for (uint32_t i = 0; i < pools->nr && rc == 0; i++) {
-		struct vos_pool_size space;
-
-		if (remakes[i].size.meta_bytes == 0)
-			continue;
-		vos_pool_space(&remakes[i].size, &space);
-		one = dss_stores_choose(eng, pools->v[i]->sp_tgt_nr, remakes[i].lost, &space, remakes[i].stores);
-		if (one == 0)
-			one = dss_tgt_collective(eng, make_on, &remakes[i]);
-		if (one != 0)
-			D_ERROR("pool " DF_UUID ": its shards on the new device, with %lu bytes for metadata and %lu for data, "
-				"cannot be created: " DF_RC "; the targets stay out of service",
-				DP_UUID(pools->v[i]->sp_uuid), (unsigned long)remakes[i].size.meta_bytes,
-				(unsigned long)remakes[i].size.data_bytes, DP_RC(one));
-	}
+		rc = removes ? dss_dev_remove(eng, idx) : dss_dev_swap(eng, idx);
+	for (uint32_t i = 0; i < pools->nr && rc == 0; i++)
+		if (remakes[i].size.meta_bytes != 0)
+			remake_run(&remakes[i]);
 	for (uint32_t i = 0; i < pools->nr && remakes != NULL; i++) {
 		free(remakes[i].lost);
 		free(remakes[i].stores);
@@ -172,18 +244,87 @@ replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools)
 	return rc;
 }
 
+/** Is each shard of the pool missing, and known to the map as lost? */
+static bool
+has_only_remnants(struct ds_pool *pool)
+{
+	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++) {
+		const struct pool_target *tgt =
+			pool->sp_map == NULL ? NULL : pool_map_find(pool->sp_map, crt_rank_self(dss_crt(pool->sp_engine)), t);
+
+		if (!pool_missing_of(pool)[t] || tgt == NULL || tgt->fseq != 1 || (tgt->status & PO_ST_FAILED) == 0)
+			return false;
+	}
+	return true;
+}
+
 /**
  * If the device was faulty when the engine started, a pool may have no open shard here to take the size from. It is stopped, and
- * its service makes new shards, as for a rank that has lost its disks.
+ * its service makes new shards, as for a rank that has lost its disks. What other devices have of the old ones would be in the way.
  */
-MAY_YIELD static void
-stop_without_shards(struct engine *eng, const struct pools *pools)
+MAY_YIELD static int
+stop_without_shards(struct ds_pool *pool)
 {
 	struct vos_pool_size size;
 
-	for (uint32_t i = 0; i < pools->nr; i++)
-		if (size_of(pools->v[i], &size) == -DER_NONEXIST)
-			pool_stop(eng, pools->v[i]->sp_uuid);
+	if (dss_absent_dev_nr(pool->sp_engine) > 0 || size_of(pool, &size) != -DER_NONEXIST)
+		return 0;
+	if (has_only_remnants(pool))
+		return pool_tgts_destroy(pool->sp_engine, pool->sp_uuid, 0);
+	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++) /* a shard that is closed for another reason must not count as lost */
+		if (dss_has_blob(pool->sp_engine, pool->sp_uuid, t, BIO_ROLE_META))
+			return 0;
+	pool_stop(pool->sp_engine, pool->sp_uuid);
+	return 0;
+}
+
+/** Errors: INPROGRESS a read hangs on the device | those of note_lost() */
+MAY_YIELD static int
+give_up(struct engine *eng, uint32_t idx, const struct pools *pools)
+{
+	struct bio_dev *dev = dss_self()->dx_store.devs[idx];
+	int             rc = bio_dev_is_pinned(dev) ? -DER_INPROGRESS : 0;
+
+	if (rc == 0 && bio_dev_fault(dev) == BIO_FAULT_ABSENT)
+		rc = note_unknown_lost(eng);
+	for (uint32_t i = 0; i < pools->nr && rc == 0; i++)
+		rc = has_only_replica_on(pools->v[i], idx) ? -DER_BUSY : note_lost(pools->v[i], idx);
+	if (rc == 0)
+		bio_dev_abandon(dev);
+	return rc;
+}
+
+/** Finds the old device of a request. Errors: INVAL | NONEXIST | NOTSUPPORTED it is not removable | of dss_dev_find() */
+static int
+old_find(struct engine *eng, const Mgmt__DevReplaceReq *req, uint32_t *ret_idx)
+{
+	struct dss_dev_info info;
+	uuid_t              old, new;
+	int                 rc;
+
+	if (uuid_parse(req->old_uuid, old) != 0)
+		return -DER_INVAL;
+	if (!req->removes && !req->only_check)
+		return uuid_parse(req->new_uuid, new) != 0 ? -DER_INVAL : dss_dev_find(eng, old, new, ret_idx);
+	*ret_idx = 0;
+	while ((rc = dss_dev_info(eng, *ret_idx, &info)) == 0 && uuid_compare(info.uuid, old) != 0)
+		++*ret_idx;
+	if (rc == 0 && req->removes && !dss_dev_is_removable(eng, *ret_idx))
+		return -DER_NOTSUPPORTED;
+	return rc == 0 && !req->only_check && !info.faulty ? -DER_BUSY : rc;
+}
+
+static void
+report(struct engine *eng, const Mgmt__DevReplaceReq *req)
+{
+	uuid_t         uuid;
+	struct dss_ras event = {.id = "device_replace", .sev = DSS_RAS_NOTICE, .state_change = true, .of_rank = true, .hwid = uuid};
+
+	(void)uuid_parse(req->removes ? req->old_uuid : req->new_uuid, uuid);
+	if (req->removes)
+		dss_ras(eng, &event, "device %s was removed without a replacement", req->old_uuid);
+	else
+		dss_ras(eng, &event, "device %s has replaced %s", req->new_uuid, req->old_uuid);
 }
 
 MAY_YIELD static int
@@ -191,48 +332,40 @@ replace(struct engine *eng, const Mgmt__DevReplaceReq *req)
 {
 	struct pool_module *pm = pool_module_of(eng);
 	struct pools        pools = {0};
-	uuid_t              old, new;
-	uint32_t            idx;
-	int                 rc = uuid_parse(req->old_uuid, old) != 0 || uuid_parse(req->new_uuid, new) != 0 ? -DER_INVAL : 0;
+	uint32_t            idx = 0;
+	int                 rc;
 
-	if (rc == 0)
-		rc = dss_dev_find(eng, old, new, &idx);
-	if (rc != 0)
-		return rc;
 	ult_mutex_lock(&pm->start_stop);
-	rc = pm->stopping ? -DER_SHUTDOWN : pools_on(eng, idx, &pools);
-	for (uint32_t i = 0; i < pools.nr && rc == 0; i++)
-		rc = note_lost(pools.v[i], idx);
+	rc = pm->stopping ? -DER_SHUTDOWN : old_find(eng, req, &idx);
+	if (rc == 0) /* until the pools are open, none of them would be asked */
+		rc = pm->set_up ? pools_on(eng, idx, &pools) : -DER_BUSY;
 	if (rc == 0)
-		rc = replace_locked(eng, idx, &pools);
+		rc = give_up(eng, idx, &pools);
+	if (rc == 0)
+		rc = replace_locked(eng, idx, &pools, req->removes);
 	ult_mutex_unlock(&pm->start_stop);
 	if (rc == 0)
-		stop_without_shards(eng, &pools);
+		report(eng, req);
+	for (uint32_t i = 0; i < pools.nr && rc == 0; i++) {
+		rc = stop_without_shards(pools.v[i]);
+		pool_missing_tend(pools.v[i]);
+	}
 	pools_put(&pools);
-	if (rc == 0)
-		dss_ras(eng,
-			&(struct dss_ras){
-				.id = "device_replace", .sev = DSS_RAS_NOTICE, .state_change = true, .of_rank = true, .hwid = new},
-			"device %s has replaced %s", req->new_uuid, req->old_uuid);
 	return rc;
 }
 
-/** Asks each pool whether it can do without a device that still works. Errors: RF one cannot | NONEXIST */
+/** Asks each pool whether it can do without a device that still works. Errors: RF one cannot | of old_find() */
 MAY_YIELD static int
-check_spare(struct engine *eng, const char *uuid_text)
+check_spare(struct engine *eng, const Mgmt__DevReplaceReq *req)
 {
-	struct dss_dev_info info;
 	struct pools        pools = {0};
-	uuid_t              uuid;
 	uint32_t            idx = 0;
-	int                 rc = uuid_parse(uuid_text, uuid) == 0 ? 0 : -DER_INVAL;
+	int                 rc = pool_module_of(eng)->set_up ? old_find(eng, req, &idx) : -DER_AGAIN;
 
-	while (rc == 0 && (rc = dss_dev_info(eng, idx, &info)) == 0 && uuid_compare(info.uuid, uuid) != 0)
-		idx++;
 	if (rc == 0)
 		rc = pools_on(eng, idx, &pools);
 	for (uint32_t i = 0; i < pools.nr && rc == 0; i++)
-		rc = pool_disk_tell(pools.v[i], idx, POOL_MAP_DISK_SPARE);
+		rc = has_only_replica_on(pools.v[i], idx) ? -DER_RF : pool_disk_tell(pools.v[i], idx, POOL_MAP_DISK_SPARE);
 	pools_put(&pools);
 	return rc;
 }
@@ -246,7 +379,7 @@ drpc_replace(struct engine *eng, struct dss_drpc_call *call)
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
-	ds_mgmt_drpc_reply_status(call, req->only_check ? check_spare(eng, req->old_uuid) : replace(eng, req));
+	ds_mgmt_drpc_reply_status(call, req->only_check ? check_spare(eng, req) : replace(eng, req));
 	mgmt__dev_replace_req__free_unpacked(req, NULL);
 }
 

@@ -130,6 +130,8 @@ pool_tgt_query_handler(crt_rpc_t *rpc)
 	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_space(dss_engine(), in->pool.b, &v, &out->space.nr, scrub);
 	if (out->rc == -DER_NONEXIST && !pool_module_of(dss_engine())->set_up)
 		out->rc = -DER_AGAIN; /* what is stored here is not started yet */
+	if (out->rc == -DER_NONEXIST)
+		out->rc = pool_unknown_rc(dss_engine());
 	if (out->rc == 0 && in->asks_widest)
 		out->rc = dss_tgt_collective(dss_engine(), widest_on, &widest);
 	if (out->rc == 0 && in->verify_since != 0)

@@ -60,24 +60,46 @@ is_held(struct ds_pool *pool, uint32_t idx)
 	return held;
 }
 
+/** Do faulty disks leave the rank no target to bring back? A driver of an earlier release takes all of them or none. */
+static bool
+lacks_disks(struct ds_pool *pool, bool returns_partly)
+{
+	bool any_unusable = false, any_returns = false;
+
+	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++) {
+		if ((pool->sp_tgt_status[t] & (PO_ST_FAILED | PO_COMP_ST_NEW)) == 0)
+			continue;
+		if (pool_tgt_is_usable(pool, t))
+			any_returns = any_returns || !is_held(pool, t);
+		else if (!returns_partly || pool->sp_tgt_status[t] == PO_COMP_ST_NEW)
+			return true;
+		else
+			any_unusable = true;
+	}
+	return any_unusable && !any_returns;
+}
+
 /** Does a faulty device or a damaged shard keep the rank's targets from returning? job_on_target() tests each shard again. */
 static bool
-lacks_storage(struct pool_entry *entry)
+lacks_storage(struct pool_entry *entry, bool returns_partly)
 {
 	uint32_t held_nr = 0;
 
 	for (uint32_t t = 0; t < entry->pub.sp_tgt_nr && entry->damaged_nr > 0; t++)
 		held_nr += is_held(&entry->pub, t);
-	return entry->damaged_nr > held_nr || !pool_tgts_disks_work(&entry->pub, PO_ST_FAILED | PO_COMP_ST_NEW);
+	return entry->damaged_nr > held_nr || lacks_disks(&entry->pub, returns_partly);
 }
 
 MAY_YIELD static int
 job_on_target(void *arg, uint32_t tgt)
 {
 	struct pool_entry    *entry = arg;
-	struct ds_pool_child *child = ds_pool_child_lookup(entry->pub.sp_uuid);
+	struct ds_pool_child *child;
 	int                   rc;
 
+	if (entry->heal.what == POOL_HEAL_RETURN && !pool_tgt_is_usable(&entry->pub, tgt)) /* The reply names it. */
+		return 0;
+	child = ds_pool_child_lookup(entry->pub.sp_uuid);
 	/* A shard that is away with its device must not pass for an empty one. */
 	if (child == NULL && (tgt >= entry->pub.sp_tgt_nr || entry->heal.what == POOL_HEAL_RETURN))
 		return tgt < entry->pub.sp_tgt_nr && !is_held(&entry->pub, tgt) ? -DER_AGAIN : 0;
@@ -142,13 +164,13 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_ROUND)
 		return -DER_INVAL;
 	if (in->what == POOL_HEAL_PROBE)
-		return version == 0 || !lacks_storage(entry) ? 0 : -DER_NVME_IO;
+		return version == 0 || !lacks_storage(entry, in->returns_partly) ? 0 : -DER_NVME_IO;
 	if (in->version != version) {
 		if (in->version > version)
 			ds_pool_behind(pool);
 		return -DER_AGAIN;
 	}
-	if (in->what == POOL_HEAL_RETURN && lacks_storage(entry))
+	if (in->what == POOL_HEAL_RETURN && lacks_storage(entry, in->returns_partly))
 		return -DER_NVME_IO;
 	if (in->what == POOL_HEAL_ROUND) {
 		pool->sp_round_may_end = version;
@@ -167,6 +189,21 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	return job->rc;
 }
 
+static int
+unusable_list(struct ds_pool *pool, crt_rpc_t *rpc, struct crt_u32_array *ret_tgts)
+{
+	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++) {
+		if (pool_tgt_is_usable(pool, t))
+			continue;
+		if (ret_tgts->v == NULL)
+			ret_tgts->v = crt_req_alloc(rpc, pool->sp_tgt_nr * sizeof(*ret_tgts->v));
+		if (ret_tgts->v == NULL)
+			return -DER_NOMEM;
+		ret_tgts->v[ret_tgts->nr++] = t;
+	}
+	return 0;
+}
+
 MAY_YIELD int
 rebuild_job_serve(crt_rpc_t *rpc)
 {
@@ -181,8 +218,10 @@ rebuild_job_serve(crt_rpc_t *rpc)
 		return -DER_AGAIN;
 	pool = ds_pool_lookup(dss_engine(), in->pool.b);
 	if (pool == NULL)
-		return -DER_NONEXIST;
+		return pool_unknown_rc(dss_engine());
 	rc = job_ask(pool, in);
+	if (rc == 0)
+		rc = unusable_list(pool, rpc, &out->unusable);
 	if (CONTAINER_OF(pool, struct pool_entry, pub)->counted_epoch == in->epoch) {
 		out->objs = pool->sp_copied_objs;
 		out->recs = pool->sp_copied_recs;

@@ -84,6 +84,8 @@ returning_ranks(const struct rebuild_facts *facts, uint32_t status, bool with_do
 		for (uint32_t id = dom->tgt_first; id < dom->tgt_first + dom->tgt_nr; id++) {
 			const struct pool_target *tgt = pool_map_target(facts->map, id);
 
+			if (facts->unusable != NULL && facts->unusable[id])
+				continue;
 			returns = returns || (tgt->status == status && !tgt->held && (tgt->fseq >= fseq || !is_missed(tgt)));
 		}
 		if (returns)
@@ -164,7 +166,7 @@ anything_moves(const struct rebuild_facts *facts, const struct rebuild_action *a
 {
 	struct pool_map *after;
 
-	if (pool_move_begin(facts->map, action->lost, &action->ranks, action->per_group, &after) != 0)
+	if (pool_move_begin(facts->map, action->lost, &action->ranks, facts->unusable, action->per_group, &after) != 0)
 		return false;
 	pool_map_decref(after);
 	return true;

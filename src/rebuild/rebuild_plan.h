@@ -44,6 +44,7 @@ enum rebuild_litter {
 struct rebuild_facts {
 	const struct pool_map     *map;
 	const struct rebuild_rank *ranks; /**< By position in the map. */
+	const bool                *unusable; /**< By target ID: it lacks a disk that works. NULL: none does. */
 	struct pool_factors        factors;
 	uint8_t                    data_nr;      /**< As in struct pool_change. */
 	uint32_t                   record_flags; /**< enum pool_record_flag */

@@ -29,6 +29,18 @@ struct job_cast {
 	struct pool_tgt_heal_in in;
 };
 
+static void
+unusable_note(struct rebuild_driver *driver, uint32_t idx, struct crt_u32_array tgts)
+{
+	const struct pool_domain *dom = pool_map_domain(driver->map, idx);
+
+	driver->engines[idx].lacks_disk = tgts.nr > 0;
+	memset(&driver->unusable[dom->tgt_first], 0, dom->tgt_nr * sizeof(*driver->unusable));
+	for (uint32_t i = 0; i < tgts.nr; i++)
+		if (tgts.v[i] < dom->tgt_nr)
+			driver->unusable[dom->tgt_first + tgts.v[i]] = true;
+}
+
 static int
 job_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 {
@@ -37,6 +49,8 @@ job_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 	const struct pool_tgt_heal_out *out = rc == 0 ? rpc->cr_output : NULL;
 
 	engine->rc = out == NULL ? rc : out->rc;
+	if (out != NULL && out->rc == 0)
+		unusable_note(cast->driver, index_of(cast->driver, rank), out->unusable);
 	if (cast->in.what == POOL_HEAL_PROBE && (engine->rc == 0 || engine->rc == -DER_INVAL)) {
 		engine->is_old = engine->rc != 0;
 		engine->rc = 0;
@@ -63,6 +77,7 @@ rebuild_ask(struct rebuild_driver *driver, const d_rank_list_t *ranks, enum pool
 			       .arg = &cast};
 
 	uuid_copy(cast.in.pool.b, driver->pool);
+	cast.in.returns_partly = true;
 	for (uint32_t i = 0; i < ranks->rl_nr; i++)
 		driver->engines[index_of(driver, ranks->rl_ranks[i])].rc = -DER_AGAIN;
 	return ranks->rl_nr == 0 ? 0 : dss_rpc_multicast(dss_self(), &all);
@@ -148,7 +163,7 @@ untold_judge(struct rebuild_driver *driver, d_rank_t rank, bool is_late)
 
 	if (rc == -DER_NONEXIST)
 		pool_svc_rank_died(svc, rank, POOL_DEATH_DISKS);
-	else if (rc == -DER_UNREACH || (rc == -DER_OOG && (is_late || dss_has_left(driver->eng, rank))))
+	else if (rc == -DER_UNREACH || rc == -DER_NVME_IO || (rc == -DER_OOG && (is_late || dss_has_left(driver->eng, rank))))
 		pool_svc_rank_died(svc, rank, POOL_DEATH_REPORTED);
 	else
 		return rc == 0 || is_late;

@@ -52,6 +52,16 @@ targets_ready(struct rebuild_driver *driver, const struct rebuild_action *action
 			       is_migration && action->lost != 0 ? 0 : POOL_HEAL_NO_DRAIN);
 }
 
+/** The record has one epoch for a whole rank. It cannot follow both the targets that are resynced and those that stay away. */
+static bool
+any_returns_partly(const struct rebuild_driver *driver, const d_rank_list_t *ranks)
+{
+	for (uint32_t r = 0; r < driver->rank_nr; r++)
+		if (driver->engines[r].lacks_disk && d_rank_list_find(ranks, pool_map_domain(driver->map, r)->rank) >= 0)
+			return true;
+	return false;
+}
+
 MAY_YIELD static uint64_t
 copy_begin(struct rebuild_driver *driver, const struct rebuild_action *action)
 {
@@ -62,12 +72,13 @@ copy_begin(struct rebuild_driver *driver, const struct rebuild_action *action)
 
 	if (!rebuild_tell(driver))
 		return REBUILD_WATCH_NS;
-	commit.since = is_resync ? pool_record_since(driver->svc, &action->ranks) : 0;
+	commit.since =
+		is_resync && !any_returns_partly(driver, &action->ranks) ? pool_record_since(driver->svc, &action->ranks) : 0;
 	rc = targets_ready(driver, action, commit.since);
 	if (rc == 0 && is_resync)
-		rc = pool_resync_begin(driver->map, &action->ranks, &after);
+		rc = pool_resync_begin(driver->map, &action->ranks, driver->unusable, &after);
 	else if (rc == 0)
-		rc = pool_move_begin(driver->map, action->lost, &action->ranks, action->per_group, &after);
+		rc = pool_move_begin(driver->map, action->lost, &action->ranks, driver->unusable, action->per_group, &after);
 	if (rc != 0 || map_commit(driver, commit, after) != 0)
 		return REBUILD_POLL_NS;
 	if (!is_resync)
@@ -326,6 +337,10 @@ arrays_fit(struct rebuild_driver *driver)
 	if (grown == NULL || (grown = realloc(driver->room, nr * sizeof(*driver->room))) == NULL)
 		return -DER_NOMEM;
 	driver->room = grown;
+	free(driver->unusable);
+	driver->unusable = calloc(pool_map_target_nr(driver->map), sizeof(*driver->unusable));
+	if (driver->unusable == NULL)
+		return -DER_NOMEM;
 	for (; driver->rank_nr < nr; driver->rank_nr++) {
 		driver->ranks[driver->rank_nr] = (struct rebuild_rank){0};
 		driver->engines[driver->rank_nr] = (struct rebuild_engine){0};
@@ -393,7 +408,7 @@ facts_gather(struct rebuild_driver *driver, struct rebuild_facts *facts)
 	struct pool_svc *svc = driver->svc;
 	int              rc = data_nr_find(driver);
 
-	*facts = (struct rebuild_facts){.map = driver->map, .ranks = driver->ranks};
+	*facts = (struct rebuild_facts){.map = driver->map, .ranks = driver->ranks, .unusable = driver->unusable};
 	if (rc == 0)
 		rebuild_probe(driver);
 	/* This reads the properties of all containers, and matters only while targets are out of service. */
@@ -496,6 +511,7 @@ driver_ult(void *arg)
 	free(driver->ranks);
 	free(driver->engines);
 	free(driver->room);
+	free(driver->unusable);
 	free(driver);
 	pool_heal_left(pm);
 }

@@ -15,6 +15,7 @@ struct rebuild_engine {
 	int                rc;            /**< The result of the last job that it was asked for. */
 	struct pool_copied copied;        /**< In the present round. */
 	bool               is_old;        /**< It runs release 3480b63. */
+	bool               lacks_disk;    /**< Some of its targets are unusable. */
 	uint32_t           failure_nr;    /**< Attempts in a row, to return or to copy, that have failed. */
 	uint64_t           asked_ns;      /**< When it was first asked to get ready for its return. 0: it is not getting ready. */
 	uint64_t           shunned_ns;    /**< It gets no further attempt to return before then. */
@@ -34,6 +35,7 @@ struct rebuild_driver {
 	struct rebuild_rank   *ranks;
 	struct rebuild_engine *engines;
 	d_rank_t              *room;
+	bool                  *unusable; /**< As in struct rebuild_facts, and as the engines last said. */
 
 	uint64_t roll_call_ns; /**< Since when the leader has been waiting for all ranks to answer. 0: they have. */
 	uint64_t probed_ns;

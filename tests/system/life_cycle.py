@@ -70,7 +70,7 @@ class MovingHosts(Hosts):
         wait_until(f'the system database is on hosts {hosts}', all_answer, 120)
 
     def insist(self, *args):
-        """Works around the known defects dmg-fails-in-an-election and format-races-with-restarts. Prints each error."""
+        """Works around the known defect dmg-fails-in-an-election. Prints each error."""
         def succeeds():
             r = self.dmg(*args)
             if r.rc != 0:

@@ -83,9 +83,10 @@ health_describe(const json_t *health)
 static json_t *
 controller_describe(const json_t *dev)
 {
-	return json_pack("{s:s, s:s, s:s, s:o, s:[{s:i, s:I}]}", "pci_addr", jstr(dev, "path"), "dev_state", device_state(dev),
-			 "led_state", "NA", "health_stats", health_describe(json_object_get(dev, "health")), "namespaces", "id", 1,
-			 "size", (json_int_t)jint(dev, "size_bytes"));
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:[{s:i, s:I}]}", "model", jstr(dev, "model"), "serial",
+			 jstr(dev, "serial"), "pci_addr", jstr(dev, "path"), "dev_state", device_state(dev), "led_state", "NA",
+			 "health_stats", health_describe(json_object_get(dev, "health")), "namespaces", "id", 1, "size",
+			 (json_int_t)jint(dev, "size_bytes"));
 }
 
 static json_t *

@@ -221,6 +221,9 @@ devices_print(struct cli *cli, const json_t *resp)
 		}
 		text_table_print(t, stdout);
 		text_table_free(t);
+		json_array_foreach(json_object_get(one, "bdevs"), i, dev)
+			if (jstr(dev, "model")[0] != '\0' || jstr(dev, "serial")[0] != '\0')
+				printf("  %s Model:%s Serial:%s\n", jstr(dev, "path"), jstr(dev, "model"), jstr(dev, "serial"));
 	}
 	if (cli_has(cli, "health"))
 		print_all_health(resp);
@@ -536,6 +539,25 @@ run_replace_disk(struct cli *cli)
 		printf("The engine remembers that path. Before you format or reinstall the host, put it into bdev_list instead of "
 		       "%s\n",
 		       jstr(resp, "configured_path"));
+	json_decref(resp);
+	return CLI_OK;
+}
+
+static int
+run_remove_disk(struct cli *cli)
+{
+	const struct dmg *dmg = cli->data;
+	json_t           *resp;
+	int               rc;
+
+	if (dmg->config->hostlist_count != 1)
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "name the one host that has the disk with -l HOST");
+	rc = one_host(cli, "host/storage-remove-disk",
+		      json_pack("{s:s, s:b}", "old", cli_arg(cli, 0), "force", cli_has(cli, "force")), &resp);
+	if (rc != CLI_OK || (rc = dmg_json_done(cli, resp)) >= 0)
+		return rc;
+	printf("%s is removed, and the pools rebuild its data. Before you format or reinstall the host, take it out of bdev_list\n",
+	       jstr(resp, "path"));
 	json_decref(resp);
 	return CLI_OK;
 }
@@ -913,6 +935,15 @@ static const struct cli_cmd replace_cmds[] = {
 	{"nvme", NULL, "Replace a failed disk with a new one", .opts = replace_opts, .run = run_replace},
 	{0},
 };
+static const struct cli_opt remove_disk_opts[] = {
+	{"force", 'f', CLI_FLAG, NULL, "remove a disk that is not faulty"},
+	{0},
+};
+static const struct cli_cmd remove_cmds[] = {
+	{"disk", NULL, "Do without a disk for good; name it by UUID or path", "<disk>", 1, 1, remove_disk_opts,
+	 .run = run_remove_disk},
+	{0},
+};
 static const struct cli_cmd led_cmds[] = {
 	{"check", NULL, "Show the state of the LEDs", "<ids>", 1, -1, .run = run_led},
 	{"identify", NULL, "Turn LEDs on to locate disks", "<ids>", 1, -1, .opts = identify_opts, .run = run_led, .data = 1},
@@ -936,6 +967,7 @@ const struct cli_cmd dmg_storage_cmds[] = {
 	{"query", NULL, "Query devices, their health, pools and space usage", .subs = query_cmds},
 	{"set", NULL, "Change the state of a device", .subs = set_cmds},
 	{"replace", NULL, "Replace a device", .subs = replace_cmds},
+	{"remove", NULL, "Remove a device", .subs = remove_cmds},
 	{"led", NULL, "Query and switch the LEDs of devices", .subs = led_cmds},
 	{"nvme-rebind", NULL, "Bind a disk to the kernel's nvme driver, so that engines can use it", .opts = rebind_opts,
 	 .run = run_rebind},

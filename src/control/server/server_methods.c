@@ -8,6 +8,7 @@
 
 #include "cli/cli.h"
 #include "control/server/pools/server_pool_room.h"
+#include "control/server/host/server_disk.h"
 #include "control/server/server.h"
 #include "control/server/check/server_check.h"
 #include "control/server/sysdb/server_db.h"
@@ -243,6 +244,7 @@ static const struct method {
 	{"host/storage-add", CALLER_ADMIN, false, method_storage_add},
 	{"host/storage-replace", CALLER_ADMIN, false, method_storage_replace},
 	{"host/storage-replace-disk", CALLER_ADMIN, false, method_storage_replace_disk},
+	{"host/storage-remove-disk", CALLER_ADMIN, false, method_storage_remove_disk},
 	{"host/storage-pools", CALLER_ADMIN, false, method_storage_pools},
 	{"host/storage-usage", CALLER_ADMIN, false, method_storage_usage},
 	{"host/pool-room", CALLER_ADMIN | CALLER_SERVER, false, method_pool_room},

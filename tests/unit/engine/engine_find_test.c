@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include <daos_errno.h>
+#include "bio/bio_grow.h"
 #include "bio/bio_probe.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
@@ -18,7 +19,7 @@
 static char               dir[64];
 static struct engine_bdev bdevs[3];
 static struct engine_attr attr;
-static char               opened[256]; /* by the last start: "log=log data=data ", with the roles before each path */
+static char               opened[256]; /* by the last start: "log=log data=data ", with the roles before each path. "?": absent */
 
 static struct engine_bdev
 file_entry(const char *path, uint32_t roles)
@@ -33,12 +34,12 @@ start_with(bool pool)
 	struct engine *eng = calloc(1, sizeof(*eng));
 	int            rc, len = 0;
 
-	*eng = (struct engine){.name = "engine", .storage_path = dir, .drpc_dir = ""};
+	*eng = (struct engine){.name = "engine", .storage_path = dir, .drpc_dir = "", .tgt_nr = 1};
 	rc = engine_devs_open(eng, &attr);
 	opened[0] = '\0';
 	for (uint32_t i = 0; rc == 0 && i < eng->dev_nr; i++)
-		len += sprintf(opened + len, "%s=%s ", eng->devs[i].roles == BIO_ROLE_DATA ? "data" : "log",
-			       bio_dev_name(eng->devs[i].dev));
+		len += sprintf(opened + len, "%s=%s%s ", eng->devs[i].roles == BIO_ROLE_DATA ? "data" : "log",
+			       bio_dev_name(eng->devs[i].dev), bio_dev_is_faulty(eng->devs[i].dev) ? "?" : "");
 	if (rc == 0 && pool)
 		rc = bio_blob_create(eng->devs[eng->dev_nr - 1].dev, &(struct bio_blob_id){.role = BIO_ROLE_DATA}, 1);
 	engine_devs_close(eng);
@@ -129,25 +130,66 @@ changed_roles_stay_with_their_path(void **state)
 }
 
 static void
-a_device_of_another_engine_is_refused(void **state)
+a_device_of_another_engine_is_not_used(void **state)
 {
 	trade_names("data", "other");
 	attr.other_path_nr = 0;
-	assert_int_equal(start_with(false), -DER_UNINIT);
+	expect_start("log=log data=data? ");
 	assert_int_equal(unlink("devices"), 0);
-	assert_int_equal(start_with(false), -DER_EXIST);
+	expect_start("log=log data=data? ");
 }
 
 static void
-a_missing_device_stops_the_start(void **state)
+an_absent_device_keeps_its_place_and_returns(void **state)
 {
-	attr.bdev_nr = 1;
-	assert_int_equal(start_with(false), -DER_UNINIT);
-	attr.bdev_nr = 3;
+	assert_int_equal(start_with(true), 0);
+	for (int has_list = 1; has_list >= 0; has_list--) {
+		assert_int_equal(rename("data", "new"), 0);
+		assert_true(has_list || unlink("devices") == 0);
+		expect_start("log=log data=data? ");
+		assert_int_equal(content_of("data"), BIO_CONTENT_MISSING);
+		assert_int_equal(close(creat("data", 0600)), 0);
+		expect_start("log=log data=data? ");
+		assert_int_equal(content_of("data"), BIO_CONTENT_BLANK);
+		attr.bdev_nr = 1;
+		expect_start("log=log log=data? ");
+		attr.bdev_nr = 2;
+		assert_int_equal(rename("new", "data"), 0);
+		expect_start("log=log data=data ");
+	}
+}
+
+static void
+a_start_needs_one_device_that_opens(void **state)
+{
+	assert_int_equal(truncate("data", 4 << 20), 0);
+	expect_start("log=log data=data? ");
+	assert_int_equal(unlink("log"), 0);
+	assert_int_equal(start_with(false), -DER_DF_INVAL);
 	assert_int_equal(unlink("data"), 0);
 	assert_int_equal(start_with(false), -DER_UNINIT);
-	assert_int_equal(content_of("data"), BIO_CONTENT_MISSING);
-	assert_int_equal(content_of("new"), BIO_CONTENT_MISSING);
+}
+
+/** The blob may have been written while the disk with its successor was absent. */
+static void
+a_successor_gives_way_to_its_blob(void **state)
+{
+	struct bio_blob_id   id = {.role = BIO_ROLE_DATA | BIO_ROLE_FINISHED};
+	struct bio_dev_space space;
+	struct bio_dev      *dev;
+
+	assert_int_equal(start_with(true), 0);
+	assert_int_equal(bio_dev_open(&bdevs[0].attr, &dev), 0);
+	assert_int_equal(bio_blob_create(dev, &id, 1), 0);
+	bio_dev_close(dev);
+	assert_int_equal(rename("data", "new"), 0);
+	expect_start("log=log data=data? ");
+	assert_int_equal(rename("new", "data"), 0);
+	assert_int_equal(start_with(true), -DER_EXIST);
+	assert_int_equal(bio_dev_open(&bdevs[0].attr, &dev), 0);
+	bio_dev_space(dev, &space);
+	assert_int_equal(space.free_bytes, space.total_bytes);
+	bio_dev_close(dev);
 }
 
 static void
@@ -167,16 +209,16 @@ one_device_under_two_names_is_refused(void **state)
 }
 
 static void
-a_removed_device_returns_only_if_it_is_empty(void **state)
+an_unlisted_device_returns_unless_its_blobs_were_made_again(void **state)
 {
-	for (int pool = 0; pool <= 1; pool++) {
-		attr.bdev_nr = 3;
-		assert_int_equal(start_with(pool), 0);
+	attr.bdev_nr = 3;
+	assert_int_equal(start_with(true), 0);
+	for (int again = 0; again <= 1; again++) {
 		attr.bdev_nr = 2;
 		assert_int_equal(unlink("devices"), 0);
-		assert_int_equal(start_with(false), 0);
+		assert_int_equal(start_with(again), 0);
 		attr.bdev_nr = 3;
-		assert_int_equal(start_with(false), pool ? -DER_EXIST : 0);
+		assert_int_equal(start_with(false), again ? -DER_EXIST : 0);
 	}
 }
 
@@ -219,11 +261,13 @@ main(void)
 		ON_A_HOST(names_are_traded_with_another_engine),
 		ON_A_HOST(roles_follow_the_device),
 		ON_A_HOST(changed_roles_stay_with_their_path),
-		ON_A_HOST(a_device_of_another_engine_is_refused),
-		ON_A_HOST(a_missing_device_stops_the_start),
+		ON_A_HOST(a_device_of_another_engine_is_not_used),
+		ON_A_HOST(an_absent_device_keeps_its_place_and_returns),
+		ON_A_HOST(a_start_needs_one_device_that_opens),
+		ON_A_HOST(a_successor_gives_way_to_its_blob),
 		ON_A_HOST(a_new_device_may_take_an_old_name),
 		ON_A_HOST(one_device_under_two_names_is_refused),
-		ON_A_HOST(a_removed_device_returns_only_if_it_is_empty),
+		ON_A_HOST(an_unlisted_device_returns_unless_its_blobs_were_made_again),
 		ON_A_HOST(a_damaged_list_is_refused),
 		ON_A_HOST(erasing_follows_the_devices),
 		ON_A_HOST(formatting_checks_all_devices_first),

@@ -353,10 +353,10 @@ rebuild_step(enum pool_rebuild wish, enum rebuild_progress progress)
 	struct pool_map      *after = NULL;
 
 	if (action.verb == REBUILD_RESYNC) {
-		assert_int_equal(pool_resync_begin(world.map, &action.ranks, &after), 0);
+		assert_int_equal(pool_resync_begin(world.map, &action.ranks, NULL, &after), 0);
 		map_commit(after, POOL_STEP_PLAIN, "resync");
 	} else if (action.verb == REBUILD_MIGRATE) {
-		assert_int_equal(pool_move_begin(world.map, action.lost, &action.ranks, action.per_group, &after), 0);
+		assert_int_equal(pool_move_begin(world.map, action.lost, &action.ranks, NULL, action.per_group, &after), 0);
 		map_commit(after, POOL_STEP_PLAIN, "migration");
 	} else if (action.verb == REBUILD_CANCEL) {
 		assert_int_equal(pool_move_end(world.map, false, &after), 0);

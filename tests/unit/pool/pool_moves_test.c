@@ -58,7 +58,7 @@ begin(uint32_t redun_fac, const d_rank_list_t *back)
 {
 	struct pool_map *next;
 
-	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, redun_fac, back), back, false, &next), 0);
+	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, redun_fac, back), back, NULL, false, &next), 0);
 	take(next);
 	assert_true(pool_map_moves(map));
 }
@@ -178,7 +178,7 @@ what_is_stored_once_stays(void **state)
 	begin(1, NOBODY);
 	end(true);
 	assert_ranks("4/00 16/fe 32/fe 4/00 4/00"); /* it serves on */
-	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, 1, NOBODY), NOBODY, false, &next), -DER_ALREADY);
+	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, 1, NOBODY), NOBODY, NULL, false, &next), -DER_ALREADY);
 	assert_int_equal(pool_map_set_status(map, &gone, 1, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &next), 0);
 	take(next);
 	begin(1, NOBODY);

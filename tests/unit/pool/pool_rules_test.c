@@ -252,7 +252,7 @@ resyncs(void **state)
 
 		for (const char *at = rows[i].ranks; *at != '\0'; at++)
 			v[ranks.rl_nr++] = (d_rank_t)(*at - '0');
-		assert_int_equal(pool_resync_begin(map, &ranks, &during), 0);
+		assert_int_equal(pool_resync_begin(map, &ranks, NULL, &during), 0);
 		assert_map(during, rows[i].during);
 		for (int done = 0; done <= 1; done++) {
 			assert_int_equal(pool_move_end(during, done, &after), 0);

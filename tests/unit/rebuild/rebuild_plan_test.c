@@ -68,7 +68,7 @@ migration_begin(struct pool_map **map)
 {
 	struct pool_map *next;
 
-	assert_int_equal(pool_move_begin(*map, PO_SIZES_FROM(2), NULL, false, &next), 0);
+	assert_int_equal(pool_move_begin(*map, PO_SIZES_FROM(2), NULL, NULL, false, &next), 0);
 	map_replace(map, next);
 }
 

@@ -48,6 +48,10 @@ parts_of(struct server_engine *eng, const char *only)
 			       &resp) != 0)
 		return NULL;
 	blobs = (const Mgmt__StoragePoolsResp *)resp;
+	if (blobs->status != 0) { /* what is on an absent disk must not pass for lost */
+		protobuf_c_message_free_unpacked(resp, NULL);
+		return NULL;
+	}
 	pools = json_object();
 	for (i = 0; i < blobs->n_blobs; i++) {
 		if (only[0] != '\0' && strcasecmp(only, blobs->blobs[i]->pool) != 0)

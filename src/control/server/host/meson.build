@@ -2,6 +2,7 @@
 server_sources += files(
   'server_console.c',
   'server_disk.c',
+  'server_disk_model.c',
   'server_engine.c',
   'server_fault.c',
   'server_host.c',

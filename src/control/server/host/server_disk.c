@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** A disk that failed is replaced while its engine serves: a new one is formatted, then takes its place. */
+/** A disk that failed is replaced while its engine serves: a new one is formatted, then takes its place. Or it is removed. */
 #include <daos_errno.h>
 #include <limits.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 
 #include "bio/bio_probe.h"
 #include "control/hardware/ctl_disk_name.h"
-#include "control/server/server.h"
+#include "control/server/host/server_disk.h"
 #include "control/server/sysdb/server_db.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
@@ -66,6 +66,8 @@ method_storage_add(struct server *srv, json_t *req, struct answer *a)
 				   path);
 	case -DER_ALREADY:
 		return answer_fail(a, rc, "%s was already added: continue with `dmg storage replace nvme`", path);
+	case -DER_NOTSUPPORTED:
+		return answer_fail(a, rc, "bdev_list has no place for %s: add it there, and restart daos_server", path);
 	case -DER_NOSPACE:
 		return answer_fail(a, rc, "%s has too little space for the pools on the old disk", path);
 	case -DER_EXIST:
@@ -75,15 +77,27 @@ method_storage_add(struct server *srv, json_t *req, struct answer *a)
 	}
 }
 
-int
-method_storage_replace(struct server *srv, json_t *req, struct answer *a)
+static int
+refuse_last_disk(struct answer *a, const char *disk)
+{
+	return answer_fail(a, -DER_NOTSUPPORTED,
+			   "the engine has no other working disk with the roles of %s: use `dmg storage replace disk`, or remove "
+			   "the rank with `dmg system remove`",
+			   disk);
+}
+
+/** Without @new_uuid, the disk is removed. */
+static int
+retire(struct server *srv, const char *old_uuid, const char *new_uuid, struct answer *a)
 {
 	Mgmt__DevReplaceReq msg = MGMT__DEV_REPLACE_REQ__INIT;
 	ProtobufCMessage   *resp;
 	int                 rc = -DER_NONEXIST;
 
-	msg.old_uuid = (char *)db_str(req, "old_uuid");
-	msg.new_uuid = (char *)db_str(req, "new_uuid");
+	msg.old_uuid = (char *)old_uuid;
+	msg.removes = new_uuid == NULL;
+	if (new_uuid != NULL)
+		msg.new_uuid = (char *)new_uuid;
 	for (uint32_t i = 0; i < srv->cfg->engines_count && rc == -DER_NONEXIST; i++) {
 		if (srv->engines[i].pid == 0 || server_engine_call(&srv->engines[i], DRPC_METHOD_MGMT_DEV_REPLACE, &msg.base,
 								   &mgmt__daos_resp__descriptor, REPLACE_TIMEOUT_S, &resp) != 0)
@@ -109,6 +123,12 @@ method_storage_replace(struct server *srv, json_t *req, struct answer *a)
 				   "%s is in use: it is not faulty, or a pool still depends on its targets; to give up those "
 				   "targets and their data, run `dmg pool exclude --force --target-idx`",
 				   msg.old_uuid);
+	case -DER_NOTSUPPORTED:
+		return refuse_last_disk(a, old_uuid);
+	case -DER_INPROGRESS:
+		return answer_fail(a, rc,
+				   "the kernel does not return a request of %s: pull or reset the disk, and repeat the command",
+				   old_uuid);
 	case -DER_RF:
 		return answer_fail(
 			a, rc,
@@ -116,9 +136,15 @@ method_storage_replace(struct server *srv, json_t *req, struct answer *a)
 			"the rebuild. To give that data up, run `dmg pool exclude --force --target-idx`",
 			msg.old_uuid);
 	default:
-		return answer_fail(a, rc, "%s could not be replaced: %s; `dmg status` shows whether its pools respond",
+		return answer_fail(a, rc, "%s could not be given up: %s; `dmg status` shows whether its pools respond",
 				   msg.old_uuid, d_errdesc(rc));
 	}
+}
+
+int
+method_storage_replace(struct server *srv, json_t *req, struct answer *a)
+{
+	return retire(srv, db_str(req, "old_uuid"), db_str(req, "new_uuid"), a);
 }
 
 /* ---- both steps in one call ---- */
@@ -167,7 +193,7 @@ check_new_path(const json_t *old, const char *path, struct answer *a)
 
 /** A disk that works is not marked as faulty unless every pool can lose it. */
 static int
-check_spare(struct server *srv, const json_t *old, struct answer *a)
+check_spare(struct server *srv, const json_t *old, bool removes, struct answer *a)
 {
 	Mgmt__DevReplaceReq msg = MGMT__DEV_REPLACE_REQ__INIT;
 	ProtobufCMessage   *resp;
@@ -175,12 +201,15 @@ check_spare(struct server *srv, const json_t *old, struct answer *a)
 
 	msg.old_uuid = (char *)db_str(old, "uuid");
 	msg.only_check = true;
+	msg.removes = removes;
 	rc = server_engine_call(&srv->engines[db_int(old, "engine")], DRPC_METHOD_MGMT_DEV_REPLACE, &msg.base,
 				&mgmt__daos_resp__descriptor, REPLACE_TIMEOUT_S, &resp);
 	if (rc == 0) {
 		rc = ((Mgmt__DaosResp *)resp)->status;
 		protobuf_c_message_free_unpacked(resp, NULL);
 	}
+	if (rc == -DER_NOTSUPPORTED)
+		return refuse_last_disk(a, db_str(old, "path"));
 	if (rc == -DER_RF)
 		return answer_fail(
 			a, rc,
@@ -205,6 +234,22 @@ run_step(int (*method)(struct server *, json_t *, struct answer *), struct serve
 	return rc;
 }
 
+static int
+fail_and_retire(struct server *srv, const char *old_uuid, const char *new_uuid, struct answer *a)
+{
+	int rc = run_step(method_storage_set_faulty, srv, json_pack("{s:s}", "uuid", old_uuid), a);
+
+	if (rc != 0)
+		return rc;
+	for (uint64_t end_ns = plat_now_ns() + EXCLUSION_NS;; usleep(RETRY_US)) {
+		json_decref(a->response);
+		*a = (struct answer){0};
+		rc = retire(srv, old_uuid, new_uuid, a);
+		if (rc != -DER_BUSY || plat_now_ns() >= end_ns)
+			return rc;
+	}
+}
+
 /** The old disk stays in service until the new one has been formatted. */
 static int
 replace_disk(struct server *srv, const json_t *old, const char *path, struct answer *a)
@@ -212,7 +257,6 @@ replace_disk(struct server *srv, const json_t *old, const char *path, struct ans
 	const char *old_uuid = db_str(old, "uuid");
 	const char *configured = db_str(old, json_object_get(old, "configured_path") != NULL ? "configured_path" : "path");
 	char        stable[PATH_MAX], new_uuid[37];
-	uint64_t    end_ns;
 	int         rc;
 
 	if (strcmp(path, configured) != 0 && strncmp(path, "/dev/disk/", 10) != 0 &&
@@ -225,14 +269,9 @@ replace_disk(struct server *srv, const json_t *old, const char *path, struct ans
 		return answer_fail(a, rc, "another disk was already formatted to replace %s: name that disk", db_str(old, "path"));
 	snprintf(new_uuid, sizeof(new_uuid), "%s", db_str(a->response, "uuid"));
 	if (rc == 0)
-		rc = run_step(method_storage_set_faulty, srv, json_pack("{s:s}", "uuid", old_uuid), a);
-	if (rc != 0)
-		return rc;
-	for (end_ns = plat_now_ns() + EXCLUSION_NS;; usleep(RETRY_US)) {
-		rc = run_step(method_storage_replace, srv, json_pack("{s:s, s:s}", "old_uuid", old_uuid, "new_uuid", new_uuid), a);
-		if (rc != -DER_BUSY || plat_now_ns() >= end_ns)
-			break;
-	}
+		rc = fail_and_retire(srv, old_uuid, new_uuid, a);
+	if (rc == 0)
+		server_storage_note(&srv->engines[db_int(old, "engine")]);
 	if (rc == 0)
 		json_object_update_new(a->response, json_pack("{s:s, s:s, s:s, s:s}", "old_uuid", old_uuid, "new_uuid", new_uuid,
 							      "path", path, "configured_path", configured));
@@ -251,9 +290,34 @@ method_storage_replace_disk(struct server *srv, json_t *req, struct answer *a)
 		rc = old != NULL ? check_new_path(old, db_str(req, "path"), a) : a->status;
 	}
 	if (rc == 0 && strcmp(db_str(old, "state"), "faulty") != 0)
-		rc = check_spare(srv, old, a);
+		rc = check_spare(srv, old, false, a);
 	if (rc == 0)
 		rc = replace_disk(srv, old, db_str(req, "path"), a);
+	json_decref(scan.response);
+	return rc;
+}
+
+int
+method_storage_remove_disk(struct server *srv, json_t *req, struct answer *a)
+{
+	struct answer scan = {0};
+	const json_t *old = NULL;
+	int           rc;
+
+	if (db_str(req, "old")[0] == '\0')
+		return answer_fail(a, -DER_INVAL, "name the disk to remove, by its UUID or path");
+	rc = method_storage_scan(srv, NULL, &scan);
+	if (rc == 0) {
+		old = find_old_disk(json_object_get(scan.response, "bdevs"), req, a);
+		rc = a->status;
+	}
+	if (rc == 0 && strcmp(db_str(old, "state"), "faulty") != 0)
+		rc = check_spare(srv, old, true, a);
+	if (rc == 0)
+		rc = fail_and_retire(srv, db_str(old, "uuid"), NULL, a);
+	if (rc == 0)
+		json_object_update_new(a->response,
+				       json_pack("{s:s, s:s}", "uuid", db_str(old, "uuid"), "path", db_str(old, "path")));
 	json_decref(scan.response);
 	return rc;
 }

@@ -20,6 +20,7 @@
 
 #include "bio/bio_probe.h"
 #include "control/common/ctl_dir.h"
+#include "control/server/host/server_disk.h"
 #include "control/server/server.h"
 #include "control/server/sysdb/server_db.h"
 #include "drpc/drpc_modules.h"
@@ -277,18 +278,60 @@ server_engine_erase(struct server_engine *eng, char *error, size_t error_bytes)
 	return rc;
 }
 
+/** Are all disks of the engine there, and formatted together? It may then hold the last copy of some data. */
+static bool
+has_intact_disks(const struct server_engine *eng)
+{
+	json_t          *devs = engine_devices(eng), *dev;
+	bool             intact = json_array_size(devs) > 0;
+	struct bio_probe first, probe;
+	size_t           i;
+
+	json_array_foreach(devs, i, dev) {
+		bio_probe_content(db_str(dev, "path"), &probe);
+		if (i == 0)
+			first = probe;
+		intact = intact && probe.content == BIO_CONTENT_OURS && uuid_compare(probe.owner, first.owner) == 0;
+	}
+	json_decref(devs);
+	return intact;
+}
+
+/**
+ * Keeps the server from starting the engine during a format. An attempt that is under way is ended, if the engine keeps failing
+ * for want of its disks. Returns false if the engine runs.
+ */
+static bool
+hold_stopped(struct server_engine *eng, bool force, bool *ret_wanted)
+{
+	bool is_failing, is_held;
+
+	pthread_mutex_lock(&eng->srv->lock);
+	is_failing = force && eng->restart_nr > 0 && eng->state != ENGINE_READY && eng->state != ENGINE_JOINED;
+	pthread_mutex_unlock(&eng->srv->lock);
+	is_failing = is_failing && !has_intact_disks(eng);
+	pthread_mutex_lock(&eng->srv->lock);
+	is_held = eng->pid == 0 || (is_failing && eng->state == ENGINE_STARTING);
+	*ret_wanted = eng->want;
+	if (is_held && force) {
+		server_engine_want(eng, false);
+		server_engine_kill(eng);
+	}
+	pthread_mutex_unlock(&eng->srv->lock);
+	return is_held && (!force || server_engine_wait(eng, false, JOIN_TIMEOUT_S) == 0);
+}
+
 /** Formatted, the engine starts. 0, or why not. */
 static int
 format_engine(struct server_engine *eng, bool force, bool replace, char *error, size_t error_bytes)
 {
 	struct server    *srv = eng->srv;
 	enum engine_state state;
-	bool              runs;
+	bool              wanted, runs = !hold_stopped(eng, force, &wanted);
 	int               rc;
 
 	pthread_mutex_lock(&srv->lock);
 	state = eng->state;
-	runs = eng->pid != 0;
 	pthread_mutex_unlock(&srv->lock);
 	if (runs) {
 		snprintf(error, error_bytes,
@@ -298,9 +341,13 @@ format_engine(struct server_engine *eng, bool force, bool replace, char *error, 
 		return -DER_BUSY;
 	}
 	rc = server_engine_format(eng, force, replace, error, error_bytes);
-	if (rc != 0)
-		return rc;
 	pthread_mutex_lock(&srv->lock);
+	if (rc != 0) {
+		if (force)
+			server_engine_want(eng, wanted);
+		pthread_mutex_unlock(&srv->lock);
+		return rc;
+	}
 	eng->state = ENGINE_STOPPED;
 	eng->error[0] = '\0';
 	server_engine_want(eng, true);
@@ -344,25 +391,6 @@ await_join(struct server_engine *eng, char *error, size_t error_bytes)
 		 eng->error[0] != '\0' ? eng->error : d_errdesc(rc));
 	pthread_mutex_unlock(&eng->srv->lock);
 	return rc;
-}
-
-/** Are all disks of the engine there, and formatted together? It may then hold the last copy of some data. */
-static bool
-has_intact_disks(const struct server_engine *eng)
-{
-	json_t          *devs = engine_devices(eng), *dev;
-	bool             intact = json_array_size(devs) > 0;
-	struct bio_probe first, probe;
-	size_t           i;
-
-	json_array_foreach(devs, i, dev) {
-		bio_probe_content(db_str(dev, "path"), &probe);
-		if (i == 0)
-			first = probe;
-		intact = intact && probe.content == BIO_CONTENT_OURS && uuid_compare(probe.owner, first.owner) == 0;
-	}
-	json_decref(devs);
-	return intact;
 }
 
 struct format {
@@ -541,23 +569,6 @@ add_notes(const struct server_engine *eng, const Mgmt__StorageQueryResp *live, j
 		json_array_append_new(notes, file_note(live->devices[i]));
 }
 
-void
-server_storage_note(struct server_engine *eng)
-{
-	Mgmt__StorageQueryResp *live = ask_engine(eng);
-	json_t                 *notes, *note;
-	size_t                  i;
-
-	if (live == NULL)
-		return;
-	notes = json_array();
-	add_notes(eng, live, notes);
-	json_array_foreach(notes, i, note)
-		server_say("WARNING: %s", json_string_value(note));
-	json_decref(notes);
-	mgmt__storage_query_resp__free_unpacked(live, NULL);
-}
-
 static bool
 is_of_this_host(const struct server *srv, const uuid_t owner)
 {
@@ -623,6 +634,13 @@ add_live_to_entry(json_t *entries, const struct server_engine *eng, const Mgmt__
 			return;
 		}
 	}
+	if (by_path)
+		return;
+	/* An absent disk that bdev_list no longer names. */
+	dev = json_pack("{s:i, s:I, s:i, s:s, s:s, s:[]}", "engine", (int)eng->idx, "rank", (json_int_t)eng->rank, "tier", 0,
+			"class", live->class_name, "path", live->path, "roles");
+	add_live(dev, live);
+	json_array_append_new(entries, dev);
 }
 
 static void
@@ -641,6 +659,9 @@ scan_engine(struct server_engine *eng, json_t *out, json_t *notes)
 	for (int by_path = 1; live != NULL && by_path >= 0; by_path--)
 		for (i = 0; i < live->n_devices; i++)
 			add_live_to_entry(entries, eng, live->devices[i], by_path);
+	for (i = json_array_size(entries); live != NULL && live->status == 0 && i-- > 0;)
+		if (json_object_get(json_array_get(entries, i), "uuid") == NULL) /* that disk was removed */
+			json_array_remove(entries, i);
 	json_array_foreach(entries, i, d) {
 		uint64_t bytes = 0;
 
@@ -652,6 +673,7 @@ scan_engine(struct server_engine *eng, json_t *out, json_t *notes)
 		if (bytes != 0)
 			json_object_set_new(d, "size_bytes", json_integer((json_int_t)bytes));
 	}
+	server_disks_identify(eng, entries);
 	json_array_extend(out, entries);
 	if (live != NULL) {
 		add_notes(eng, live, notes);
@@ -659,6 +681,19 @@ scan_engine(struct server_engine *eng, json_t *out, json_t *notes)
 	}
 	json_decref(entries);
 	json_decref(devs);
+}
+
+void
+server_storage_note(struct server_engine *eng)
+{
+	json_t *disks = json_array(), *notes = json_array(), *note;
+	size_t  i;
+
+	scan_engine(eng, disks, notes); /* which also remembers the serial numbers */
+	json_array_foreach(notes, i, note)
+		server_say("WARNING: %s", json_string_value(note));
+	json_decref(notes);
+	json_decref(disks);
 }
 
 int

@@ -8,6 +8,7 @@
 
 #include "base/telemetry.h"
 #include "control/pki/ctl_cert.h"
+#include "control/server/host/server_disk.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_lead.h"
@@ -84,7 +85,10 @@ disks_json(struct server_engine *eng)
 		json_array_append_new(disks, json_pack("{s:o?, s:s, s:i, s:s, s:b, s:I}", "path", json_string(dev->path), "uuid",
 						       dev->uuid, "fault", (int)dev->fault, "cause", dev->fault_text, "slow",
 						       dev->slow, "free_bytes", (json_int_t)dev->free_bytes));
+		json_object_update_new(json_array_get(disks, i),
+				       json_pack("{s:s, s:s}", "class", dev->class_name, "state", dev->faulty ? "faulty" : "ok"));
 	}
+	server_disks_identify(eng, disks);
 	mgmt__storage_query_resp__free_unpacked(resp, NULL);
 	return disks;
 }

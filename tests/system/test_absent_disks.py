@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""An engine starts with the disks that it has. The others return, or are replaced or removed."""
+import os, signal
+import pytest
+from cluster import wait_until
+from installed import Installed
+from life_cycle import addr, wait_redundant
+from test_disk_contents import Host, disks, files, loop, tool  # noqa: F401
+from test_disk_faults import System, bad_disk, check, write  # noqa: F401
+
+
+class TwoDisks(Installed):
+    """The first disk of each host has target 0 and the replica of the pool's service."""
+
+    def __init__(self, targets=2):
+        super().__init__(disks=2, disk='512MiB', targets=targets)
+
+    def fill(self):
+        self.up().pool('tank', '600MB', '--properties=rd_fac:1')
+        self.cont()
+        mnt = self.mount()
+        write(mnt, range(20))
+        return mnt
+
+    def power_off(self, i):
+        engine = self.engine_pid(i)
+        self.procs[f'server{i}'].send_signal(signal.SIGSTOP)
+        os.kill(engine, signal.SIGKILL)
+        self.stop(f'server{i}', signal.SIGKILL)
+
+    def power_on(self, i):
+        joins = self.join_nr()[i]
+        self.start_server(i)
+        wait_until('the engine joins', lambda: self.join_nr()[i] > joins, 60)
+
+    def query(self):
+        return self.dmg('-j', 'pool', 'query', 'tank').json['response'] or {}
+
+    def wait_disabled(self, nr):
+        def is_so():
+            pool = self.query()
+            return pool.get('disabled_targets') == nr and pool['rebuild']['state'] != 'busy'
+        wait_until(f'{nr} targets are out', is_so, 90)
+
+    def storage(self, i, *words, **options):
+        return self.dmg('-l', addr(i), 'storage', *words, **options)
+
+    def states(self, i):
+        [host] = self.storage(i, 'scan', '-j', check=True).json['response']['host_responses'].values()
+        return [disk['state'] for disk in host['bdevs']]
+
+
+@pytest.mark.parametrize('nr, keeps_list, remedy', [(0, True, 'remove'), (1, False, 'replace')])
+def test_the_other_disk_serves_until_the_dead_one_is_given_up(nr, keeps_list, remedy):
+    with TwoDisks() as c:
+        mnt, disk = c.fill(), c.disks_of(2)[nr]
+        c.power_off(2)
+        c.wait_disabled(2)
+        write(mnt, range(20, 30))
+        disk.unlink()
+        if not keeps_list:
+            (c.dir / 'engine2/devices').unlink()
+        c.power_on(2)
+        c.wait_disabled(1)
+        assert c.states(2)[nr] == 'faulty' and not disk.exists()
+        assert all(tier['min'] > 0 for tier in c.query()['tier_stats']), 'a missing target counts as full'
+        write(mnt, range(30, 40))
+        c.storage(2, remedy, 'disk', disk, check=True)
+        wait_redundant(c)
+        c.power_off(2)
+        c.power_on(2)
+        assert c.states(2) == ['ok'] * (1 if remedy == 'remove' else 2)
+        wait_redundant(c)
+        wait_until('the service has its replicas', lambda: len(c.query().get('svc_reps', ())) == 3)
+        c.power_off(1)
+        check(c.mount(name='other'), 40)
+
+
+@pytest.mark.parametrize('targets', [1, 2])
+def test_a_disk_with_a_loose_cable_brings_the_only_copy_back(targets):
+    """With one target, the engine has no trace of the pool meanwhile."""
+    with TwoDisks(targets) as c:
+        mnt, disk = c.fill(), c.disks_of(2)[0]
+        c.cont('tank', 'single', '--properties=rd_fac:0')
+        write(c.mount('tank', 'single', name='single'), range(30))
+        c.power_off(2)
+        disk.rename(c.dir / 'away')
+        c.power_on(2)
+        c.wait_disabled(1)
+        write(mnt, range(20, 30))
+        refused = c.storage(2, 'remove', 'disk', disk)
+        assert refused.rc == 1 and 'may have the last copy' in refused.err, refused
+        c.power_off(2)
+        (c.dir / 'away').rename(disk)
+        c.power_on(2)
+        wait_redundant(c)
+        assert c.query()['data_state'] != 'lost'
+        check(c.mount('tank', 'single', name='again'), 30)
+        check(c.mount(name='other'), 30)
+
+
+def test_a_disk_is_replaced_while_its_writes_hang(bad_disk):  # noqa: F811
+    with System(engines=3) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 2) as switch:
+            c.pool('tank', '900MB', '--properties=rd_fac:1')
+            c.cont()
+            mnt = c.mount()
+            write(mnt, range(10))
+            switch('hang').touch()
+            c.cont('tank', 'second')  # the service writes to its log
+            write(mnt, range(10, 20))
+            c.dmg('-l', f'localhost:{10001 + c.server_of(2)}', 'storage', 'replace', 'disk', c.dir / 'new', check=True)
+            c.wait_whole()
+            switch('hang').unlink()  # the kernel now returns the abandoned requests
+            write(mnt, range(20, 30))
+            check(c.mount(name='other'), 30)
+            assert c.faulty() == []
+
+
+def test_an_engine_starts_while_a_disk_hangs(bad_disk):  # noqa: F811
+    with System(engines=1) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 0) as switch:
+            c.dmg('system', 'stop', check=True)
+            switch('hang').touch()
+            c.dmg('system', 'start', check=True)
+            assert [disk['path'] for disk in c.faulty()] == [str(c.dir / 'disk0')]
+            c.pool('tank', '200MB')
+
+
+def test_an_idle_disk_that_dies_is_noticed_and_keeps_its_serial_number(loop):  # noqa: F811
+    with Host() as c:
+        good, bad = loop(), loop()
+        number = os.stat(bad).st_rdev
+        sysfs = c.dir / f'sys/dev/block/{os.major(number)}:{os.minor(number)}/device'
+        sysfs.mkdir(parents=True)
+        (sysfs / 'model').write_text('Disk 3000   \n')
+        (sysfs / 'vpd_pg80').write_bytes(b'\0\x80\0\x0a   S123456')
+        c.env['SYSFS_PATH'] = str(c.dir / 'sys')
+        c.serve(disks(good, bad))
+        c.dmg('storage', 'format', check=True)
+        assert c.devices()[1]['serial'] == 'S123456'
+        os.truncate(tool('losetup', '--noheadings', '--output=BACK-FILE', bad), 0)
+        tool('losetup', '--set-capacity', bad)
+        sysfs.rename(c.dir / 'gone')
+        wait_until('the death is noticed', lambda: 'lost its capacity' in c.dmg('system', 'events').out)
+        c.serve(disks(good, bad))
+        wait_until('the engine starts without it', lambda: c.states() == ['ok', 'faulty'])
+        assert f'{bad} Model:Disk 3000 Serial:S123456' in c.dmg('storage', 'query', 'list-devices').out
+        wait_until('the status names the disk', lambda: 'serial number S123456' in c.dmg('status').out)
+
+
+def test_disks_of_a_single_host_are_removed():
+    with Host() as c:
+        used, empty, deleted = (c.dir / name for name in 'abc')
+        c.serve(files(used, empty, deleted))
+        c.dmg('storage', 'format', check=True)
+        deleted.unlink()
+        c.pool('tank', '100MB')
+        wait_until('the deletion is noticed', lambda: c.states() == ['ok', 'ok', 'faulty'])
+        c.dmg('storage', 'remove', 'disk', deleted, check=True)
+        assert 'is not faulty' in c.dmg('storage', 'remove', 'disk', empty).err
+        assert 'cannot do without' in c.dmg('storage', 'remove', 'disk', used, '--force').err
+        c.dmg('storage', 'remove', 'disk', empty, '--force', check=True)
+        assert 'no other working disk' in c.dmg('storage', 'remove', 'disk', used, '--force').err
+        c.dmg('pool', 'grow', 'tank', '--size', '140MB', check=True)  # this restarts the engine
+        assert c.states() == ['ok'] and not deleted.exists()
+
+
+def test_a_format_ends_the_attempts_to_start_without_any_disk():
+    """A pipe in the place of the engine's list of disks makes one attempt last."""
+    with Host() as c:
+        c.serve(files(c.dir / 'a'))
+        c.dmg('storage', 'format', check=True)
+        for name in 'a', 'engine0/devices':
+            (c.dir / name).unlink()
+        os.mkfifo(c.dir / 'engine0/devices')
+        os.kill(first := c.engine_pid(0), signal.SIGKILL)
+        wait_until('the next attempt begins', lambda: c.engine_pid(0) not in (None, first))
+        c.dmg('storage', 'format', '--force', '--replace', check=True)
