@@ -336,6 +336,13 @@ reply_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, struct na_msg *m
 	rpc->msg     = msg;
 	rpc->hlc     = hdr->hlc;
 	rpc->peer_id = hdr->reply_id;
+	if (UNLIKELY(hdr->status ==
+		     -DER_BAD_TARGET)) { /* another rank has the address now, so the reply says nothing of the peer */
+		if (!na_addr_is_link(rpc->peer->addr))
+			crt_peer_forget(rpc->peer);
+		crt_req_complete(rpc, -DER_UNREACH);
+		return;
+	}
 	rpc->peer->heard_ns = plat_now_ns();
 	if (UNLIKELY(rpc->peer->is_cut))
 		na_cut_forget(ctx->ep, rpc->peer->addr);

@@ -310,7 +310,6 @@ con_http_start(struct console *con)
 {
 	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
 	struct http_server_args args = {.port = (uint16_t)con->port,
-					.is_ipv6_only = strcmp(con->address, "::") != 0,
 					.may_block = true,
 					.on_request = on_request,
 					.on_end = on_end,

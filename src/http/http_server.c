@@ -19,7 +19,7 @@ flags_of(const struct http_server_args *args)
 	if (args->tls.cert != NULL || args->tls.retrieve != NULL)
 		flags |= MHD_USE_TLS;
 	if (args->addr.ss_family == AF_INET6)
-		flags |= args->is_ipv6_only ? MHD_USE_IPv6 : MHD_USE_DUAL_STACK;
+		flags |= MHD_USE_DUAL_STACK; /* the address "::" also serves IPv4 */
 	return flags;
 }
 

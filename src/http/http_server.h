@@ -18,7 +18,6 @@ struct http_tls {
 struct http_server_args {
 	struct sockaddr_storage addr; /**< its port is ignored */
 	uint16_t                port;
-	bool                    is_ipv6_only; /**< otherwise the address "::" also serves IPv4 */
 	bool                    may_block;    /**< @on_request may wait, so each connection gets a thread */
 	struct http_tls         tls;
 

@@ -30,6 +30,7 @@
 #include <string.h>
 #include <daos_errno.h>
 #include <rdma/fi_errno.h>
+#include "base/address.h"
 #include "base/log.h"
 #include "na/na_ofi.h"
 
@@ -93,7 +94,7 @@ is_usable(const struct sockaddr *addr)
 	       (addr->sa_family == AF_INET6 && !IN6_IS_ADDR_LINKLOCAL(&((const struct sockaddr_in6 *)addr)->sin6_addr));
 }
 
-/** Is @a the better one? What is no loopback is; then the wanted family, else IPv4. */
+/** Is @a the better one? What is no loopback is; then the wanted family, else IPv4; then the one that lasts. */
 static bool
 is_better(const struct ifaddrs *a, const struct ifaddrs *b, int family)
 {
@@ -101,6 +102,8 @@ is_better(const struct ifaddrs *a, const struct ifaddrs *b, int family)
 
 	if (loop != 0)
 		return loop > 0;
+	if (a->ifa_addr->sa_family == b->ifa_addr->sa_family)
+		return d_address_life(a->ifa_addr) > d_address_life(b->ifa_addr);
 	family = family == 0 ? AF_INET : family;
 	return a->ifa_addr->sa_family == family && b->ifa_addr->sa_family != family;
 }

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/key_file.h"
 #include "control/common/ctl_admission.h"
 #include "http/http_server.h"
 #include "platform/platform.h"
@@ -219,7 +220,7 @@ read_pem(const char *path, bool secret, char *why, size_t why_bytes)
 
 	if (f == NULL || fstat(fileno(f), &st) != 0 || st.st_size > PEM_MAX)
 		snprintf(why, why_bytes, "cannot read %s: %s", path, errno != 0 ? strerror(errno) : "it is too large");
-	else if (secret && (st.st_mode & 037) != 0)
+	else if (secret && !d_key_file_is_private(&st))
 		snprintf(why, why_bytes, "key %s is open to others (mode %03o): chmod 0400 it", path, st.st_mode & 0777);
 	else
 		text = calloc(1, (size_t)st.st_size + 1);
@@ -269,7 +270,6 @@ start_s3_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, siz
 {
 	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
 	struct http_server_args args = {.port = l->port,
-					.is_ipv6_only = true,
 					.may_block = true,
 					.on_request = on_request,
 					.on_end = on_end,
@@ -302,7 +302,6 @@ static bool
 start_metrics_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
 {
 	struct http_server_args args = {.port = l->metrics_port,
-					.is_ipv6_only = true,
 					.on_request = on_scrape,
 					.arg = gw,
 					.connection_max = SCRAPERS_MAX,

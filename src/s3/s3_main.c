@@ -15,6 +15,7 @@
 #include "cli/cli_interrupt.h"
 #include "cli/cli_number.h"
 #include "cli/cli_text.h"
+#include "control/common/ctl_addr.h"
 #include "control/common/ctl_admission.h"
 #include "control/common/ctl_notify.h"
 #include "platform/platform.h"
@@ -134,13 +135,15 @@ static void
 announce_start(struct s3_gateway *gw, const struct s3_listen *l)
 {
 	unsigned connection_max = ctl_admission_use(gw->admission).connection_max;
+	char     at[CTL_ADDR_TEXT];
 
 	if (connection_max < l->connection_max)
 		printf("daos_s3: the limit on open files (ulimit -n) allows only %u connections\n", connection_max);
 	if (gw->metrics_http != NULL)
-		printf("daos_s3: metrics are served at http://%s:%u/metrics\n", l->metrics_address, s3_http_port(gw->metrics_http));
-	printf("daos_s3: pool %s is at %s://%s:%u\n", gw->pool.name, gw->secure ? "https" : "http",
-	       l->address == NULL ? "*" : l->address, s3_http_port(gw->http));
+		printf("daos_s3: metrics are served at http://%s/metrics\n",
+		       ctl_addr_text(l->metrics_address, s3_http_port(gw->metrics_http), at, sizeof(at)));
+	printf("daos_s3: pool %s is at %s://%s\n", gw->pool.name, gw->secure ? "https" : "http",
+	       ctl_addr_text(l->address == NULL ? "*" : l->address, s3_http_port(gw->http), at, sizeof(at)));
 	fflush(stdout);
 	ctl_notify_ready();
 }

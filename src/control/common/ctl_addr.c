@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address.h"
+
 /* ---- text ---- */
 
 static int
@@ -137,6 +139,12 @@ is_usable(const struct sockaddr *addr)
 		(addr->sa_family == AF_INET6 && !IN6_IS_ADDR_LINKLOCAL(&((const struct sockaddr_in6 *)addr)->sin6_addr)));
 }
 
+static bool
+is_better(const struct sockaddr *a, const struct sockaddr *b, int family)
+{
+	return a->sa_family == b->sa_family ? d_address_life(a) > d_address_life(b) : a->sa_family == family;
+}
+
 int
 ctl_iface_addr(const char *iface, int family, struct sockaddr_storage *ret_addr)
 {
@@ -146,7 +154,7 @@ ctl_iface_addr(const char *iface, int family, struct sockaddr_storage *ret_addr)
 		return -DER_NONEXIST;
 	for (i = list; i != NULL; i = i->ifa_next)
 		if (is_usable(i->ifa_addr) && strcmp(i->ifa_name, iface) == 0 &&
-		    (found == NULL || (found->ifa_addr->sa_family != family && i->ifa_addr->sa_family == family)))
+		    (found == NULL || is_better(i->ifa_addr, found->ifa_addr, family)))
 			found = i;
 	if (found != NULL)
 		take(ret_addr, found->ifa_addr);
@@ -191,15 +199,21 @@ same_ip(const struct sockaddr *a, const struct sockaddr_storage *b)
 }
 
 bool
-ctl_addr_is_local(const struct sockaddr_storage *addr)
+ctl_iface_has(const char *iface, const struct sockaddr_storage *addr)
 {
 	struct ifaddrs *list, *i;
-	bool            found = ctl_addr_is_loopback(addr);
+	bool            found = false;
 
-	if (found || getifaddrs(&list) != 0)
-		return found;
+	if (getifaddrs(&list) != 0)
+		return false;
 	for (i = list; i != NULL && !found; i = i->ifa_next)
-		found = i->ifa_addr != NULL && same_ip(i->ifa_addr, addr);
+		found = i->ifa_addr != NULL && same_ip(i->ifa_addr, addr) && (iface == NULL || strcmp(i->ifa_name, iface) == 0);
 	freeifaddrs(list);
 	return found;
+}
+
+bool
+ctl_addr_is_local(const struct sockaddr_storage *addr)
+{
+	return ctl_addr_is_loopback(addr) || ctl_iface_has(NULL, addr);
 }

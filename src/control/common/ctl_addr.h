@@ -33,6 +33,8 @@ int   ctl_iface_or_ip(const char *iface, int family, struct sockaddr_storage *re
 /** Does the text itself mean loopback, as "localhost" and "127.0.0.1" do? No name is resolved. */
 bool  ctl_host_is_loopback(const char *host);
 bool  ctl_addr_is_loopback(const struct sockaddr_storage *addr);
+/** Is @addr one of the addresses of @iface? NULL stands for all interfaces. */
+bool ctl_iface_has(const char *iface, const struct sockaddr_storage *addr);
 /** Is it one of this machine's? */
 bool  ctl_addr_is_local(const struct sockaddr_storage *addr);
 /** "10.0.0.1", "fd00::1" */

@@ -2,14 +2,17 @@
 #include <curl/curl.h>
 #include <daos_errno.h>
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/key_file.h"
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
 #include "control/pki/ctl_cert.h"
@@ -29,6 +32,10 @@
 
 static uint64_t ending_ns; /* since when this program ends; 0: it does not */
 
+/* It belongs to the process, so that no caller can leave it out of a request. */
+static pthread_mutex_t system_uuid_lock = PTHREAD_MUTEX_INITIALIZER;
+static char            system_uuid[37];
+
 struct ctl_http {
 	CURL                       *curl;
 	struct curl_slist          *headers, *connect_to;
@@ -38,6 +45,7 @@ struct ctl_http {
 	uint32_t                    patience_ms;
 	char                       *cache_path; /* NULL: none */
 	json_t                     *ms_hosts;   /* "mgmt_svc_hosts" of the last successful reply that had them */
+	json_t                     *ms_names;   /* "mgmt_svc_names" likewise */
 	uint64_t                    begun_ns; /* the present call */
 	bool                        answered; /* a server did, so certificates are in order */
 	char                        curl_error[CURL_ERROR_SIZE];
@@ -123,7 +131,7 @@ check_files(const struct ctl_transport *t, char *errors, size_t errors_bytes)
 		snprintf(errors, errors_bytes, "cannot read %s: %s; " CTL_CERT_MISSING_ADVICE, files[i], strerror(errno));
 		return -DER_NO_CERT;
 	}
-	if (stat(t->key, &st) == 0 && (st.st_mode & 037) != 0) {
+	if (stat(t->key, &st) == 0 && !d_key_file_is_private(&st)) {
 		snprintf(errors, errors_bytes, "key %s is accessible to other users (mode %03o); run chmod 0400 on it", t->key,
 			 st.st_mode & 0777);
 		return -DER_BAD_CERT;
@@ -213,6 +221,21 @@ ctl_http_set_system(struct ctl_http *http, const char *name)
 }
 
 void
+ctl_http_set_system_uuid(const char *uuid)
+{
+	pthread_mutex_lock(&system_uuid_lock);
+	snprintf(system_uuid, sizeof(system_uuid), "%s", uuid);
+	pthread_mutex_unlock(&system_uuid_lock);
+}
+
+void
+ctl_http_set_names(struct ctl_http *http, json_t *names)
+{
+	json_decref(http->ms_names);
+	http->ms_names = names;
+}
+
+void
 ctl_http_set_cache(struct ctl_http *http, const char *path)
 {
 	free(http->cache_path);
@@ -241,6 +264,7 @@ ctl_http_close(struct ctl_http *http)
 	curl_slist_free_all(http->headers);
 	curl_slist_free_all(http->connect_to);
 	json_decref(http->ms_hosts);
+	json_decref(http->ms_names);
 	free(http->cache_path);
 	free(http);
 }
@@ -312,6 +336,8 @@ take_answer(struct ctl_http *http, const struct body *b, long http_status, const
 		json_decref(http->ms_hosts);
 		http->ms_hosts = json_incref(json_object_get(doc, "mgmt_svc_hosts"));
 	}
+	if (rc == 0 && json_is_array(json_object_get(doc, "mgmt_svc_names")))
+		ctl_http_set_names(http, json_incref(json_object_get(doc, "mgmt_svc_names")));
 	if (rc == 0 || rc == -DER_NOTLEADER) {
 		json_t *response = json_object_get(doc, "response");
 
@@ -362,6 +388,10 @@ request_text(const struct ctl_http *http, const json_t *request)
 
 	if (http->system != NULL && json_object_get(doc, "sys") == NULL)
 		json_object_set_new(doc, "sys", json_string(http->system));
+	pthread_mutex_lock(&system_uuid_lock);
+	if (system_uuid[0] != '\0')
+		json_object_set_new(doc, "sys_uuid", json_string(system_uuid));
+	pthread_mutex_unlock(&system_uuid_lock);
 	text = json_dumps(doc, JSON_COMPACT);
 	json_decref(doc);
 	return text;
@@ -569,6 +599,61 @@ ms_call_hosts(struct ctl_http *http, const char *const *hosts, uint32_t host_nr,
 	return rc;
 }
 
+/** Resolves @name. Returns false unless that gives an address of another machine which is not among the @asked hosts. */
+static bool
+find_new_address(const char *name, const char *const *asked, uint32_t asked_nr, char ret_addr[CTL_ADDR_TEXT])
+{
+	struct sockaddr_storage at;
+	struct ctl_addr         addr;
+	char                    ip[INET6_ADDRSTRLEN];
+
+	if (name == NULL || ctl_addr_parse(name, CTL_PORT_DEFAULT, &addr, ret_addr, CTL_ADDR_TEXT) != 0 ||
+	    ctl_host_resolve(addr.host, &at) != 0 || ctl_addr_is_local(&at))
+		return false;
+	ctl_addr_text(ctl_ip_text(&at, ip, sizeof(ip)), addr.port, ret_addr, CTL_ADDR_TEXT);
+	for (uint32_t i = 0; i < asked_nr; i++)
+		if (strcmp(asked[i], ret_addr) == 0 || strcmp(asked[i], ip) == 0)
+			return false;
+	return true;
+}
+
+/** If none of the @hosts leads, the service may have new addresses. The names of its machines then lead to it. */
+static int
+ms_call_anywhere(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
+		 const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
+{
+	char        addrs[CTL_MS_NAMES_MAX][CTL_ADDR_TEXT];
+	const char *moved[CTL_MS_NAMES_MAX];
+	uint32_t    nr = 0;
+	int         rc = ms_call_hosts(http, hosts, host_nr, port_default, method, request, ret_response, errors, errors_bytes);
+
+	if (rc != -DER_UNREACH && rc != -DER_TIMEDOUT && rc != -DER_NOTLEADER && rc != -DER_BAD_CERT)
+		return rc;
+	for (size_t i = 0; i < CTL_MS_NAMES_MAX && !is_ending(); i++) {
+		moved[nr] = addrs[nr];
+		nr += find_new_address(json_string_value(json_array_get(http->ms_names, i)), hosts, host_nr, addrs[nr]);
+	}
+	return nr == 0 ? rc : ms_call_hosts(http, moved, nr, port_default, method, request, ret_response, errors, errors_bytes);
+}
+
+/** Takes the names from the cache if no reply has given any, and otherwise stores them there. */
+static void
+sync_cached_names(struct ctl_http *http, json_t *configured)
+{
+	char    path[PATH_MAX];
+	json_t *cached;
+
+	if (http->cache_path == NULL)
+		return;
+	snprintf(path, sizeof(path), "%s.names", http->cache_path);
+	cached = ctl_ms_cache_read(path, configured);
+	if (json_array_size(http->ms_names) == 0)
+		ctl_http_set_names(http, json_incref(cached));
+	else if (!json_equal(cached, http->ms_names))
+		ctl_ms_cache_write(path, configured, http->ms_names);
+	json_decref(cached);
+}
+
 int
 ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
 	    const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
@@ -587,7 +672,9 @@ ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, u
 	if (all != NULL) {
 		for (uint32_t i = 0; i < nr; i++)
 			all[i] = i < host_nr ? hosts[i] : json_string_value(json_array_get(cached, i - host_nr));
-		rc = ms_call_hosts(http, all, nr, port_default, method, request, ret_response, errors, errors_bytes);
+		sync_cached_names(http, configured);
+		rc = ms_call_anywhere(http, all, nr, port_default, method, request, ret_response, errors, errors_bytes);
+		sync_cached_names(http, configured);
 	}
 	if (rc == 0 && http->cache_path != NULL && http->ms_hosts != NULL && !json_equal(cached, http->ms_hosts))
 		ctl_ms_cache_write(http->cache_path, configured, http->ms_hosts);

@@ -24,6 +24,11 @@ int  ctl_http_open_anonymous(const char *ca_pem, uint32_t timeout_s, struct ctl_
 void ctl_http_close(struct ctl_http *http);
 /** ctl_ms_call() then keeps the hosts of the system database in the file @path, and asks them after the configured hosts. */
 void ctl_http_set_cache(struct ctl_http *http, const char *path);
+/** All later requests of this process name the system @uuid, and servers of another system refuse them. "" ends that. */
+void ctl_http_set_system_uuid(const char *uuid);
+#define CTL_MS_NAMES_MAX 8
+/** Takes ["machine:port"] of the management service. ctl_ms_call() resolves these names if none of its hosts leads. */
+void ctl_http_set_names(struct ctl_http *http, json_t *names);
 /** How long ctl_ms_call() waits for a leader. */
 void ctl_http_set_patience(struct ctl_http *http, uint32_t ms);
 /**

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/key_file.h"
 #include "platform/platform.h"
 
 #define DAY_S   86400
@@ -85,7 +86,7 @@ ctl_pem_read(const char *path, bool secret, char **ret_text, char *why, size_t w
 			(void)fclose(f);
 		return -DER_NO_CERT;
 	}
-	if (secret && (st.st_mode & 037) != 0) {
+	if (secret && !d_key_file_is_private(&st)) {
 		snprintf(why, why_bytes, "key %s is accessible to other users (mode %03o); run chmod 0400 on it", path,
 			 st.st_mode & 0777);
 		(void)fclose(f);

@@ -19,6 +19,7 @@
 #include "control/server/server.h"
 #include "control/server/setup/server_tls.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "http/http_server.h"
 
 #define BODY_MAX       (16u << 20)
@@ -142,8 +143,9 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 	json_decref(req);
 	if (rc != 0) /* admit_request() has refused all of these */
 		return MHD_NO;
-	resp = json_pack("{s:i, s:o, s:o, s:o*}", "status", a.status, "response", a.response ? a.response : json_null(), "error",
-			 a.status ? json_string(a.error) : json_null(), "mgmt_svc_hosts", server_ms_hosts_moved(srv));
+	resp = json_pack("{s:i, s:o, s:o, s:o*, s:o*}", "status", a.status, "response", a.response ? a.response : json_null(),
+			 "error", a.status ? json_string(a.error) : json_null(), "mgmt_svc_hosts", server_ms_hosts_moved(srv),
+			 "mgmt_svc_names", r->callers != CALLER_ANYONE ? server_own_system_names(srv) : NULL);
 	return reply_json(conn, MHD_HTTP_OK, resp, of_agent && a.status != -DER_NOTLEADER ? CLOSE_CONNECTION : KEEP_CONNECTION);
 }
 

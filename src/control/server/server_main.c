@@ -43,6 +43,12 @@
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
 
+enum start_mode {
+	START_PLAIN, /**< the server waits for `dmg storage format` */
+	START_BOOT,  /**< with a configuration that was generated earlier: it formats storage, but only for a system that exists */
+	START_FOUNDING, /**< it formats storage, and may begin a new system */
+};
+
 /* ---- who and where we are ---- */
 
 /** Who has the system database, and how others reach us: over the same family of addresses, if we can. */
@@ -79,7 +85,7 @@ find_self(struct server *srv)
 /* ---- start and stop ---- */
 
 static int
-start_all(struct server *srv)
+start_all(struct server *srv, enum start_mode mode)
 {
 	char errors[4500];
 	int  rc = server_config_secrets(srv->cfg, &srv->secrets, errors, sizeof(errors));
@@ -98,7 +104,7 @@ start_all(struct server *srv)
 	if (rc == 0)
 		rc = server_db_copy_check(srv);
 	if (rc == 0)
-		rc = server_ms_open(srv);
+		rc = server_ms_open(srv, mode != START_BOOT);
 	if (rc == 0)
 		rc = server_db_copy_start(srv);
 	if (rc == 0)
@@ -234,9 +240,9 @@ await_engines(struct server *srv)
 }
 
 static int
-serve(struct server_config *cfg, bool formats)
+serve(struct server_config *cfg, enum start_mode mode)
 {
-	struct server srv = {.cfg = cfg, .formats = formats, .wake_fd = -1};
+	struct server srv = {.cfg = cfg, .formats = mode != START_PLAIN, .wake_fd = -1};
 	sigset_t      set;
 	int           sig, rc;
 
@@ -253,7 +259,7 @@ serve(struct server_config *cfg, bool formats)
 	pthread_cond_init(&srv.tell, NULL);
 	server_renew_files(cfg);
 	warn_of_config(cfg);
-	rc = start_all(&srv);
+	rc = start_all(&srv, mode);
 	if (rc == 0) {
 		server_say("DAOS Control Server v%s (pid %d) listening on %s%s; %u engine%s%s", D_RELEASE_NAME, getpid(), srv.addr,
 			   cfg->transport_config.allow_insecure ? " without certificates" : "", cfg->engines_count,
@@ -286,25 +292,26 @@ whole_path(const char *path)
 	return whole;
 }
 
-/** What --auto does before a start: @ret_formats. An exit code. */
+/** What --auto does before a start. An exit code. */
 static int
-prepare_auto(struct cli *cli, const char *path, bool *ret_formats)
+prepare_auto(struct cli *cli, const char *path, enum start_mode *ret_mode)
 {
 	struct server_auto a = {.config = path,
 				.storage = cli_get(cli, "storage"),
 				.size = cli_get(cli, "size"),
 				.insecure = cli_has(cli, "insecure")};
 	char               error[4400];
-	bool               ours = false;
+	bool               ours = false, is_new = access(path, F_OK) != 0;
 	int                rc;
 
-	*ret_formats = cli_has(cli, "auto-format");
+	*ret_mode = cli_has(cli, "auto-format") ? START_FOUNDING : START_PLAIN;
 	if (!cli_has(cli, "auto") && a.size != NULL)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--size requires --auto; in a configuration file, set bdev_size");
 	if (!cli_has(cli, "auto"))
 		return CLI_OK;
 	rc = server_auto_prepare(&a, &ours, error, sizeof(error));
-	*ret_formats = *ret_formats || ours;
+	if (ours && *ret_mode == START_PLAIN)
+		*ret_mode = is_new ? START_FOUNDING : START_BOOT;
 	return rc == 0 ? CLI_OK : cli_fail(cli, CLI_FAILED, rc, "--auto: %s", error);
 }
 
@@ -333,8 +340,8 @@ start_with(struct cli *cli, const char *path)
 {
 	struct server_config *cfg;
 	char                  errors[2048];
-	bool                  formats;
-	int                   rc = prepare_auto(cli, path, &formats);
+	enum start_mode       mode;
+	int                   rc = prepare_auto(cli, path, &mode);
 
 	if (rc != CLI_OK)
 		return rc;
@@ -360,7 +367,7 @@ start_with(struct cli *cli, const char *path)
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "log file %s cannot be opened", cfg->control_log_file ? cfg->control_log_file : "");
 	curl_global_init(CURL_GLOBAL_DEFAULT);
-	rc = serve(cfg, formats);
+	rc = serve(cfg, mode);
 	if (rc != 0)
 		rc = cli_fail(cli, CLI_FAILED, rc, "cannot start: %s", d_errdesc(rc));
 	clearerr(stdout); /* a lost message is not a failure of a daemon */

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "control/server/members/server_catch_up.h"
+#include "control/server/members/server_replace.h"
 #include "control/server/pools/server_pool_room.h"
 #include "control/server/host/server_disk.h"
 #include "control/server/server.h"
@@ -27,6 +29,7 @@
 #include "control/server/setup/server_import.h"
 #include "control/server/setup/server_renew.h"
 #include "control/server/setup/server_token.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_users.h"
 #include "control/server/members/server_witness.h"
 #include "control/server/status/status.h"
@@ -175,6 +178,7 @@ reset_format(struct server *srv, json_t *req, struct answer *a)
 			eng->state = ENGINE_AWAIT_FORMAT;
 			eng->want = true;
 			pthread_mutex_unlock(&srv->lock);
+			server_own_system_leave(srv);
 		}
 		json_array_append_new(results, json_pack("{s:s, s:I, s:s, s:b, s:s, s:s}", "addr", srv->addr, "rank", (json_int_t)rank,
 							 "action", "reset format", "errored", rc != 0, "msg", rc ? error : "OK", "state",
@@ -268,6 +272,7 @@ static const struct method {
 	{"host/db-copy", CALLER_SERVER, false, method_db_copy},
 	{"host/engine-call", CALLER_SERVER, false, method_engine_call},
 	{"host/engine-runs", CALLER_SERVER, false, method_engine_runs},
+	{"host/group-map", CALLER_SERVER, false, method_group_map},
 	{"host/probe", CALLER_SERVER, false, method_probe},
 	{"ms/message", CALLER_SERVER, false, method_ms_message},
 	{"ms/announce", CALLER_SERVER, false, method_ms_announce},
@@ -276,6 +281,8 @@ static const struct method {
 	{"system/starting", CALLER_SERVER, true, method_starting},
 	{"system/join", CALLER_SERVER, true, join_system},
 	{"system/finish-import", CALLER_ADMIN, true, method_import_finish},
+	{"system/predecessor", CALLER_SERVER, true, method_predecessor},
+	{"system/replace", CALLER_ADMIN, true, method_system_replace},
 	{"system/joined", CALLER_SERVER, true, method_joined},
 	{"system/dead", CALLER_SERVER, true, method_dead},
 	{"system/ended", CALLER_SERVER, true, method_ended},
@@ -382,6 +389,8 @@ server_method_run(struct server *srv, const char *name, enum caller caller, json
 		return -DER_NONEXIST;
 	if (!(method->callers & caller))
 		return -DER_NO_PERM;
+	if (server_own_system_check(srv, name, method->ms, request, a) != 0)
+		return 0;
 	if (sys[0] != '\0' && strcmp(sys, srv->cfg->name) != 0)
 		answer_fail(a, -DER_NONEXIST, "this is system '%s', not '%s': check `name` in the configuration of the client",
 			    srv->cfg->name, sys);

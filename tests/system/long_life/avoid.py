@@ -6,7 +6,6 @@ AVOIDABLE = {
     'busy-mount-misses-changes': 'Each mount has one worker instead of two.',
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
     'dmg-fails-in-an-election': 'No fault comes during a command of dmg.',
-    'first-host-founds-a-second-system': 'Another host loses its disks in place of the first one.',
     'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',
     'library-misses-the-first-quota': 'After the first quota is set, libraries connect again, and the usage is recounted.',
     'moment-lacks-its-last-second': 'The folders that an undo restores rest for 2 s before their moment.',

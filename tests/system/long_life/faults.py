@@ -154,9 +154,6 @@ def old_image(life, host, dice):
 def lose_disk(life, host, dice):
     """The host also loses its engine's folder, and gets its old rank back by a format."""
     system = life.system
-    if host == 0 and life.avoids('first-host-founds-a-second-system'):
-        host = dice.choice(all_but(life, host))
-        life.report.say(f'  host {host} takes its place')
     system.power_off(host)
     shutil.rmtree(system.state_of(host) / 'engine0')
     system.make_blank(system.disk_of(host))
@@ -165,6 +162,7 @@ def lose_disk(life, host, dice):
     system.formats_by_itself = False  # That would make it a new rank.
     system.start_server(host)
     system.formats_by_itself = True
+    wait_until('the host finds its system', lambda: 'Joined' in system.dmg('-l', address(host), 'system', 'query').out, 120)
     system.dmg('-l', address(host), 'storage', 'format', '--replace', check=True, timeout=300)
 
 

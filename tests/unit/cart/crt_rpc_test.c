@@ -440,7 +440,7 @@ wrong_rank_is_refused(void **state)
 	t_call_init(&c, w.cli.ctx[0], 1, 0, T_OPC(T_ECHO));
 	t_call_send(&c);
 	t_pump_until(&w, &c.done);
-	assert_int_equal(c.rc, -DER_BAD_TARGET);
+	assert_int_equal(c.rc, -DER_UNREACH);
 	t_call_end(&c);
 	t_world_stop(&w);
 }

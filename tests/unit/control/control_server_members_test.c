@@ -221,7 +221,7 @@ applicants_get_a_rank_or_are_refused(void **state)
 		enum ms_join            verdict;
 	} rows[] = {
 		{NULL, NULL, {"a"}, MS_JOIN_NEW},
-		{NULL, NULL, {"a", .replaces = true}, MS_JOIN_NEW},
+		{NULL, NULL, {"a", .replaces = true}, MS_JOIN_NO_RANK},
 		{NULL, &joined, {"a"}, MS_JOIN_NEW},
 		{NULL, &barred, {"a"}, MS_JOIN_NEW},
 		{NULL, &joined, {"a", .replaces = true}, MS_JOIN_REPLACES},

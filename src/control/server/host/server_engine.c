@@ -30,6 +30,7 @@
 #include "control/server/server_relay.h"
 #include "control/server/setup/server_import.h"
 #include "control/server/members/server_witness.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
 #include "umem/umem.h"
@@ -397,6 +398,7 @@ join_engine(struct server_engine *eng)
 	}
 	eng->rank = (uint32_t)json_integer_value(json_object_get(a.response, "rank"));
 	eng->replace = eng->recovered = false;
+	server_own_system_learn(srv, db_str(a.response, "system_uuid"), json_object_get(a.response, "names"));
 	server_known_set(srv, json_object_get(a.response, "pools"));
 	set_rank.rank = eng->rank;
 	set_rank.system_uuid = (char *)json_string_value(json_object_get(a.response, "system_uuid"));

@@ -21,8 +21,10 @@
 #include "bio/bio_probe.h"
 #include "control/common/ctl_dir.h"
 #include "control/server/host/server_disk.h"
+#include "control/server/members/server_replace.h"
 #include "control/server/server.h"
 #include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
@@ -236,6 +238,9 @@ server_engine_format(struct server_engine *eng, bool force, bool replace, char *
 	uuid_t      old_uuid;
 	int         rc;
 
+	rc = server_format_check(eng, replace, error, error_bytes);
+	if (rc != 0)
+		return rc;
 	rc = ctl_dirs_make(mount, 0700);
 	if (rc != 0) {
 		snprintf(error, error_bytes, "cannot create %s: %s", mount, strerror(errno));
@@ -254,6 +259,7 @@ server_engine_format(struct server_engine *eng, bool force, bool replace, char *
 		return rc;
 	}
 	eng->rank = NO_RANK;
+	server_own_system_leave(eng->srv);
 	eng->replace = replace;
 	eng->recovered = false;
 	rc = server_super_save(eng);

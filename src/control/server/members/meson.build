@@ -2,12 +2,14 @@
 server_sources += files(
   'ms_removal_plan.c',
   'server_attach.c',
+  'server_catch_up.c',
   'server_exclude.c',
   'server_group.c',
   'server_leave.c',
   'server_members.c',
   'server_ms.c',
   'server_remove.c',
+  'server_replace.c',
   'server_select.c',
   'server_witness.c',
 )

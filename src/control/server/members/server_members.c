@@ -162,8 +162,10 @@ ms_join_judge(const struct ms_member *known, const struct ms_member *predecessor
 		return applicant->twin_runs ? MS_JOIN_DUPLICATE : MS_JOIN_RETURNS;
 	if (applicant->has_rank)
 		return MS_JOIN_FOREIGN;
-	if (predecessor == NULL || !applicant->replaces)
+	if (!applicant->replaces)
 		return MS_JOIN_NEW;
+	if (predecessor == NULL)
+		return MS_JOIN_NO_RANK;
 	return predecessor->state == MS_MEMBER_BARRED ? MS_JOIN_BARRED : MS_JOIN_REPLACES;
 }
 

@@ -68,7 +68,8 @@ enum ms_join {
 	MS_JOIN_RETURNS,   /**< it keeps its rank */
 	MS_JOIN_NEW,       /**< it gets a new rank */
 	MS_JOIN_REPLACES,  /**< it takes the rank of its predecessor */
-	MS_JOIN_BARRED,    /**< refused, as are the next two */
+	MS_JOIN_BARRED,    /**< refused, as are the next three */
+	MS_JOIN_NO_RANK,   /**< it asks for the rank of a predecessor, and has none */
 	MS_JOIN_FOREIGN,   /**< it has a rank from another system */
 	MS_JOIN_DUPLICATE, /**< it is a copy of a member that runs elsewhere */
 };

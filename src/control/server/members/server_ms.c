@@ -15,6 +15,7 @@
 #include "cli/cli.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_addr.h"
+#include "control/server/members/server_replace.h"
 #include "control/server/server.h"
 #include "control/server/members/server_attach.h"
 #include "control/server/sysdb/server_change.h"
@@ -25,6 +26,8 @@
 #include "control/server/host/server_notes.h"
 #include "control/server/members/server_remove.h"
 #include "control/server/members/server_select.h"
+#include "control/server/sysdb/server_ms_move.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_sysprop.h"
 #include "control/server/members/server_witness.h"
 #include "drpc/drpc_modules.h"
@@ -82,6 +85,8 @@ distribute(struct server *srv, bool soon)
 	version = srv->db->now->map_version;
 	heal_off = SERVER_HEAL_ALL & ~server_heal_flags(srv->db->now);
 	silent = soon || server_dead_any(srv);
+	server_mover_deliver(srv, json_pack("{s:O, s:O, s:I, s:I}", "members", members, "ended", ended, "map_version",
+					    (json_int_t)version, "heal_off", (json_int_t)heal_off));
 	pthread_mutex_unlock(&srv->lock);
 	if (eng != NULL) /* else: the joining engine got the map with the answer to its join */
 		rc = distribute_by(eng, members, ended, version, heal_off, silent);
@@ -114,18 +119,6 @@ free_rank(const struct ms_db *db)
 	while (ms_db_member(db, rank) != NULL || ms_db_rank_is_removed(db, rank))
 		rank++;
 	return rank;
-}
-
-/** The member that ran in the same place, on other storage: the last of them. NULL: none. */
-static const struct ms_member *
-predecessor(const struct ms_db *db, const struct ms_applicant *applicant)
-{
-	const struct ms_member *last = NULL;
-
-	MS_EACH(m, db->members)
-		if (!ms_join_has_moved(m, applicant) && (last == NULL || m->incarnation > last->incarnation))
-			last = m;
-	return last;
 }
 
 /** An engine on new storage gets a new rank, and leaves the rank of the engine before it behind as excluded. */
@@ -185,6 +178,8 @@ refuse_join(enum ms_join verdict, const struct ms_member *member, const json_t *
 		answer_fail(a, -DER_EXCLUDED,
 			    "rank %u was excluded by an administrator; `dmg system clear-exclude --ranks %u` allows it to rejoin",
 			    member->rank, member->rank);
+	else if (verdict == MS_JOIN_NO_RANK)
+		server_refuse_replacement(db_str(req, "addr"), a);
 	else if (verdict == MS_JOIN_DUPLICATE)
 		answer_fail(
 			a, -DER_EXIST,
@@ -216,7 +211,7 @@ join_member(struct ms_db *draft, void *arg, struct answer *a)
 	const struct join      *join = arg;
 	const char             *uuid = join->asked->uuid;
 	const struct ms_member *known = ms_db_member_by_uuid(draft, uuid);
-	struct ms_member       *old = ms_db_edit(draft, predecessor(draft, &join->applicant)), *m, joined = *join->asked;
+	struct ms_member       *old = ms_db_edit(draft, ms_predecessor(draft, &join->applicant)), *m, joined = *join->asked;
 	enum ms_join            verdict = ms_join_judge(known, old, &join->applicant);
 
 	if (ms_db_storage_is_removed(draft, uuid))
@@ -276,11 +271,15 @@ method_join(struct server *srv, json_t *req, struct answer *a)
 				      .replaces = json_is_true(json_object_get(req, "replace"))};
 	pthread_mutex_lock(&srv->lock);
 	rc = look_for_twin(srv, join.asked->uuid, &join.applicant);
+	join.applicant.replaces |= ms_inherited_member(srv->db->now, &join.applicant) != NULL;
 	if (rc == 0)
 		rc = server_change_locked(srv, join_member, &join, a);
 	others = server_any_engine(srv) != NULL;
-	if (rc == 0)
+	if (rc == 0) {
 		a->response = join_reply(srv, join.asked->uuid);
+		json_object_set_new(a->response, "names", server_own_system_present_names(srv));
+		server_own_system_learn(srv, srv->db->now->uuid, NULL);
+	}
 	pthread_mutex_unlock(&srv->lock);
 	ms_db_release(request);
 	/* The others must know the new rank before it begins to talk to them. */

@@ -68,6 +68,17 @@ server_member_runs(struct server *srv, const struct ms_member *member)
 	return runs;
 }
 
+bool
+server_member_is_present(struct server *srv, const struct ms_member *member)
+{
+	json_t *response = call_briefly(srv, member->addr, "host/engine-runs", process_json(member), PING_S + CALL_MARGIN_S);
+	bool    is_present =
+		response != NULL && !json_is_false(json_object_get(response, "has_rank")); /* earlier releases do not say */
+
+	json_decref(response);
+	return is_present;
+}
+
 static void
 probe_through_server(const struct server_roster *roster, struct ms_probe *probe)
 {
@@ -172,7 +183,13 @@ running_engine(struct server *srv, const json_t *req)
 int
 method_engine_runs(struct server *srv, json_t *req, struct answer *a)
 {
-	a->response = json_pack("{s:b}", "runs", running_engine(srv, req) != NULL);
+	bool has_rank = false;
+
+	pthread_mutex_lock(&srv->lock);
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		has_rank |= srv->engines[i].rank == db_int(req, "rank");
+	pthread_mutex_unlock(&srv->lock);
+	a->response = json_pack("{s:b, s:b}", "runs", running_engine(srv, req) != NULL, "has_rank", has_rank);
 	return 0;
 }
 

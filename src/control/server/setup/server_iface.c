@@ -36,11 +36,10 @@ server_iface_choose(const char *wanted, const char *peer, struct server_iface *i
 {
 	struct sockaddr_storage source = {.ss_family = AF_INET}, addr;
 	struct if_nameindex    *all = if_nameindex();
-	char                    source_ip[INET6_ADDRSTRLEN] = "", ip[INET6_ADDRSTRLEN], choices[1024] = "";
+	char                    ip[INET6_ADDRSTRLEN], choices[1024] = "";
 	unsigned                match_nr = 0;
+	bool                    has_route = peer != NULL && source_address(peer, &source);
 
-	if (peer != NULL && source_address(peer, &source))
-		ctl_ip_text(&source, source_ip, sizeof(source_ip));
 	for (const struct if_nameindex *each = all; each != NULL && each->if_name != NULL; each++) {
 		size_t len = strlen(choices);
 
@@ -48,7 +47,7 @@ server_iface_choose(const char *wanted, const char *peer, struct server_iface *i
 			continue;
 		ctl_ip_text(&addr, ip, sizeof(ip));
 		snprintf(choices + len, sizeof(choices) - len, "%s%s (%s)", len > 0 ? ", " : "", each->if_name, ip);
-		if (wanted != NULL ? strcmp(wanted, each->if_name) != 0 : source_ip[0] != '\0' && strcmp(source_ip, ip) != 0)
+		if (wanted != NULL ? strcmp(wanted, each->if_name) != 0 : has_route && !ctl_iface_has(each->if_name, &source))
 			continue;
 		snprintf(iface->name, sizeof(iface->name), "%s", each->if_name);
 		iface->addr = addr;

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/key_file.h"
 #include "base/log.h"
 #include "control/common/ctl_addr.h"
 #include "control/pki/ctl_cert.h"
@@ -251,7 +252,7 @@ check_certificates(struct server_preflight *p, const struct ctl_transport *t)
 			add_finding(p, -DER_BAD_CERT, "%s", why);
 	}
 	check_certificates_match(p, t);
-	if (stat(t->key, &st) == 0 && (st.st_mode & 037) != 0)
+	if (stat(t->key, &st) == 0 && !d_key_file_is_private(&st))
 		add_finding(p, -DER_BAD_CERT, "key %s is accessible to other users (mode %03o); run chmod 0400 on it", t->key,
 			    st.st_mode & 0777);
 }

@@ -10,10 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/cli_number.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_join.h"
 #include "control/common/ctl_new_file.h"
 #include "control/common/ctl_service.h"
+#include "control/server/members/server_replace.h"
 #include "control/server/setup/server_auto.h"
 #include "control/server/server_config.h"
 #include "control/server/sysdb/server_db.h"
@@ -21,6 +23,7 @@
 #include "control/server/setup/server_iface.h"
 #include "control/server/setup/server_import.h"
 #include "control/server/setup/server_scan.h"
+#include "control/server/sysdb/server_lead.h"
 #include "platform/platform.h"
 
 #define CALL_TIMEOUT_S 300
@@ -35,6 +38,7 @@ const struct cli_opt server_setup_opts[] = {
 	 .adds = true},
 	{"size", 0, CLI_VALUE, "SIZE", "with a folder: the space to use (default: a quarter of the free space, up to 100 GiB)"},
 	{"iface", 0, CLI_VALUE, "NAME", "the network interface through which the other hosts reach this one"},
+	{"replace", 0, CLI_VALUE, "RANK", "with join: take over the rank of a dead host; the pools rebuild its data here"},
 	{"keep-data", 0, CLI_FLAG, NULL, "the disks hold data: do what `daos_server import` does"},
 	{0},
 };
@@ -53,6 +57,7 @@ struct setup {
 	struct server_auto    wanted;
 	struct server_iface   iface;
 	struct server_scan    scan;
+	uint32_t              replaced_rank;
 	struct server_config *cfg;    /**< daos_server.yml, once it exists */
 	json_t               *result; /**< the response of --json */
 	char                  why[CTL_WHY_BYTES];
@@ -201,10 +206,16 @@ run_setup(struct cli *cli, int (*steps)(struct setup *s))
 	struct setup s = {
 		.cli = cli,
 		.wanted = {.config = CONFIG_PATH, .storage = cli_get(cli, "storage"), .size = cli_get(cli, "size")},
-		.result = json_object(),
 	};
-	int rc = steps(&s), code = CLI_OK;
+	int rc, code = cli_get_number(cli, "replace", 0, NO_RANK - 1, &s.replaced_rank);
 
+	if (code != CLI_OK)
+		return code;
+	if (cli_has(cli, "replace") && cli_has(cli, "keep-data"))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL,
+				"--replace needs blank disks; with --keep-data, the disks tell the rank");
+	s.result = json_object();
+	rc = steps(&s);
 	if (rc != 0)
 		code = cli_fail(cli, CLI_FAILED, rc, "%s", s.why);
 	else if (cli->json)
@@ -297,9 +308,13 @@ init_steps(struct setup *s)
 {
 	int rc;
 
+	if (cli_has(s->cli, "replace"))
+		return CTL_FAIL(s->why, -DER_INVAL, "--replace applies only to `daos_server join`");
 	if (geteuid() != 0)
 		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
 	rc = access(CONFIG_PATH, F_OK) == 0 ? open_system(s) : create_system(s);
+	if (rc == 0)
+		rc = server_ms_found(s->cfg, s->why);
 	if (rc == 0)
 		rc = enter_service(s);
 	if (rc == 0)
@@ -398,6 +413,8 @@ join_steps(struct setup *s)
 	if (rc == 0)
 		rc = prepare_config(s);
 	ctl_join_free(&join);
+	if (rc == 0 && cli_has(s->cli, "replace"))
+		rc = server_replace_ask(s->cfg, s->replaced_rank, s->why);
 	if (rc == 0)
 		rc = enter_service(s);
 	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;

@@ -93,6 +93,7 @@ static const struct field member_fields[] = {
 	{"addr", AT(ms_member, addr), &text},
 	{"idx", AT(ms_member, idx), &u32},
 	{"host", AT(ms_member, host), &text, UNLESS_ZERO},
+	{"heir", AT(ms_member, heir), &text, UNLESS_ZERO},
 	{"fault_domain", AT(ms_member, fault_domain), &text},
 	{"uri", AT(ms_member, uri), &text},
 	{"secondary_uris", AT(ms_member, secondary_uris), LIST(&text)},

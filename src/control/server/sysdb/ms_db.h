@@ -52,6 +52,7 @@ struct ms_member {
 	const char          *addr;   /**< of its daos_server */
 	uint32_t             idx;    /**< its position among the engines of that server */
 	const char          *host;   /**< the name of its machine; empty if its server is of an earlier release */
+	const char          *heir;   /**< the address of the new host that is to take over its rank, or empty */
 	const char          *fault_domain, *uri;
 	uint32_t             nctxs, ntgts;
 	uint64_t             incarnation; /**< of the process that joined last; a later process has a higher one */

@@ -9,6 +9,7 @@
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica.h"
 
 #define PATIENCE_MS 8000 /* with an election */
@@ -52,6 +53,8 @@ server_lead_take(struct server *srv, json_t *doc)
 	server_changes_drop(srv);
 	json_decref(srv->check_state);
 	srv->check_state = NULL;
+	if (json_array_size(json_object_get(doc, "members")) > 0)
+		server_own_system_learn(srv, db_str(doc, "uuid"), NULL);
 	return server_db_take(srv->db, doc, stop_own_members, srv);
 }
 
@@ -127,6 +130,15 @@ server_ms_is_here(struct server *srv)
 }
 
 bool
+server_ms_is_missing(struct server *srv)
+{
+	struct replica_set set;
+
+	server_ms_hosts(srv, &set);
+	return srv->configured.is_first && set.index == 0 && !server_ms_is_here(srv);
+}
+
+bool
 server_ms_is_only_here(struct server *srv)
 {
 	struct server_raft_state state;
@@ -175,6 +187,8 @@ server_ms_redirect(struct server *srv, struct answer *a)
 	server_replica_query(srv, &state);
 	server_ms_hosts(srv, &set);
 	a->response = json_pack("{s:o}", "replicas", replica_set_names(&set));
+	if (server_ms_is_missing(srv))
+		return answer_fail(a, -DER_NOTLEADER, SERVER_MS_MISSING);
 	if (set.nr == 1 && set.index == 0)
 		return answer_fail(a, -DER_NOTLEADER, "the management service is at %s", set.of[0].name);
 	json_object_set_new(a->response, "leader", state.leader[0] != '\0' ? json_string(state.leader) : json_null());
@@ -235,6 +249,7 @@ call_elsewhere(struct server *srv, struct ctl_http *http, const char *method, js
 	for (uint32_t i = 0; i < srv->configured.nr; i++)
 		if (i + 1 != srv->configured.self)
 			nr = add_host(hosts, nr, srv->configured.names[i]);
+	ctl_http_set_names(http, server_own_system_names(srv));
 	return ctl_ms_call(http, hosts, nr, CTL_PORT_DEFAULT, method, req, &a->response, a->error, sizeof(a->error));
 }
 

@@ -7,8 +7,19 @@
 
 #include "control/server/server.h"
 
-/** Open the database, if this host has one. Says what is wrong. */
-int  server_ms_open(struct server *srv) MUST_CHECK;
+#define SERVER_MS_MISSING \
+	"this host has no system database, and waits for the other hosts of its system. If it had the only replica, see " \
+	"docs/operate/recover-services.md. `daos_server init` or `daos_server start --auto-format` begins a new, empty system"
+
+/** Writes an empty database if @cfg names this host first, and the host has no trace of a system. @why: CTL_WHY_BYTES */
+int server_ms_found(const struct server_config *cfg, char *why) MUST_CHECK;
+/**
+ * Opens the database, if this host has one, and says what is wrong. With @may_create, the first host makes an empty one, which
+ * becomes a system when a formatted engine joins.
+ */
+int server_ms_open(struct server *srv, bool may_create) MUST_CHECK;
+/** Does the configuration expect the database here, although this host has none, and knows of no other place? */
+bool server_ms_is_missing(struct server *srv);
 /** Take part, when engines and HTTPS are about to run. */
 int  server_ms_start(struct server *srv) MUST_CHECK;
 /** Let another replica lead, if this one does. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/common/ctl_dir.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica.h"
 
 #define HOSTS_FILE_NAME "daos_system.hosts.json"
@@ -60,6 +61,7 @@ server_ms_hosts_load(struct server *srv)
 
 	if (rc != 0)
 		return rc;
+	server_own_system_load(srv);
 	read_hosts_file(srv->cfg, &srv->ms->known);
 	rc = server_log_read(&log, srv->ms->path, errors, sizeof(errors)); /* server_ms_open() reports damage */
 	if ((rc == 0 || rc == -DER_UNINIT) && replica_set_decode(json_object_get(log.snap.doc, SERVER_DB_REPLICA_SET), &own) == 0 &&
@@ -153,6 +155,17 @@ server_ms_hosts_learn(struct server *srv, const struct replica_set *set)
 	return rc;
 }
 
+static int
+retire_duplicate(struct server *srv)
+{
+	int rc;
+
+	pthread_mutex_lock(&srv->ms->role_lock);
+	rc = srv->ms->closing ? -DER_CANCELED : server_replica_retire(srv);
+	pthread_mutex_unlock(&srv->ms->role_lock);
+	return rc;
+}
+
 int
 method_ms_announce(struct server *srv, json_t *req, struct answer *a)
 {
@@ -163,6 +176,10 @@ method_ms_announce(struct server *srv, json_t *req, struct answer *a)
 
 	if (rc == 0 && announced != NULL)
 		rc = server_ms_hosts_learn(srv, &set);
+	if (rc == 0 && announced != NULL)
+		server_own_system_learn(srv, "", json_object_get(req, "names"));
+	if (rc == 0 && announced != NULL && json_is_true(json_object_get(req, "is_duplicate")))
+		rc = retire_duplicate(srv);
 	if (rc == 0 && seed != NULL)
 		rc = server_replica_create(srv, db_int(req, "id"), seed);
 	if (rc == -DER_MISMATCH)
@@ -173,6 +190,6 @@ method_ms_announce(struct server *srv, json_t *req, struct answer *a)
 		return answer_fail(a, rc, "the system database in %s cannot be updated: %s", server_db_dir(srv->cfg),
 				   d_errdesc(rc));
 	server_replica_query(srv, &state);
-	a->response = json_pack("{s:s, s:I}", "addr", srv->addr, "id", (json_int_t)state.id);
+	a->response = json_pack("{s:s, s:I, s:s}", "addr", srv->addr, "id", (json_int_t)state.id, "group", state.set.group);
 	return 0;
 }

@@ -24,6 +24,7 @@ int  server_ms_hosts_learn(struct server *srv, const struct replica_set *set);
 
 /**
  * {"mgmt_svc", "id", "seed"}, all optional: learns the set, and creates replica "id" from the seed if this host has no replica.
- * Answers {"addr", "id"}, with id 0 if this host has no replica.
+ * With the set may come "names" (server_own_system.h), and "is_duplicate" if another host serves as this host's replica.
+ * Answers {"addr", "id", "group"}, with id 0 if this host has no replica.
  */
 int method_ms_announce(struct server *srv, json_t *req, struct answer *a);

@@ -5,10 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/server/members/server_catch_up.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
+#include "control/server/sysdb/server_locate.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/members/server_select.h"
@@ -19,6 +22,7 @@
 #define STEP_NS     (100 * NSEC_PER_MSEC) /* between two steps of a move */
 #define WATCH_NS    NSEC_PER_SEC          /* between two looks for silent replicas */
 #define REPEAT_NS   (3 * NSEC_PER_SEC)    /* between two announcements to a host that is down or may have been reinstalled */
+#define DEAD_NS     (20 * NSEC_PER_SEC)   /* of silence, after which a spare host takes the place of a replica */
 #define UNTIL_WOKEN UINT64_MAX
 
 struct server_mover {
@@ -28,7 +32,10 @@ struct server_mover {
 	pthread_cond_t wake;
 	bool           woken, closing;
 	char           obstacle[2048]; /**< why a new replica does not begin */
+	json_t        *map, *map_hosts; /**< the newest group map, and {address: true} of the hosts that may lack it */
 	/* only for the thread */
+	uint64_t all_heard_ns;   /**< when this host last knew of no silent replica */
+	bool     has_unrecorded; /**< it has found replicas at addresses that the set lacks */
 	json_t *told; /**< {address: {"index", "incarnation", "at_ns", "ok"}}: the last announcement to each host */
 };
 
@@ -141,17 +148,42 @@ propose_set(struct server *srv, const struct replica_set *set)
 	return raft != NULL ? server_raft_change(raft, __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE), set) : -DER_NOTLEADER;
 }
 
-/** Replica @at has answered from the new address @addr. */
+/** Records all new addresses in one change, because a new set replaces what the replicas have found. Errors: ALREADY none is new */
 static int
-record_address(struct server *srv, const struct replica_set *set, int at, const char *addr)
+record_addresses(struct server *srv, const struct replica_set *set, const char *hint)
 {
-	struct replica_set changed = *set;
-	struct replica    *replica = &changed.of[at];
+	struct replica_set found = *set;
 
-	if (replica->silent || strcmp(replica->name, replica->addr) == 0)
-		snprintf(replica->name, sizeof(replica->name), "%s", addr);
-	snprintf(replica->addr, sizeof(replica->addr), "%s", addr);
-	return propose_set(srv, &changed);
+	return server_locate_replicas(srv, &found, hint) ? propose_set(srv, &found) : -DER_ALREADY;
+}
+
+static json_t *
+announcement_of(struct server *srv, const struct replica_set *set, bool is_duplicate)
+{
+	json_t *names;
+
+	pthread_mutex_lock(&srv->lock);
+	names = server_own_system_present_names(srv);
+	pthread_mutex_unlock(&srv->lock);
+	return json_pack("{s:o, s:o, s:b}", SERVER_DB_REPLICA_SET, replica_set_encode(set), "names", names, "is_duplicate",
+			 is_duplicate);
+}
+
+/**
+ * Replica @at has answered from @addr. It has moved, unless another host took its address meanwhile and got a replica with its id.
+ * Two replicas must not share a vote, so the one at @addr then retires.
+ */
+static int
+follow_replica(struct server *srv, const struct replica_set *set, int at, const char *addr)
+{
+	struct answer reply = {0};
+	int           rc = record_addresses(srv, set, addr);
+
+	if (rc == -DER_ALREADY && !set->of[at].silent && call_host(srv, set->of[at].addr, NULL, &reply) == 0 &&
+	    db_int(reply.response, "id") == set->of[at].id && strcmp(db_str(reply.response, "addr"), addr) != 0)
+		(void)call_host(srv, addr, announcement_of(srv, set, true), &reply);
+	json_decref(reply.response);
+	return rc;
 }
 
 /**
@@ -164,7 +196,7 @@ announce_to(struct server_mover *mover, const struct replica_set *set, const cha
 	struct server      *srv = mover->srv;
 	struct server_raft *raft = server_raft_of(srv);
 	struct answer       reply = {0};
-	int                 rc = call_host(srv, addr, json_pack("{s:o}", SERVER_DB_REPLICA_SET, replica_set_encode(set)), &reply);
+	int                 rc = call_host(srv, addr, announcement_of(srv, set, false), &reply);
 	int by_addr = replica_set_find_addr(set, addr), by_id = replica_set_find_id(set, db_int(reply.response, "id"));
 
 	if (rc == 0 && by_addr >= 0 && by_id < 0 && raft != NULL) {
@@ -172,8 +204,8 @@ announce_to(struct server_mover *mover, const struct replica_set *set, const cha
 		json_t    *seed = server_raft_seed(raft, (uint64_t)id);
 
 		rc = seed != NULL ? call_host(srv, addr, json_pack("{s:I, s:o}", "id", id, "seed", seed), &reply) : -DER_AGAIN;
-	} else if (rc == 0 && by_addr < 0 && by_id >= 0 && strcmp(db_str(reply.response, "addr"), addr) == 0) {
-		rc = record_address(srv, set, by_id, addr);
+	} else if (rc == 0 && by_addr != by_id && by_id >= 0 && strcmp(db_str(reply.response, "addr"), addr) == 0) {
+		rc = follow_replica(srv, set, by_id, addr);
 	}
 	if (by_addr >= 0 && !set->of[by_addr].votes) {
 		pthread_mutex_lock(&srv->lock);
@@ -278,10 +310,35 @@ record_first_set(struct server *srv, const struct replica_set *set)
 	return server_ms_role(srv) == MS_ALONE ? server_replica_convert(srv) : propose_set(srv, set);
 }
 
+/** Returns the hosts for mgmt_svc_spread. A voter that is silent, and whose engines are out, gives way to a spare that answers. */
+static json_t *
+spread_hosts(struct server_mover *mover, const struct replica_set *set)
+{
+	struct server *srv = mover->srv;
+	json_t        *hosts = list_hosts(srv, set), *dead = json_object(), *chosen;
+	struct answer  a = {0};
+
+	if (!server_is_silent(srv, NULL))
+		mover->all_heard_ns = plat_now_ns();
+	for (const struct replica *each = set->of; each < set->of + set->nr && json_object_size(dead) == 0; each++)
+		if (each->votes && each->silent && db_int(hosts, each->addr) == 0 && plat_now_ns() - mover->all_heard_ns >= DEAD_NS)
+			json_object_set_new(dead, each->addr, json_true());
+	chosen = choose_hosts(srv, dead, SERVER_REPLICAS_MAX);
+	if (json_object_size(dead) > 0 &&
+	    (json_object_size(chosen) < replica_set_voter_nr(set) || check_hosts(srv, set, chosen, &a) != 0)) {
+		json_decref(chosen);
+		chosen = choose_hosts(srv, NULL, SERVER_REPLICAS_MAX);
+	}
+	json_decref(dead);
+	json_decref(hosts);
+	return chosen;
+}
+
 /** Returns the hosts of the move in progress, those that mgmt_svc_spread asks for, or NULL. */
 static json_t *
-wanted_hosts(struct server *srv)
+wanted_hosts(struct server_mover *mover, const struct replica_set *set)
 {
+	struct server *srv = mover->srv;
 	json_t *wanted;
 
 	pthread_mutex_lock(&srv->lock);
@@ -290,7 +347,7 @@ wanted_hosts(struct server *srv)
 	if (json_object_size(wanted) >= 1 && json_object_size(wanted) <= SERVER_REPLICAS_MAX)
 		return wanted;
 	json_decref(wanted);
-	return srv->cfg->ms_spread ? choose_hosts(srv, NULL, SERVER_REPLICAS_MAX) : NULL;
+	return srv->cfg->ms_spread ? spread_hosts(mover, set) : NULL;
 }
 
 /** Announces the set and makes at most one step. Returns the time until the next round, which repeats a step that has failed. */
@@ -302,16 +359,23 @@ move_round(struct server_mover *mover)
 	enum replica_step  step = REPLICA_STEP_NONE;
 	uint64_t           self = current_set(srv, &set), pause_ns = STEP_NS;
 	json_t            *wanted;
+	bool has_left_contact = srv->cfg->ms_spread && srv->configured.self == 0; /* the others must be told the new address */
 
+	if (set.index != 0 &&
+	    (mover->has_unrecorded || replica_set_find_addr(&set, srv->addr) != replica_set_find_id(&set, self))) {
+		mover->has_unrecorded = record_addresses(srv, &set, NULL) != -DER_ALREADY;
+		if (mover->has_unrecorded)
+			return STEP_NS;
+	}
 	if (set.index != 0) {
 		announce_set(mover, &set);
 		note_set(srv, &set);
 	}
-	wanted = wanted_hosts(srv);
+	wanted = wanted_hosts(mover, &set);
 	next = set;
 	if (wanted != NULL)
 		step = replica_set_step(&next, wanted, self);
-	if (set.index == 0 && wanted != NULL && (step != REPLICA_STEP_NONE || set.nr > 1)) {
+	if (set.index == 0 && wanted != NULL && (step != REPLICA_STEP_NONE || set.nr > 1 || has_left_contact)) {
 		if (record_first_set(srv, &set) != 0)
 			pause_ns = REPEAT_NS;
 	} else if (step == REPLICA_STEP_CHANGE) {
@@ -323,6 +387,43 @@ move_round(struct server_mover *mover)
 	}
 	json_decref(wanted);
 	return pause_ns;
+}
+
+/** Returns the time until the next round. */
+static uint64_t
+lead_round(struct server_mover *mover)
+{
+	uint64_t pause_ns = move_round(mover);
+	json_t  *map, *hosts;
+
+	pthread_mutex_lock(&mover->srv->lock);
+	if (db_int(mover->map, "map_version") > mover->srv->db->now->map_version) /* the system was erased */
+		json_object_clear(mover->map_hosts);
+	map = json_deep_copy(json_object_size(mover->map_hosts) > 0 ? mover->map : NULL);
+	hosts = json_incref(mover->map_hosts);
+	pthread_mutex_unlock(&mover->srv->lock);
+	server_catch_up(mover->srv, map, hosts);
+	if (json_object_size(hosts) > 0)
+		pause_ns = MIN_OF(pause_ns, REPEAT_NS);
+	json_decref(hosts);
+	json_decref(map);
+	return pause_ns;
+}
+
+/** A replica without a leader looks for the others, which may have new addresses. Returns the time until the next round. */
+static uint64_t
+follow_round(struct server_mover *mover)
+{
+	struct server_raft_state state;
+	struct replica_set       set;
+
+	json_object_clear(mover->told);
+	server_replica_query(mover->srv, &state);
+	server_ms_hosts(mover->srv, &set);
+	if (set.index != 0 && state.leader[0] == '\0')
+		mover->has_unrecorded |= server_locate_replicas(mover->srv, &set, NULL);
+	mover->all_heard_ns = plat_now_ns();
+	return server_ms_is_here(mover->srv) ? REPEAT_NS : UNTIL_WOKEN;
 }
 
 /** With the lock. */
@@ -346,16 +447,16 @@ mover_thread(void *arg)
 
 	pthread_mutex_lock(&srv->lock);
 	while (!mover->closing) {
-		uint64_t pause_ns = UNTIL_WOKEN;
+		uint64_t pause_ns;
 
 		mover->woken = false;
 		pthread_mutex_unlock(&srv->lock);
 		if (server_leads(srv))
-			pause_ns = move_round(mover);
+			pause_ns = lead_round(mover);
 		else if (server_ms_in_office(srv))
 			pause_ns = STEP_NS;
 		else
-			json_object_clear(mover->told);
+			pause_ns = follow_round(mover);
 		pthread_mutex_lock(&srv->lock);
 		if (!mover->woken)
 			mover_wait(mover, pause_ns);
@@ -372,6 +473,25 @@ server_mover_wake(struct server *srv)
 	pthread_cond_signal(&srv->mover->wake);
 }
 
+void
+server_mover_deliver(struct server *srv, json_t *map)
+{
+	struct server_mover *mover = srv->mover;
+
+	if (mover == NULL) {
+		json_decref(map);
+		return;
+	}
+	json_decref(mover->map);
+	json_decref(mover->map_hosts);
+	mover->map = map;
+	mover->map_hosts = json_object();
+	MS_EACH(member, srv->db->now->members)
+		if (ms_member_serves(member))
+			json_object_set_new(mover->map_hosts, member->addr, json_true());
+	server_mover_wake(srv);
+}
+
 int
 server_mover_start(struct server *srv)
 {
@@ -381,6 +501,7 @@ server_mover_start(struct server *srv)
 		return -DER_NOMEM;
 	mover->srv = srv;
 	mover->told = json_object();
+	mover->all_heard_ns = plat_now_ns();
 	pthread_cond_init(&mover->wake, NULL);
 	pthread_mutex_lock(&srv->lock);
 	srv->mover = mover;
@@ -404,6 +525,8 @@ server_mover_stop(struct server *srv)
 		plat_thread_join(mover->thread);
 	pthread_cond_destroy(&mover->wake);
 	json_decref(mover->told);
+	json_decref(mover->map);
+	json_decref(mover->map_hosts);
 	free(mover);
 }
 

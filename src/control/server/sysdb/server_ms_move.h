@@ -12,6 +12,8 @@ int  server_mover_start(struct server *srv) MUST_CHECK;
 void server_mover_stop(struct server *srv);
 /** Tells the thread that this host has begun to lead, or that the members have changed. With the lock. */
 void server_mover_wake(struct server *srv);
+/** Takes the group @map, which the thread gives to all hosts with a serving engine (server_catch_up.h). With the lock. */
+void server_mover_deliver(struct server *srv, json_t *map);
 /**
  * Starts to move the database off the hosts @leaving, which is {address: true}. Without the lock.
  * Errors: INPROGRESS one of them still has a replica; ask again | as method_set_replicas()

@@ -94,6 +94,14 @@ note_name(struct server_raft *r, uint64_t id, const char *name)
 }
 
 void
+server_raft_redirect(struct server_raft *r, uint64_t id, const char *name)
+{
+	pthread_mutex_lock(&r->lock);
+	note_name(r, id, name);
+	pthread_mutex_unlock(&r->lock);
+}
+
+void
 server_raft_note_names(struct server_raft *r, const json_t *doc)
 {
 	struct replica_set set;

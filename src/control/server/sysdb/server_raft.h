@@ -68,3 +68,5 @@ struct server_raft_state {
 void server_raft_state(struct server_raft *raft, struct server_raft_state *ret_state);
 /** What replica @for_id, which has nothing, may begin with (server_log_take_seed()). New; NULL: this one does not know. */
 json_t *server_raft_seed(struct server_raft *raft, uint64_t for_id);
+/** Messages for replica @id go to @name from now on, until a new set names another place. */
+void server_raft_redirect(struct server_raft *r, uint64_t id, const char *name);

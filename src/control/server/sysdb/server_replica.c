@@ -6,15 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 #include <uuid/uuid.h>
 
 #include "base/file.h"
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_http.h"
+#include "control/common/ctl_why.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_found.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/sysdb/server_ms_move.h"
 #include "platform/platform.h"
 
 #define ASK_MS       1000 /* another replica what it has */
@@ -261,6 +264,9 @@ server_replica_create(struct server *srv, uint64_t id, const json_t *seed)
 	if (rc == 0) {
 		set_role(ms, MS_REPLICA);
 		server_say("this host now keeps a replica of the system database");
+		pthread_mutex_lock(&srv->lock);
+		server_mover_wake(srv);
+		pthread_mutex_unlock(&srv->lock);
 	}
 	pthread_mutex_unlock(&ms->role_lock);
 	return rc;
@@ -349,7 +355,7 @@ take_configured_id(struct server_ms *ms, char *errors, size_t errors_bytes)
 }
 
 static int
-open_database(struct server *srv, char *errors, size_t errors_bytes)
+open_database(struct server *srv, bool may_create, char *errors, size_t errors_bytes)
 {
 	struct server_ms *ms = srv->ms;
 	const char       *dir = server_db_dir(srv->cfg);
@@ -358,6 +364,10 @@ open_database(struct server *srv, char *errors, size_t errors_bytes)
 	enum ms_role role = first_role(srv, moved, file);
 	int          rc = role == MS_REPLICA ? file : 0;
 
+	if (role == MS_ALONE && file == -DER_NONEXIST && !may_create) {
+		server_say(SERVER_MS_MISSING);
+		role = MS_ELSEWHERE;
+	}
 	if (role != MS_ELSEWHERE && ctl_dirs_make(dir, 0700) != 0) {
 		snprintf(errors, errors_bytes, "cannot create %s: %s; create it, or change control_metadata", dir, strerror(errno));
 		return -DER_NO_PERM;
@@ -379,8 +389,40 @@ open_database(struct server *srv, char *errors, size_t errors_bytes)
 	return rc;
 }
 
+static bool
+has_trace_of_system(const char *dir)
+{
+	static const char *const files[] = {"daos_system.json", "daos_system.hosts.json", "daos_system.id.json", "superblock.json"};
+	char                     path[4200];
+
+	for (size_t i = 0; i < ARRAY_NR(files); i++) {
+		snprintf(path, sizeof(path), "%s/%s", dir, files[i]);
+		if (access(path, F_OK) == 0)
+			return true;
+	}
+	return false;
+}
+
 int
-server_ms_open(struct server *srv)
+server_ms_found(const struct server_config *cfg, char *why)
+{
+	const char             *dir = server_db_dir(cfg);
+	struct server_replicas  configured;
+	struct sockaddr_storage at;
+	struct server_db       *db = NULL;
+	int                     rc = server_replicas_find(cfg, true, &configured, &at, why, CTL_WHY_BYTES);
+
+	if (rc != 0 || !configured.is_first || has_trace_of_system(dir))
+		return rc;
+	if (ctl_dirs_make(dir, 0700) != 0)
+		return CTL_FAIL(why, -DER_NO_PERM, "cannot create %s: %s", dir, strerror(errno));
+	rc = server_db_open(dir, cfg->name, &db, why, CTL_WHY_BYTES);
+	server_db_close(db);
+	return rc;
+}
+
+int
+server_ms_open(struct server *srv, bool may_create)
 {
 	struct replica_set known = srv->ms->known;
 	char               errors[4600] = "";
@@ -388,7 +430,7 @@ server_ms_open(struct server *srv)
 
 	if (known.index != 0) /* a crash may have interrupted the retirement of this host's replica */
 		server_ms_hosts_learn(srv, &known);
-	rc = open_database(srv, errors, sizeof(errors));
+	rc = open_database(srv, may_create, errors, sizeof(errors));
 	if (rc != 0)
 		server_say("system database: %s%s", errors,
 			   rc == -DER_DF_INVAL
@@ -474,6 +516,7 @@ server_ms_close(struct server *srv)
 		server_peers_stop(ms->peers);
 		server_log_free(&ms->log);
 		json_decref(ms->alone);
+		json_decref(ms->own_system);
 		pthread_cond_destroy(&ms->end);
 		pthread_mutex_destroy(&ms->lock);
 		pthread_mutex_destroy(&ms->role_lock);

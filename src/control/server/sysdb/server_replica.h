@@ -28,6 +28,7 @@ struct server_ms {
 	pthread_mutex_t      role_lock; /**< held while role, raft, known or closing change; taken before the server's lock */
 	struct retired_raft *retired;
 	struct replica_set   known; /**< server_ms_hosts.h; read under either lock */
+	json_t              *own_system; /**< server_own_system.h; under `lock` */
 	struct server_peers *peers;
 	pthread_mutex_t      lock;
 	pthread_cond_t       end;

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/server/members/server_replace.h"
+
+#include <arpa/inet.h>
+#include <daos_errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/common/ctl_addr.h"
+#include "control/common/ctl_file.h"
+#include "control/common/ctl_join.h"
+#include "control/common/ctl_new_file.h"
+#include "control/server/host/server_host_cmd.h"
+#include "control/server/members/server_witness.h"
+#include "control/server/sysdb/server_change.h"
+#include "control/server/sysdb/server_lead.h"
+
+#define CALL_TIMEOUT_S 60
+
+/* ---- the management service ---- */
+
+const struct ms_member *
+ms_inherited_member(const struct ms_db *db, const struct ms_applicant *applicant)
+{
+	MS_EACH(m, db->members)
+		if (m->heir[0] != '\0' && strcmp(m->heir, applicant->addr) == 0 && !ms_member_serves(m))
+			return m;
+	return NULL;
+}
+
+const struct ms_member *
+ms_predecessor(const struct ms_db *db, const struct ms_applicant *applicant)
+{
+	const struct ms_member *last = ms_inherited_member(db, applicant);
+
+	if (last != NULL)
+		return last;
+	MS_EACH(m, db->members)
+		if (!ms_join_has_moved(m, applicant) && (last == NULL || m->incarnation > last->incarnation))
+			last = m;
+	return last;
+}
+
+int
+server_refuse_replacement(const char *addr, struct answer *a)
+{
+	return answer_fail(
+		a, -DER_EXIST,
+		"the system knows no rank at %s that --replace could take over. If the system database was lost, stop this "
+		"server, and run `daos_server ms recover` on another host (docs/operate/recover-services.md). For a new rank, "
+		"format without --replace",
+		addr);
+}
+
+int
+method_predecessor(struct server *srv, json_t *req, struct answer *a)
+{
+	const struct ms_db *db = server_db_get(srv);
+	struct ms_applicant applicant = {.addr = db_str(req, "addr"), .idx = (uint32_t)db_int(req, "idx")};
+	int                 rc = ms_predecessor(db, &applicant) != NULL ? 0 : server_refuse_replacement(applicant.addr, a);
+
+	ms_db_release(db);
+	return rc;
+}
+
+struct succession {
+	uint32_t    rank;
+	const char *addr;
+	bool        is_present; /**< a running server has the rank's storage */
+};
+
+static int
+record_heir(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct succession *s = arg;
+	struct ms_member        *old = ms_db_edit(draft, ms_db_member(draft, s->rank));
+
+	if (old == NULL)
+		return answer_fail(a, -DER_NONEXIST, "there is no rank %u; `dmg system query -v` lists the ranks", s->rank);
+	if (s->is_present && strcmp(old->addr, s->addr) == 0) /* the command is repeated */
+		return 0;
+	if (s->is_present)
+		return answer_fail(a, -DER_BUSY, "rank %u is on the running host %s; only a host that is off can be replaced",
+				   s->rank, old->addr);
+	if (ms_member_serves(old))
+		return answer_fail(
+			a, -DER_BUSY,
+			"rank %u has not been excluded as dead. If its host is off, run `dmg system exclude --ranks %u` and "
+			"`dmg system clear-exclude --ranks %u`, and repeat this command",
+			s->rank, s->rank, s->rank);
+	if (old->state == MS_MEMBER_BARRED)
+		return answer_fail(a, -DER_EXCLUDED,
+				   "rank %u was excluded by an administrator; run `dmg system clear-exclude --ranks %u` first",
+				   s->rank, s->rank);
+	MS_EACH(each, draft->members) {
+		struct ms_member *m = ms_db_edit(draft, each);
+
+		if (ms_member_serves(m) && strcmp(m->addr, s->addr) == 0)
+			return answer_fail(a, -DER_EXIST, "%s serves as rank %u already", s->addr, m->rank);
+		if (strcmp(m->heir, s->addr) == 0)
+			m->heir = "";
+	}
+	old->heir = s->addr;
+	return 0;
+}
+
+int
+method_system_replace(struct server *srv, json_t *req, struct answer *a)
+{
+	struct succession       s = {.rank = (uint32_t)db_int(req, "rank"), .addr = db_str(req, "addr")};
+	const struct ms_db     *db;
+	const struct ms_member *old;
+
+	if (!json_is_integer(json_object_get(req, "rank")) || db_int(req, "rank") >= NO_RANK || s.addr[0] == '\0')
+		return answer_fail(a, -DER_INVAL, "replace: rank must be a rank, and addr the address of the new server");
+	db = server_db_get(srv);
+	old = ms_db_member(db, s.rank);
+	s.is_present = old != NULL && server_member_is_present(srv, old);
+	if (old != NULL)
+		a->response = json_pack("{s:I}", "ntgts", (json_int_t)old->ntgts);
+	ms_db_release(db);
+	return server_change(srv, record_heir, &s, a);
+}
+
+/* ---- the new host ---- */
+
+int
+server_format_check(struct server_engine *eng, bool replace, char *error, size_t error_bytes)
+{
+	struct answer a = {0};
+	json_t       *req;
+	int           rc;
+
+	if (server_ms_is_missing(eng->srv)) {
+		snprintf(error, error_bytes, "nothing was formatted: " SERVER_MS_MISSING);
+		return -DER_UNINIT;
+	}
+	if (!replace)
+		return 0;
+	req = json_pack("{s:s, s:i}", "addr", eng->srv->addr, "idx", (int)eng->idx);
+	rc = server_ms_call(eng->srv, "system/predecessor", req, &a);
+	json_decref(req);
+	json_decref(a.response);
+	if (rc != -DER_EXIST) /* if the service is down or of an earlier release, the join decides */
+		return 0;
+	snprintf(error, error_bytes, "nothing was formatted: %s", a.error);
+	return -DER_NONEXIST;
+}
+
+/** The pools expect the targets that the rank had, whatever the cores of this host. */
+static int
+adopt_target_nr(const struct server_config *cfg, uint32_t nr, char *why)
+{
+	char       *text = NULL, *changed, line[32];
+	const char *at = NULL;
+	size_t      bytes;
+	int         rc;
+
+	if (nr == 0 || nr == cfg->engines[0].targets)
+		return 0;
+	snprintf(line, sizeof(line), "\n- targets: %u\n", cfg->engines[0].targets);
+	if (ctl_file_read(CONFIG_PATH, &text, &bytes, why, CTL_WHY_BYTES) == 0)
+		at = strstr(text, line);
+	if (at != NULL && asprintf(&changed, "%.*s\n- targets: %u\n%s", (int)(at - text), text, nr, at + strlen(line)) >= 0) {
+		rc = ctl_new_file_write(CONFIG_PATH, 0644, changed, why, CTL_WHY_BYTES);
+		free(changed);
+	} else {
+		rc = CTL_FAIL(why, -DER_INVAL, "set `targets: %u` in " CONFIG_PATH ", as the rank had, and repeat this command",
+			      nr);
+	}
+	free(text);
+	return rc;
+}
+
+int
+server_replace_ask(const struct server_config *cfg, uint32_t rank, char *why)
+{
+	static const struct ctl_transport admin = {
+		.ca_cert = CTL_CA_CERT, .cert = CTL_CERTS "/admin.crt", .key = CTL_CERTS "/admin.key"};
+	const char             *iface = cfg->control_iface != NULL ? cfg->control_iface : cfg->engines[0].fabric.of[0].iface;
+	char                    ip[INET6_ADDRSTRLEN], addr[CTL_ADDR_TEXT];
+	struct server_replicas  contacts;
+	struct sockaddr_storage at;
+	struct ctl_http        *http;
+	json_t                 *req, *response = NULL;
+	int                     rc = server_replicas_find(cfg, true, &contacts, &at, why, CTL_WHY_BYTES);
+
+	if (rc == 0 && ctl_iface_or_ip(iface, at.ss_family, &at) != 0)
+		return CTL_FAIL(why, -DER_NONEXIST, "interface %s does not exist or has no address", iface);
+	if (rc == 0)
+		rc = ctl_http_open(&admin, CALL_TIMEOUT_S, &http, why, CTL_WHY_BYTES);
+	if (rc != 0)
+		return rc;
+	ctl_addr_text(ctl_ip_text(&at, ip, sizeof(ip)), cfg->port, addr, sizeof(addr));
+	req = json_pack("{s:I, s:s}", "rank", (json_int_t)rank, "addr", addr);
+	rc = ctl_ms_call(http, cfg->ms_replicas, cfg->ms_replicas_count, cfg->port, "system/replace", req, &response, why,
+			 CTL_WHY_BYTES);
+	if (rc == 0)
+		rc = adopt_target_nr(cfg, (uint32_t)db_int(response, "ntgts"), why);
+	json_decref(req);
+	json_decref(response);
+	ctl_http_close(http);
+	return rc;
+}
