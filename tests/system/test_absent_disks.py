@@ -7,6 +7,7 @@ from installed import Installed
 from life_cycle import addr, wait_redundant
 from test_disk_contents import Host, disks, files, loop, tool  # noqa: F401
 from test_disk_faults import System, bad_disk, check, write  # noqa: F401
+from test_import import Moving
 
 
 class TwoDisks(Installed):
@@ -97,6 +98,44 @@ def test_a_disk_with_a_loose_cable_brings_the_only_copy_back(targets):
         assert c.query()['data_state'] != 'lost'
         check(c.mount('tank', 'single', name='again'), 30)
         check(c.mount(name='other'), 30)
+
+
+def test_an_import_goes_on_without_the_disk_that_had_a_replica_of_the_service():
+    with Moving(3, disks=2) as c:
+        c.up().fill()
+        c.destroy(0, 1, 2)
+        for i in range(3):
+            c.move_disks(i, i + 3)
+        (c.bay(5) / 'z').unlink()
+        first = c.import_host(3)
+        c.import_host(4, first['storage_token'])
+        c.import_host(5, first['storage_token'], '--missing-disks')
+        c.follow(3, first['client_token'])
+        c.check_data()
+        c.dmg('-l', addr(5), 'storage', 'replace', 'disk', c.bay(5) / 'new', check=True)
+        wait_redundant(c)
+
+
+class SplitRoles(System):
+    def server_config(self, i):
+        tier = f'{{class: file, bdev_size: 512MiB, bdev_list: [{self.dir}/disk{i}%s], bdev_roles: [%s]}}'
+        head = super().server_config(i).split('storage:')[0]
+        return f'{head}storage: [{{class: ram, scm_mount: {self.dir}/engine{i}}}, {tier % ("", "wal, meta")}, {tier % ("b", "data")}]\n'
+
+
+def test_a_disk_with_only_some_roles_is_replaced():
+    """The other disk keeps useless parts of the shards."""
+    with SplitRoles(engines=3) as c:
+        c.up().pool('tank', '600MB', '--properties=rd_fac:1')
+        c.cont()
+        write(c.mount(), range(20))
+        for rank, suffix in (1, 'b'), (2, ''):
+            i = c.server_of(rank)
+            (disk := c.dir / f'disk{i}{suffix}').unlink()
+            c.restart(rank)
+            c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'replace', 'disk', disk, check=True)
+            c.wait_whole()
+        check(c.mount(name='other'), 20)
 
 
 def test_a_disk_is_replaced_while_its_writes_hang(bad_disk):  # noqa: F811
