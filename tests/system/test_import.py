@@ -91,6 +91,8 @@ def test_one_host_returns_with_a_pool_that_it_created_last():
         c.destroy(0)
         c.move_disks(0, 1)
         assert 'daos_server import' in c.run(*c.on_host(1), 'daos_server', 'init', '--storage', c.bay(1) / 'z').err
+        (c.bay(1) / 'z').rename(c.bay(1) / 'disk0')
+        assert 'daos_server import' in c.run(*c.on_host(1), 'daos_server', 'init', '--storage', c.bay(1)).err
         (c.bay(1) / 'y').rename(c.dir / 'away')
         assert f'another disk, which was at {c.disks_of(0)[1]}' in c.refusal(1)
         (c.dir / 'away').rename(c.bay(1) / 'y')
@@ -106,9 +108,15 @@ def test_one_host_returns_with_a_pool_that_it_created_last():
 
 def test_a_hand_configured_host_returns_with_its_data_disk_alone():
     with Cluster(targets=1, disk='256MiB') as c:
-        c.up().pool(size='100MB')
+        c.up()
+        for n in range(8):  # more than a disk takes
+            c.dmg('system', 'set-attr', f'large{n}:{random.Random(n).randbytes(60_000).hex()}', check=True)
+        c.pool(size='100MB')
+        assert c.dmg('system', 'events').out.count('the system attributes do not fit') == 1
         c.down()
         shutil.rmtree(c.dir / 'engine0')
+        c.start_server()
+        c.stop('server0')
         c.run('daos_server', 'storage', 'recover', '-o', c.server_yml(0), check=True)
         c.start_server()
         c.wait_joined()
@@ -151,3 +159,20 @@ def test_a_running_system_is_not_split_and_a_lost_host_is_not_awaited_for_ever()
         assert c.import_host(3, '--missing-hosts')['ranks'] == [2]
         c.follow(3, first['client_token'])
         c.check_data()
+
+
+def test_a_host_returns_to_its_system_with_a_replaced_disk_and_without_a_lost_one():
+    with Moving(3, disks=2) as c:
+        c.up().fill()
+        lost, replaced = c.disks_of(2)
+        c.bay(3).mkdir()
+        c.dmg('-l', c.address_of(2), 'storage', 'replace', 'disk', c.bay(3) / 'new', '--old', replaced, '--force', check=True)
+        token = c.token('storage')
+        c.destroy(2)
+        replaced.rename(c.bay(3) / 'replaced')
+        assert f'another disk, which was at {lost} ' in c.refusal(3, token)
+        assert c.import_host(3, token, '--missing-disks')['ranks'] == [2]
+        assert 'replaced' not in c.server_yml(3).read_text()
+        c.check_data()
+        c.configure_dmg()
+        c.dmg('-l', c.address_of(3), 'storage', 'replace', 'disk', c.bay(3) / 'newer', check=True)

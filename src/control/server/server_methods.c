@@ -15,6 +15,7 @@
 #include "control/server/check/server_check.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
+#include "control/server/sysdb/server_description.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/host/server_fault.h"
 #include "control/server/pools/server_guard.h"
@@ -241,14 +242,16 @@ static const struct method {
 	unsigned    callers; /**< enum caller */
 	bool        ms;      /**< answered by the management service */
 	int       (*run)(struct server *srv, json_t *req, struct answer *a);
+
+	bool changes_disks; /**< each disk lists the others of its engine, so all are updated afterwards */
 } methods[] = {
 	{"host/server-version", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, false, method_version},
 	{"host/storage-scan", CALLER_ADMIN | CALLER_SERVER, false, method_storage_scan},
-	{"host/storage-set-faulty", CALLER_ADMIN, false, method_guarded_set_faulty},
+	{"host/storage-set-faulty", CALLER_ADMIN, false, method_guarded_set_faulty, .changes_disks = true},
 	{"host/storage-add", CALLER_ADMIN, false, method_storage_add},
-	{"host/storage-replace", CALLER_ADMIN, false, method_storage_replace},
-	{"host/storage-replace-disk", CALLER_ADMIN, false, method_storage_replace_disk},
-	{"host/storage-remove-disk", CALLER_ADMIN, false, method_storage_remove_disk},
+	{"host/storage-replace", CALLER_ADMIN, false, method_storage_replace, .changes_disks = true},
+	{"host/storage-replace-disk", CALLER_ADMIN, false, method_storage_replace_disk, .changes_disks = true},
+	{"host/storage-remove-disk", CALLER_ADMIN, false, method_storage_remove_disk, .changes_disks = true},
 	{"host/storage-pools", CALLER_ADMIN, false, method_storage_pools},
 	{"host/storage-usage", CALLER_ADMIN, false, method_storage_usage},
 	{"host/pool-room", CALLER_ADMIN | CALLER_SERVER, false, method_pool_room},
@@ -398,6 +401,8 @@ server_method_run(struct server *srv, const char *name, enum caller caller, json
 		server_ms_redirect(srv, a);
 	else
 		a->status = method->run(srv, request, a);
+	if (method->changes_disks)
+		(void)server_describe(srv, NULL);
 	if (a->status != 0 && a->error[0] == '\0')
 		snprintf(a->error, sizeof(a->error), "%s: %s", name, d_errdesc(a->status));
 	return 0;

@@ -37,6 +37,22 @@ scan_configured(const struct server_engine_config *engine, bool may_lack_disks, 
 	return rc != 0 || may_lack_disks ? rc : server_scan_check_whole(scan, why);
 }
 
+/** A server that was started before this command may have created an empty database. */
+static bool
+has_db(const struct server_config *cfg)
+{
+	char    path[4200], ignored[256];
+	json_t *doc = NULL;
+	bool    is_empty;
+	int     rc;
+
+	snprintf(path, sizeof(path), "%s/daos_system.json", server_db_dir(cfg));
+	rc = server_file_read(path, &doc, ignored, sizeof(ignored));
+	is_empty = server_db_is_doc(doc) && db_int(doc, "map_version") == 0 && json_object_get(doc, "raft") == NULL;
+	json_decref(doc);
+	return rc != -DER_NONEXIST && !is_empty;
+}
+
 /**
  * The copy becomes the system database if this host has all ranks. Otherwise another host may have a newer one, and the copy is
  * only kept for `daos_server ms recover`.
@@ -50,8 +66,7 @@ recover_db(const struct server_config *cfg, json_t *copy, char *why)
 	size_t  i;
 	int     rc;
 
-	snprintf(path, sizeof(path), "%s/daos_system.json", server_db_dir(cfg));
-	if (copy == NULL || access(path, F_OK) == 0)
+	if (copy == NULL || has_db(cfg))
 		return 0;
 	json_array_foreach(members, i, member)
 		is_alone = is_alone && strcmp(db_str(member, "addr"), db_str(json_array_get(members, 0), "addr")) == 0;

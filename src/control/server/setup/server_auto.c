@@ -97,6 +97,7 @@ check_contents(const char *path, char *error, size_t bytes)
 static int
 plan_folder(const struct server_auto *a, const char *folder, struct plan *p, char *error, size_t bytes)
 {
+	struct bio_probe probe;
 	struct statvfs vfs;
 	uint64_t       free_bytes, wanted = 0;
 
@@ -105,6 +106,9 @@ plan_folder(const struct server_auto *a, const char *folder, struct plan *p, cha
 			    strerror(errno));
 	p->device_nr = 1;
 	snprintf(p->devices[0].path, sizeof(p->devices[0].path), "%s/disk0", folder);
+	bio_probe_content(p->devices[0].path, &probe);
+	if (probe.content == BIO_CONTENT_OURS)
+		return check_contents(p->devices[0].path, error, bytes);
 	free_bytes = (uint64_t)vfs.f_bavail * vfs.f_frsize;
 	if (a->size != NULL && text_parse_size(a->size, &wanted) != 0)
 		return fail(error, bytes, -DER_INVAL, "--size=%s is not a valid size, such as 20GB", a->size);

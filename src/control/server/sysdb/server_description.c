@@ -10,11 +10,13 @@
 #include "bio/bio_description.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
+#include "control/server/sysdb/server_events.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
 #define VERSION        1
 #define TEXT_BYTES_MAX (64u << 20)
+#define WARNING_BYTES  400
 #define ENGINE_S       2
 #define DISKS_NS       (5 * NSEC_PER_SEC)
 
@@ -116,13 +118,15 @@ struct update {
 	uuid_t              disk;
 	json_t             *description;
 	enum { UPDATE_RUNS, UPDATE_HANGS, UPDATE_DONE } state;
-	int err;
+	int  err;
+	bool lacks_attrs;
 };
 
 /** These are not part of struct server, because a thread that hangs outlives it. */
 static pthread_mutex_t round_lock = PTHREAD_MUTEX_INITIALIZER, state_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t  update_done = PTHREAD_COND_INITIALIZER;
-static struct update  *updates; /**< under round_lock */
+static struct update  *updates; /**< under round_lock, as the next */
+static char            last_warning[WARNING_BYTES];
 
 static void
 update_run(void *arg)
@@ -135,7 +139,7 @@ update_run(void *arg)
 		u->err = write_description(u->path, u->disk, u->description);
 	json_decref(old);
 	if (u->err == EFBIG) {
-		server_say("WARNING: the system's attributes do not fit on %s, so an import would lose them", u->path);
+		u->lacks_attrs = true;
 		json_object_del(db, "attrs");
 		u->err = write_description(u->path, u->disk, u->description);
 	}
@@ -171,9 +175,9 @@ update_start(const Mgmt__StorageDevice *dev, const json_t *description)
 	return true;
 }
 
-/** Waits for the running updates, and frees those that are done. False: one has failed, or has begun to hang. */
+/** Waits for the running updates, and frees those that are done. False: one has failed or begun to hang. It may set @warning. */
 static bool
-updates_collect(void)
+updates_collect(char warning[WARNING_BYTES])
 {
 	uint64_t        at = plat_realtime_ns() + DISKS_NS;
 	struct timespec until = {.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
@@ -191,11 +195,10 @@ updates_collect(void)
 			link = &u->next;
 			continue;
 		}
-		if (u->err != 0)
-			server_say("WARNING: the copy of the system database on %s is out of date: %s; keep a backup of "
-				   "daos_system.json",
-				   u->path, strerror(u->err));
-		ok = ok && u->err == 0;
+		if (u->err != 0 || u->lacks_attrs)
+			snprintf(warning, WARNING_BYTES, "%.200s lacks a part of the system database: %s", u->path,
+				 u->err != 0 ? strerror(u->err) : "the system attributes do not fit");
+		ok = ok && (u->err == 0 || u->err == EFBIG); /* another try would not fit either */
 		*link = u->next;
 		plat_thread_join(u->thread);
 		json_decref(u->description);
@@ -269,16 +272,22 @@ bool
 server_describe(struct server *srv, json_t *doc)
 {
 	const struct ms_db *db = NULL;
-	bool                ok;
+	char                warning[WARNING_BYTES] = "";
+	bool                ok, is_news;
 
 	pthread_mutex_lock(&round_lock);
-	(void)updates_collect(); /* a disk that hung may have answered since */
+	(void)updates_collect(warning); /* a disk that hung may have answered since */
 	doc = doc != NULL ? json_incref(doc) : server_db_read_local(srv);
 	ok = doc != NULL && ms_db_decode(doc, &db, NULL) == 0;
 	for (uint32_t i = 0; db != NULL && srv->engines != NULL && i < srv->cfg->engines_count; i++)
 		ok = describe_engine(&srv->engines[i], db) && ok;
-	ok = updates_collect() && ok;
+	ok = updates_collect(warning) && ok;
+	is_news = warning[0] != '\0' && strcmp(warning, last_warning) != 0;
+	strcpy(last_warning, warning);
 	pthread_mutex_unlock(&round_lock);
+	if (is_news)
+		server_event(srv, &(struct server_event){"disk_description_outdated", SEVERITY_WARNING},
+			     "%s; keep a backup of daos_system.json", warning);
 	ms_db_release(db);
 	json_decref(doc);
 	return ok;
