@@ -101,6 +101,22 @@ def test_a_boot_does_not_found_a_system():
         assert c.set_up_storage(0, 'init')['ranks'] == [0]
 
 
+def test_an_emptied_first_host_returns_to_its_system():
+    with Renumbered() as c:
+        c.up().pool('tank', '300MB', '--properties=rd_fac:1')
+        c.stop('server0')
+        shutil.rmtree(c.state_of(0) / 'engine0')
+        os.truncate(c.disks_of(0)[0], 0)
+        c.cut_off(0)
+        c.start_server(0)
+        wait_until('the host declines to format', lambda: 'nothing was formatted' in c.console('server0'))
+        c.cut_off(0, False)
+        c.wait_replicas(0, 1, 2)
+        wait_until('the host has a replica', c.db(0).exists)
+        c.dmg('-l', c.address_of(0), 'storage', 'format', '--replace', check=True)
+        assert c.rank_of(0) == 0 and c.pools() == ['tank']
+
+
 def test_two_systems_do_not_mix():
     with Cluster(engines=2, targets=1, disk='256MiB') as c:
         c.up().pool('tank', '200MB')
