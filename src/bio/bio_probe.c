@@ -2,6 +2,7 @@
 /**
  * libblkid knows the formats of others, but not ours. The first of these that applies decides:
  *  1. A good superblock of an engine at byte 0: ours. Data of pools may look like any signature, so libblkid is not asked.
+ *     Nor is it for the partition of such a disk.
  *  2. A signature that libblkid knows, or that of SPDK: foreign, even if the second copy of our superblock has survived under it.
  *     Our own label does not count.
  *  3. A good copy of the superblock: ours, or blank if it says that the device was erased.
@@ -20,6 +21,7 @@
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
@@ -203,6 +205,29 @@ probe_without_signature(int fd, const struct bio_super_df *first, struct bio_pro
 	return 0;
 }
 
+/** The checksum of the superblock covers the partition table, so a disk that somebody has partitioned since does not count. */
+static bool
+probe_whole_disk(dev_t device, struct bio_probe *probe)
+{
+	struct bio_super_df df;
+	dev_t               whole;
+	char               *path;
+	int                 fd;
+
+	if (blkid_devno_to_wholedisk(device, NULL, 0, &whole) != 0 || whole == device)
+		return false;
+	path = blkid_devno_to_devname(whole);
+	fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+	if (fd >= 0 && read_padded(fd, 0, &df, sizeof(df)) == 0 && bio_super_judge(&df) == BIO_SUPER_GOOD && !is_erased(&df)) {
+		probe->content = BIO_CONTENT_INSIDE;
+		snprintf(probe->what, sizeof(probe->what), "lies inside the DAOS disk %s, which is used only as a whole", path);
+	}
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	return probe->content == BIO_CONTENT_INSIDE;
+}
+
 /** Returns an errno. */
 static int
 probe_fd(int fd, struct bio_probe *probe)
@@ -221,6 +246,8 @@ probe_fd(int fd, struct bio_probe *probe)
 		probe_set_ours(probe, &first);
 		return 0;
 	}
+	if (probe->is_block_device && probe_whole_disk(st.st_rdev, probe))
+		return 0;
 	if (err == 0 && memcmp(&first, SPDK_MAGIC, strlen(SPDK_MAGIC)) == 0) {
 		probe_set(probe, BIO_CONTENT_FOREIGN, "holds an SPDK blobstore, as the disks of public DAOS do");
 		return 0;

@@ -16,6 +16,7 @@ enum bio_content {
 	BIO_CONTENT_FOREIGN,    /**< a file system, partition table, RAID member or the like; or an ordinary file */
 	BIO_CONTENT_DAMAGED,    /**< traces of our format, but no superblock that this version can use */
 	BIO_CONTENT_OURS,
+	BIO_CONTENT_INSIDE, /**< the partition that the label of one of our disks shows; it is never storage */
 };
 
 struct bio_probe {

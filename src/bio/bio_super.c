@@ -6,8 +6,11 @@
 #define D_LOGFAC LOG_FAC_BIO
 
 #include <linux/fs.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
 
@@ -105,6 +108,26 @@ bio_super_heal(struct bio_dev *dev, unsigned *nr)
 	return rc;
 }
 
+/** Where the kernel makes no partitions, as on a multipath disk, udev may run kpartx. Its mapping would lock the engine out. */
+static bool
+kernel_makes_partitions(int fd)
+{
+	struct stat st;
+	char        path[64], range[16];
+	FILE       *file;
+	bool        makes;
+
+	if (fstat(fd, &st) != 0)
+		return false;
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/ext_range", major(st.st_rdev), minor(st.st_rdev));
+	file = fopen(path, "re");
+	if (file == NULL)
+		return false;
+	makes = fgets(range, sizeof(range), file) != NULL && strcmp(range, "1\n") != 0;
+	fclose(file);
+	return makes;
+}
+
 /** One partition covers all but the first cluster, as far as 32 bits of sectors reach. */
 static void
 label_fill(const struct bio_dev *dev, struct bio_super_df *df)
@@ -121,7 +144,8 @@ label_fill(const struct bio_dev *dev, struct bio_super_df *df)
 					  .last_chs = {0xfe, 0xff, 0xff},
 					  .first_sector = BIO_CLUSTER_BYTES / sector_bytes,
 					  .signature = BIO_LABEL_SIGNATURE};
-	df->label.sector_nr = MIN_OF(df->size_bytes / sector_bytes, UINT32_MAX) - df->label.first_sector;
+	if (dev->kind != BIO_KDEV || kernel_makes_partitions(dev->fd))
+		df->label.sector_nr = MIN_OF(df->size_bytes / sector_bytes, UINT32_MAX) - df->label.first_sector;
 	memcpy(df->label.disk_id, df->dev_uuid, sizeof(df->label.disk_id));
 }
 

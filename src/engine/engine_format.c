@@ -23,7 +23,8 @@ check_device(const struct bio_dev_attr *dev, bool force, char *why, size_t why_b
 	}
 	if (probe.content == BIO_CONTENT_BLANK || (probe.content == BIO_CONTENT_MISSING && dev->kind == BIO_FILE))
 		return 0;
-	if (probe.content == BIO_CONTENT_MISSING || (probe.content == BIO_CONTENT_UNREADABLE && !force)) {
+	if (probe.content == BIO_CONTENT_MISSING || probe.content == BIO_CONTENT_INSIDE ||
+	    (probe.content == BIO_CONTENT_UNREADABLE && !force)) {
 		snprintf(why, why_bytes, "device %s %s; check bdev_list", dev->path, probe.what);
 		return probe.content == BIO_CONTENT_MISSING ? -DER_NONEXIST : -DER_IO;
 	}

@@ -60,8 +60,8 @@ def loop(tmp_path):
     """Makes block devices on new files."""
     made = []
 
-    def make(size=300 << 20):
-        device = tool('losetup', '--find', '--show', image(tmp_path / f'image{len(made)}', size), check=False)
+    def make(size=300 << 20, *options):
+        device = tool('losetup', '--find', '--show', *options, image(tmp_path / f'image{len(made)}', size), check=False)
         if not device:
             pytest.skip('this user gets no loop device')
         made.append(device)
@@ -104,6 +104,35 @@ def test_a_disk_of_public_daos_needs_force_and_then_shows_our_label(loop):
         assert r.rc != 0 and 'SPDK blobstore' in r.out + r.err, r
         c.dmg('storage', 'format', '--force', check=True)
         assert signatures(disk) == ['dos']
+
+
+def partition_of(disk):
+    tool('partx', '--update', disk)  # not every kernel reads partition tables
+    if not os.path.exists(f'{disk}p1'):
+        pytest.skip('partitions do not appear in this /dev')
+    return f'{disk}p1'
+
+
+def test_the_partition_of_our_label_is_no_storage(loop):
+    disk = loop(300 << 20, '--partscan')
+    with Host() as owner:
+        owner.serve(disks(disk))
+        owner.dmg('storage', 'format', check=True)
+    with Host() as c:
+        c.serve(disks(partition_of(disk)))
+        r = c.dmg('storage', 'format', '--force')
+        assert r.rc != 0 and f'lies inside the DAOS disk {disk}' in r.out + r.err, r
+        assert c.states() == ['busy'] and 'dd if' not in c.dmg('storage', 'scan').out
+
+
+def test_the_label_has_no_partition_where_only_kpartx_would_map_it(loop):
+    """A partition stands in for a multipath disk. The kernel divides neither."""
+    with open(disk := loop(300 << 20, '--partscan'), 'r+b') as f:
+        f.write(bytes(446) + struct.pack('<4xB3xII48xH', 0x83, 2048, 600000, 0xaa55))
+    with Host() as c:
+        c.serve(disks(part := partition_of(disk)))
+        c.dmg('storage', 'format', check=True)
+    assert signatures(part) == ['dos'] and tool('partx', '--noheadings', '--show', '-', part, check=False) == ''
 
 
 def test_a_mounted_disk_is_never_formatted(loop):

@@ -596,6 +596,8 @@ probed_state(const struct server_engine *eng, const json_t *dev, const struct bi
 		return probe->busy ? "busy" : "unformatted";
 	case BIO_CONTENT_FOREIGN:
 		return probe->busy ? "busy" : "foreign";
+	case BIO_CONTENT_INSIDE:
+		return "busy";
 	case BIO_CONTENT_OURS: /* engines find their devices among all of the host */
 		return !awaits_format && is_of_this_host(eng->srv, probe->owner) ? "ok" : "foreign";
 	default:
