@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Commands that change what devices hold outside of an open pool: only with -w. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <daos_errno.h>
+#include "bio/bio_description.h"
 #include "bio/bio_df.h"
 #include "tools/ddb.h"
 
@@ -156,6 +158,21 @@ dev_copy(struct ddb *ddb, struct bio_dev *old, struct bio_dev *new)
 	return rc;
 }
 
+/** The copy may have to be imported before a server has described it. The data is worth having without that. */
+static void
+description_copy(struct ddb *ddb, const char *old, const char *new, const unsigned char uuid[16])
+{
+	void  *data = NULL;
+	size_t bytes;
+	int    err = bio_description_read(old, uuid, &data, &bytes);
+
+	if (err == 0)
+		err = bio_description_write(new, uuid, data, bytes);
+	if (err != 0 && err != ENODATA)
+		fprintf(ddb->out, "the description for `daos_server import` was not copied: %s\n", strerror(err));
+	free(data);
+}
+
 static struct ddb_dev *
 dev_of(struct ddb *ddb, const char *path)
 {
@@ -199,6 +216,8 @@ cmd_dev_replace(struct ddb *ddb, int argc, char **argv)
 		return ddb_say(argv[2], rc);
 	rc = dev_copy(ddb, old->dev, new);
 	bio_dev_close(new);
+	if (rc == 0)
+		description_copy(ddb, argv[1], argv[2], uuid);
 	return rc != 0 ? ddb_say("the copy failed; erase the new device", rc) : 0;
 }
 

@@ -53,6 +53,19 @@ has_db(const struct server_config *cfg)
 	return rc != -DER_NONEXIST && !is_empty;
 }
 
+/** The file may have survived, or come from the disks of another engine of this host. */
+static bool
+has_newer_copy(const char *path, const json_t *copy)
+{
+	char    ignored[256];
+	json_t *own = NULL;
+	bool    is_newer = server_file_read(path, &own, ignored, sizeof(ignored)) == 0 &&
+			strcmp(db_str(own, "uuid"), db_str(copy, "uuid")) == 0 && server_db_is_newer(own, copy);
+
+	json_decref(own);
+	return is_newer;
+}
+
 /**
  * The copy becomes the system database if this host has all ranks. Otherwise another host may have a newer one, and the copy is
  * only kept for `daos_server ms recover`.
@@ -73,6 +86,8 @@ recover_db(const struct server_config *cfg, json_t *copy, char *why)
 	if (is_alone)
 		return server_ms_import(copy, server_db_dir(cfg), why);
 	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(cfg));
+	if (has_newer_copy(path, copy))
+		return 0;
 	rc = ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(path, copy) : -DER_NO_PERM;
 	return rc == 0 ? 0 : CTL_FAIL(why, rc, "cannot write %s: %s", path, d_errdesc(rc));
 }

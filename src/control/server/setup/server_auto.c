@@ -535,18 +535,38 @@ server_auto_prepare(const struct server_auto *a, bool *ret_ours, char *error, si
 	return rc;
 }
 
+/** Such a database holds nothing that the disks lack. */
+static bool
+has_only_begun_import(const char *folder)
+{
+	const struct ms_db *db = NULL;
+	json_t             *doc = NULL;
+	char                path[PATH_MAX], ignored[256];
+	bool                is_unused;
+
+	snprintf(path, sizeof(path), "%s/" DATABASE, folder);
+	is_unused = server_file_read(path, &doc, ignored, sizeof(ignored)) == 0 && ms_db_decode(doc, &db, NULL) == 0 &&
+		    db->imported.stored != NULL && db->imported.map_version == db->map_version &&
+		    db->imported.serial == db_int(doc, "serial");
+	ms_db_release(db);
+	json_decref(doc);
+	return is_unused;
+}
+
 int
 server_auto_check_unused(const struct server_auto *a, char *error, size_t error_bytes)
 {
 	struct plan *p = calloc(1, sizeof(*p));
 	char         superblock[PATH_MAX];
+	bool         repeats_import;
 	int          rc;
 
 	if (p == NULL)
 		return fail(error, error_bytes, -DER_NOMEM, "out of memory");
 	rc = make_plan(a, p, error, error_bytes);
 	snprintf(superblock, sizeof(superblock), "%s/engine0/superblock.json", p->state);
-	if (rc == 0 && (has_system(p->state) || access(superblock, F_OK) == 0))
+	repeats_import = rc == 0 && a->imported != NULL && has_only_begun_import(p->state);
+	if (rc == 0 && ((has_system(p->state) && !repeats_import) || access(superblock, F_OK) == 0))
 		rc = fail(error, error_bytes, -DER_EXIST,
 			  "%s holds the engine of an earlier system; move it away if this host is to start over", p->state);
 	if (rc == 0 && access(p->devices[0].path, F_OK) == 0) /* the file in a folder has not been checked yet */

@@ -470,6 +470,17 @@ check_system_is_down(struct setup *s, const json_t *db)
 	return rc;
 }
 
+/** An import puts the system on the network. One that only its own host could reach must not be open to everybody then. */
+static const char *
+imported_security(const json_t *db, const json_t *engine)
+{
+	const char *level = db_str(engine, "fabric_security");
+	const char *uri = db_str(json_array_get(json_object_get(db, "members"), 0), "uri");
+	bool        was_local = strstr(uri, "://127.") != NULL || strstr(uri, "://[::1]") != NULL;
+
+	return was_local && strcmp(level, "none") == 0 ? "signed" : level;
+}
+
 /** Gives this host the system database from its disks. The caller frees @ret_settings. */
 static int
 import_system(struct setup *s, json_t **ret_settings)
@@ -495,7 +506,7 @@ import_system(struct setup *s, json_t **ret_settings)
 		return rc;
 	*ret_settings = json_pack("{s:s, s:[s], s:b, s:i, s:s%, s:s}", "name", db_str(db, "system"), "mgmt_svc_replicas", addr,
 				  "mgmt_svc_spread", true, "port", (int)db_int(engine, "port"), "provider", provider,
-				  strcspn(provider, ","), "fabric_security", db_str(engine, "fabric_security"));
+				  strcspn(provider, ","), "fabric_security", imported_security(db, engine));
 	if (*ret_settings == NULL)
 		return CTL_FAIL(s->why, -DER_NOMEM, "out of memory");
 	s->wanted.iface = s->iface.name;

@@ -216,6 +216,23 @@ is_disk(const Mgmt__StorageDevice *dev)
 	return strcmp(dev->class_name, "ram") != 0;
 }
 
+/** Returns the size for a replacement. The engine's own figure leaves the tables out, and is 0 for a missing file. */
+static uint64_t
+configured_bytes(const struct server_engine_config *engine, const char *path)
+{
+	uint64_t largest = 0, bytes;
+
+	for (const struct server_tier *tier = engine->storage; tier < engine->storage + engine->storage_count; tier++) {
+		if (tier->bdev_size == NULL || server_size(tier->bdev_size, &bytes) != 0)
+			continue;
+		for (uint32_t i = 0; i < tier->bdev_list_count; i++)
+			if (strcmp(tier->bdev_list[i], path) == 0)
+				return bytes;
+		largest = MAX_OF(largest, bytes);
+	}
+	return largest;
+}
+
 static json_t *
 engine_json(const struct server_engine *eng, const struct ms_member *member, const Mgmt__StorageQueryResp *live)
 {
@@ -224,7 +241,7 @@ engine_json(const struct server_engine *eng, const struct ms_member *member, con
 
 	for (size_t i = 0; i < live->n_devices; i++) {
 		const Mgmt__StorageDevice *dev = live->devices[i];
-		uint64_t                   file_bytes = strcmp(dev->class_name, "file") == 0 ? dev->total_bytes : 0;
+		uint64_t file_bytes = strcmp(dev->class_name, "file") == 0 ? configured_bytes(eng->cfg, dev->path) : 0;
 
 		if (is_disk(dev))
 			json_array_append_new(disks, json_pack("{s:s, s:o*, s:i, s:b, s:I}", "uuid", dev->uuid, "path",
