@@ -10,6 +10,7 @@
 #include <cmocka.h>
 #include <daos_errno.h>
 
+#include "control/server/members/ms_join_plan.h"
 #include "control/server/members/ms_removal_plan.h"
 #include "control/server/pools/ms_pool_plan.h"
 #include "control/server/server.h"
@@ -37,6 +38,7 @@ static struct world {
 	json_t           *file;
 	uint64_t          shard_bytes[RANK_NR]; /**< 0: the rank has no shard */
 	bool              has_data[RANK_NR], has_service, has_client, may_erase_data, has_crashed;
+	bool              knows_rank; /**< The superblock of the engine that joins. */
 	uint32_t          step, fault_steps[2];
 	enum fault        faults[2];
 } world;
@@ -44,7 +46,13 @@ static struct world {
 int
 answer_fail(struct answer *a, int status, const char *fmt, ...)
 {
+	a->status = status;
 	return status;
+}
+
+void
+server_say(const char *fmt, ...)
+{
 }
 
 /* ---- the model ---- */
@@ -109,7 +117,7 @@ write_file(void *arg, json_t *doc)
 static int
 change_db(ms_edit_t edit, void *arg)
 {
-	return server_db_change(world.db, edit, arg, NULL);
+	return server_db_change(world.db, edit, arg, &(struct answer){0});
 }
 
 static int
@@ -119,7 +127,7 @@ put_member(struct ms_db *draft, void *arg, struct answer *a)
 
 	if (ms_db_member(draft, member->rank) != NULL)
 		MS_REMOVE(draft, members, ms_db_member(draft, member->rank));
-	MS_ADD(draft, members, .rank = member->rank, .state = member->state);
+	MS_ADD(draft, members, .rank = member->rank, .uuid = member->rank == RANK_NR ? "new" : "", .state = member->state);
 	return 0;
 }
 
@@ -358,6 +366,35 @@ remove_last_rank(void)
 	return rc == 0 && ms_db_member(world.db->now, 2) == NULL && the_pool()->ranks.n == 2;
 }
 
+static bool
+admit_engine(void)
+{
+	struct ms_member asked = {.uuid = "new", .addr = "host"};
+	int rc = change_db(ms_join_admit, &(struct join_request){&asked, {.addr = asked.addr, .has_rank = world.knows_rank}});
+
+	if (rc == 0 && take_step(&rc)) {
+		assert_int_equal(ms_db_member_by_uuid(world.db->now, "new")->rank, RANK_NR);
+		world.knows_rank = true;
+	}
+	return rc == 0;
+}
+
+static bool
+join_engine(void)
+{
+	return admit_engine() && change_db(ms_join_confirm, "new") == 0 && world.db->now->members.n == RANK_NR + 1;
+}
+
+static bool
+exclude_joining_engine(void)
+{
+	(void)admit_engine();
+	if (set_state(RANK_NR, MS_MEMBER_BARRED) != 0)
+		return false;
+	assert_int_equal(change_db(ms_join_confirm, "new"), -DER_EXCLUDED);
+	return !admit_engine();
+}
+
 /* ---- the search ---- */
 
 struct scenario {
@@ -416,6 +453,8 @@ main(void)
 		{"destroy", search_faults, .initial_state = &(struct scenario){destroy_pool, true}},
 		{"refuse_to_destroy", search_faults, .initial_state = &(struct scenario){destroy_pool_without_service, true}},
 		{"grow", search_faults, .initial_state = &(struct scenario){grow_pool, true}},
+		{"join", search_faults, .initial_state = &(struct scenario){join_engine}},
+		{"exclude_during_a_join", search_faults, .initial_state = &(struct scenario){exclude_joining_engine}},
 		{"remove", search_faults, .initial_state = &(struct scenario){remove_last_rank, true}},
 	};
 

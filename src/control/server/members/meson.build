@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 server_sources += files(
+  'ms_join_plan.c',
   'ms_removal_plan.c',
   'server_attach.c',
   'server_catch_up.c',

@@ -111,29 +111,6 @@ server_ms_distribute_soon(struct server *srv)
 
 /* ---- join ---- */
 
-static uint32_t
-free_rank(const struct ms_db *db)
-{
-	uint32_t rank = 0;
-
-	while (ms_db_member(db, rank) != NULL || ms_db_rank_is_removed(db, rank))
-		rank++;
-	return rank;
-}
-
-/** An engine on new storage gets a new rank, and leaves the rank of the engine before it behind as excluded. */
-static void
-new_member(struct ms_db *draft, const char *uuid, struct ms_member *old)
-{
-	uint32_t rank = free_rank(draft);
-
-	if (old != NULL && old->state != MS_MEMBER_BARRED) {
-		old->state = MS_MEMBER_EXCLUDED;
-		old->info = ms_db_printf(draft, "its storage was formatted; the engine is rank %u now", rank);
-	}
-	MS_ADD(draft, members, .rank = rank, .uuid = uuid);
-}
-
 static int
 check_join_request(const json_t *req, struct answer *a)
 {
@@ -170,77 +147,6 @@ look_for_twin(struct server *srv, const char *uuid, struct ms_applicant *applica
 	return rc;
 }
 
-/** @member is the one that the verdict is about, if there is one. */
-static void
-refuse_join(enum ms_join verdict, const struct ms_member *member, const json_t *req, struct answer *a)
-{
-	if (verdict == MS_JOIN_BARRED)
-		answer_fail(a, -DER_EXCLUDED,
-			    "rank %u was excluded by an administrator; `dmg system clear-exclude --ranks %u` allows it to rejoin",
-			    member->rank, member->rank);
-	else if (verdict == MS_JOIN_NO_RANK)
-		server_refuse_replacement(db_str(req, "addr"), a);
-	else if (verdict == MS_JOIN_DUPLICATE)
-		answer_fail(
-			a, -DER_EXIST,
-			"the engine on %s has a copy of the storage of rank %u, which is running on %s. Switch the copy off, or "
-			"erase it with `dmg -l %s storage format --force` to make it a new rank",
-			db_str(req, "addr"), member->rank, member->addr, db_str(req, "addr"));
-	else if ((uint32_t)db_int(req, "rank") == NO_RANK)
-		answer_fail(a, -DER_NONEXIST,
-			    "the recovered disks belong to engine %s, which this system does not know. If they are from another "
-			    "system, `dmg -l %s storage format --force` destroys their data and lets the engine join",
-			    db_str(req, "uuid"), db_str(req, "addr"));
-	else
-		answer_fail(a, -DER_NONEXIST,
-			    "engine %s says it is rank %u, but this system does not know it. If the system database was lost, "
-			    "restore it with `daos_server ms restore`. If the engine belongs to another system or to an erased "
-			    "one, `dmg -l %s storage format --force` destroys its data and lets it join",
-			    db_str(req, "uuid"), (uint32_t)db_int(req, "rank"), db_str(req, "addr"));
-}
-
-/** A request has the fields of a member. */
-struct join {
-	const struct ms_member *asked;
-	struct ms_applicant     applicant;
-};
-
-static int
-join_member(struct ms_db *draft, void *arg, struct answer *a)
-{
-	const struct join      *join = arg;
-	const char             *uuid = join->asked->uuid;
-	const struct ms_member *known = ms_db_member_by_uuid(draft, uuid);
-	struct ms_member       *old = ms_db_edit(draft, ms_predecessor(draft, &join->applicant)), *m, joined = *join->asked;
-	enum ms_join            verdict = ms_join_judge(known, old, &join->applicant);
-
-	if (ms_db_storage_is_removed(draft, uuid))
-		return answer_fail(
-			a, -DER_EXCLUDED,
-			"this engine was removed from the system; `dmg -l %s storage format --force` erases it and makes it a "
-			"new rank",
-			join->asked->addr);
-	if (verdict == MS_JOIN_NEW) {
-		new_member(draft, uuid, old);
-	} else if (verdict == MS_JOIN_REPLACES) {
-		server_say("rank %u continues with new storage: %s instead of %s", old->rank, uuid, old->uuid);
-		old->uuid = uuid;
-	} else if (verdict != MS_JOIN_RETURNS) {
-		refuse_join(verdict, known != NULL ? known : old, join->asked->stored, a);
-		return a->status;
-	}
-	m = ms_db_edit(draft, ms_db_member_by_uuid(draft, uuid));
-	if (m == NULL)
-		return -DER_NOMEM;
-	joined.stored = m->stored;
-	joined.rank = m->rank;
-	joined.ended = m->ended;
-	joined.state = MS_MEMBER_JOINING;
-	*m = joined;
-	draft->map_version++;
-	return 0;
-}
-
 /** With the lock. */
 static json_t *
 join_reply(struct server *srv, const char *uuid)
@@ -257,7 +163,7 @@ int
 method_join(struct server *srv, json_t *req, struct answer *a)
 {
 	const struct ms_db *request = check_join_request(req, a) == 0 ? ms_db_of_record("members", req) : NULL;
-	struct join         join;
+	struct join_request join;
 	bool                others;
 	int                 rc;
 
@@ -273,7 +179,7 @@ method_join(struct server *srv, json_t *req, struct answer *a)
 	rc = look_for_twin(srv, join.asked->uuid, &join.applicant);
 	join.applicant.replaces |= ms_inherited_member(srv->db->now, &join.applicant) != NULL;
 	if (rc == 0)
-		rc = server_change_locked(srv, join_member, &join, a);
+		rc = server_change_locked(srv, ms_join_admit, &join, a);
 	others = server_any_engine(srv) != NULL;
 	if (rc == 0) {
 		a->response = join_reply(srv, join.asked->uuid);
@@ -304,17 +210,6 @@ method_starting(struct server *srv, json_t *req, struct answer *a)
 	return server_change(srv, mark_starting, req, a);
 }
 
-static int
-mark_joined(struct ms_db *draft, void *req, struct answer *a)
-{
-	struct ms_member *m = ms_db_edit(draft, ms_db_member_by_uuid(draft, db_str(req, "uuid")));
-
-	if (m == NULL)
-		return -DER_NONEXIST;
-	m->state = MS_MEMBER_JOINED;
-	return 0;
-}
-
 int
 method_joined(struct server *srv, json_t *req, struct answer *a)
 {
@@ -322,7 +217,7 @@ method_joined(struct server *srv, json_t *req, struct answer *a)
 	int                 rc;
 
 	pthread_mutex_lock(&srv->lock);
-	rc = server_change_locked(srv, mark_joined, req, a);
+	rc = server_change_locked(srv, ms_join_confirm, (char *)db_str(req, "uuid"), a);
 	if (rc == 0) {
 		const struct ms_member *m = ms_db_member_by_uuid(srv->db->now, db_str(req, "uuid"));
 

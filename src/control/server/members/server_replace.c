@@ -19,39 +19,6 @@
 
 /* ---- the management service ---- */
 
-const struct ms_member *
-ms_inherited_member(const struct ms_db *db, const struct ms_applicant *applicant)
-{
-	MS_EACH(m, db->members)
-		if (m->heir[0] != '\0' && strcmp(m->heir, applicant->addr) == 0 && !ms_member_serves(m))
-			return m;
-	return NULL;
-}
-
-const struct ms_member *
-ms_predecessor(const struct ms_db *db, const struct ms_applicant *applicant)
-{
-	const struct ms_member *last = ms_inherited_member(db, applicant);
-
-	if (last != NULL)
-		return last;
-	MS_EACH(m, db->members)
-		if (!ms_join_has_moved(m, applicant) && (last == NULL || m->incarnation > last->incarnation))
-			last = m;
-	return last;
-}
-
-int
-server_refuse_replacement(const char *addr, struct answer *a)
-{
-	return answer_fail(
-		a, -DER_EXIST,
-		"the system knows no rank at %s that --replace could take over. If the system database was lost, stop this "
-		"server, and run `daos_server ms recover` on another host (docs/operate/recover-services.md). For a new rank, "
-		"format without --replace",
-		addr);
-}
-
 int
 method_predecessor(struct server *srv, json_t *req, struct answer *a)
 {

@@ -6,15 +6,9 @@
  */
 #pragma once
 
-#include "control/server/members/server_members.h"
+#include "control/server/members/ms_join_plan.h"
 #include "control/server/server.h"
 
-/** Returns the member whose heir the applicant is, or NULL. */
-const struct ms_member *ms_inherited_member(const struct ms_db *db, const struct ms_applicant *applicant);
-/** Returns that member, else the last one that ran in the applicant's place, else NULL. */
-const struct ms_member *ms_predecessor(const struct ms_db *db, const struct ms_applicant *applicant);
-/** Explains in @a that the engine at @addr has no predecessor. Returns -DER_EXIST, which stops a joining engine. */
-int server_refuse_replacement(const char *addr, struct answer *a);
 /** Refuses a format after which the engine is known to be unable to join. Without the lock. */
 int server_format_check(struct server_engine *eng, bool replace, char *error, size_t error_bytes) MUST_CHECK;
 /** Asks the system to make the host of @cfg the heir of @rank, and writes that rank's targets into its file. @why: CTL_WHY_BYTES */
