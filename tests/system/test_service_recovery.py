@@ -61,7 +61,7 @@ def test_two_hosts_take_turns_without_a_command():
         c.begin(db_host=2)
         pool = c.pool('tank', '400MB', '--ranks=0,1')
         assert (pool['svc_reps'], pool['svc_copies'], pool['survives']['hosts']) == ([0], [1], 1), pool
-        assert 'but the loss of any 1 other host\n' in c.dmg('pool', 'query', 'tank', check=True).out
+        assert '- Survives: the loss of any 1 host, unless the system database' in c.dmg('pool', 'query', 'tank', check=True).out
         c.cont()
         mounts = [c.mount(name=name) for name in ('a', 'b')]
         (mounts[0] / 'before').write_text('one')

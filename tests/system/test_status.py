@@ -132,6 +132,17 @@ def test_the_only_configured_host_is_down_after_the_database_has_spread():
         wait_for_report(c, 'a new leader', lambda report: report['leader'] in ('node1', 'node2'), 240)
 
 
+def test_a_host_of_another_system():
+    """It has the same name and certificates."""
+    with Named(replicas=1, nr=2) as c:
+        c.up()
+        c.lose(1)
+        c.server_yml(1).write_text(c.server_yml(1).read_text().replace('10.0.0.1', '10.0.0.2'))
+        c.start_server(1)
+        c.dmg('-l', '10.0.0.2', 'storage', 'format', check=True)
+        wait_named(c, 'host_foreign', '10.0.0.2')
+
+
 def test_lost_quorum():
     """One server hangs, and another has ended."""
     with Named() as c:

@@ -70,16 +70,12 @@ hosts_word(uint32_t nr)
 static json_t *
 survival_text(const struct survival_pool *pool, uint32_t alone, uint32_t recovered, uint32_t data)
 {
-	const char *limit = recovered < data ? " (its service has fewer copies than its data)" : "";
+	char limit[128];
 
+	snprintf(limit, sizeof(limit), "%s%s", recovered < data ? " (its service has fewer copies than its data)" : "",
+		 pool->database < alone ? ", unless the system database loses its quorum with it" : "");
 	if (recovered == 0)
 		return json_sprintf("no loss of a host%s", limit);
-	if (pool->database == 0 && alone > 0)
-		return json_sprintf("no loss of a host of the system database, but the loss of any %u other %s%s", alone,
-				    hosts_word(alone), limit);
-	if (pool->database < alone)
-		return json_sprintf("the loss of any %u %s, or of %u if the system database keeps its quorum%s", pool->database,
-				    hosts_word(pool->database), alone, limit);
 	if (alone == recovered)
 		return json_sprintf("the loss of any %u %s%s", alone, hosts_word(alone), limit);
 	if (pool->mirrored)

@@ -42,26 +42,13 @@ is_set(const json_t *doc, const char *key)
 	return json_is_true(json_object_get(doc, key));
 }
 
-/** Earlier releases, and hosts without a copy of the database, do not name their system. */
-static void
-reject_if_foreign(struct status_call *call, const char *uuid)
-{
-	const char *its_uuid = db_str(call->response, "uuid");
-
-	if (uuid[0] == '\0' || its_uuid[0] == '\0' || strcmp(uuid, its_uuid) == 0)
-		return;
-	json_decref(call->response);
-	call->response = NULL;
-	call->reply = STATUS_FOREIGN;
-}
-
 /* ---- the first round ---- */
 
 /** Returns whether an election may be in progress: a majority of the replicas runs, but none leads. */
 static bool
 request_rosters(struct check *c)
 {
-	uint32_t nr, running_nr = 0, self = 0;
+	uint32_t nr, running_nr = 0;
 
 	status_calls_release(c->rosters, ARRAY_NR(c->rosters));
 	server_ms_hosts(c->srv, &c->replicas);
@@ -70,15 +57,11 @@ request_rosters(struct check *c)
 		/* This host's own name may resolve to an address on which it does not listen. */
 		bool is_self = i == c->replicas.nr || strcmp(c->replicas.of[i].addr, c->srv->addr) == 0;
 
-		if (is_self)
-			self = i;
 		c->rosters[i] = (struct status_call){.addr = is_self ? c->srv->addr : c->replicas.of[i].name,
 						     .method = "status/roster",
 						     .timeout_ms = ROSTER_MS};
 	}
 	status_calls_run(&c->srv->cfg->transport_config, c->rosters, nr);
-	for (uint32_t i = 0; i < nr; i++)
-		reject_if_foreign(&c->rosters[i], db_str(c->rosters[self].response, "uuid"));
 	c->roster = NULL;
 	for (uint32_t i = 0; i < nr && !is_set(c->roster, "leads"); i++) {
 		json_t *roster = c->rosters[i].response;
@@ -156,8 +139,6 @@ request_facts(struct check *c)
 							      .timeout_ms = FACTS_MS};
 	}
 	status_calls_run(&c->srv->cfg->transport_config, c->calls, c->call_nr);
-	for (i = 0; i < c->facts.host_nr; i++)
-		reject_if_foreign(&c->calls[i], db_str(c->roster, "uuid"));
 }
 
 /* ---- from responses to facts ---- */
@@ -349,6 +330,7 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 	struct status_pool pool = {.label = record->label[0] != '\0' ? record->label : record->uuid,
 				   .uuid = record->uuid,
 				   .ranks = record->ranks,
+				   .rebuild_waits = strcmp(db_str(rebuild, "next"), "waits") == 0,
 				   .scrub = db_str(doc, "scrub"),
 				   .rank_target_nr =
 					   (uint32_t)(db_int(doc, "total_targets") / MAX_OF(db_int(doc, "total_engines"), 1u)),
@@ -374,7 +356,7 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 		pool.redundancy = STATUS_REDUNDANCY_DEGRADED;
 	else if (is_set(rebuild, "reduced"))
 		pool.redundancy = STATUS_REDUNDANCY_REDUCED;
-	else if (strcmp(db_str(rebuild, "next"), "waits") == 0) /* such as a drain that cannot begin */
+	else if (pool.rebuild_waits) /* such as a drain that cannot begin */
 		pool.redundancy = STATUS_REDUNDANCY_FAILING;
 	if (is_set(doc, "gone") || record->state == MS_POOL_CREATING)
 		return;

@@ -33,9 +33,9 @@ method_status_roster(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_unlock(&srv->lock);
 	if (!leads)
 		doc = server_db_read_local(srv);
-	a->response = json_pack("{s:s, s:s, s:b, s:I, s:O*, s:O*}", "uuid", db_str(doc, "uuid"), "addr", srv->addr, "leads", leads,
-				"map_version", (json_int_t)db_int(doc, "map_version"), "members", json_object_get(doc, "members"),
-				"pools", json_object_get(doc, "pools"));
+	a->response = json_pack("{s:s, s:b, s:I, s:O*, s:O*}", "addr", srv->addr, "leads", leads, "map_version",
+				(json_int_t)db_int(doc, "map_version"), "members", json_object_get(doc, "members"), "pools",
+				json_object_get(doc, "pools"));
 	json_object_set(a->response, "removed", json_object_get(doc, "removed"));
 	json_decref(doc);
 	return 0;
@@ -190,11 +190,8 @@ int
 method_status_host(struct server *srv, json_t *req, struct answer *a)
 {
 	json_t *host = json_pack("{s:I, s:[]}", "received_ms", (json_int_t)status_now_ms(), "engines");
-	json_t *db = server_db_read_local(srv);
 	char    name[256] = "";
 
-	json_object_set_new(host, "uuid", json_string(db_str(db, "uuid")));
-	json_decref(db);
 	(void)gethostname(name, sizeof(name) - 1);
 	json_object_set_new(host, "name", json_string(name));
 	json_object_set_new(host, "closed_ports", status_closed_ports(json_object_get(req, "peers")));

@@ -115,7 +115,12 @@ status_advise_ranks(struct verdict *v, const struct status_pool *pool)
 		add_advice(v, "To use all its running ranks again, run `dmg pool reintegrate %s --ranks %s`.", pool->label, unused);
 	if (find_extension(f, pool, spare))
 		add_advice(v, "To give it more hosts, run `dmg pool extend %s --ranks %s`.", pool->label, spare);
-	return barred[0] != '\0' || unused[0] != '\0' || spare[0] != '\0';
+	if (barred[0] != '\0' || unused[0] != '\0' || spare[0] != '\0')
+		return true;
+	if (pool->rebuild_waits && lacks_hosts(pool))
+		add_advice(v, "If its missing hosts will not return, add one, and run `dmg pool extend %s --ranks NEW_RANKS`.",
+			   pool->label);
+	return false;
 }
 
 /** Returns false after it has said why @pool needs @rank to stay a member. */
@@ -152,6 +157,9 @@ status_advise_removal(struct verdict *v, const struct status_host *host, const s
 	}
 	if (ranks[0] != '\0')
 		add_advice(v, "If it is lost permanently, run `dmg system remove --ranks %s --force`.", ranks);
+	if (ranks[0] != '\0' && eng == NULL && strchr(ranks, ',') == NULL)
+		add_advice(v, "Or let a new host take its place: run `daos_server join TOKEN --storage DISKS --replace %s` there.",
+			   ranks);
 }
 
 static bool
@@ -193,8 +201,8 @@ status_check_risk(struct verdict *v, const struct status_pool *pool)
 
 	if (survives->text == NULL || is_one_machine(v->facts) || (survives->now >= goal && survives->data >= pool->redun_fac))
 		return;
-	add_problem(v, WARNING, "pool_at_risk", json_string(pool->label), "Pool %s has rd_fac:%u, but it now survives %s.",
-		    pool->label, pool->redun_fac, survives->text);
+	add_problem(v, WARNING, "pool_at_risk", json_string(pool->label),
+		    "Pool %s is less safe than rd_fac:%u promises. It survives %s.", pool->label, pool->redun_fac, survives->text);
 	if ((survives->data < pool->redun_fac || survives->service < goal) && !status_advise_ranks(v, pool)) {
 		if (lacks_hosts(pool) || survives->data < pool->redun_fac)
 			add_advice(v, "Start its hosts, or add one and run `dmg pool extend %s --ranks NEW_RANKS`.", pool->label);
