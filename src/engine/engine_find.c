@@ -12,13 +12,13 @@
  */
 #define D_LOGFAC LOG_FAC_BIO
 #include <daos_errno.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "base/log.h"
 #include "bio/bio_probe.h"
 #include "engine/engine_known.h"
+#include "platform/platform_join.h"
 
 enum candidate_state { CANDIDATE_UNUSED, CANDIDATE_MEMBER, CANDIDATE_ASSIGNED };
 
@@ -57,46 +57,29 @@ probe_job_leave(struct probe_job *job)
 		free(job);
 }
 
-static void *
+static void
 probe_main(void *arg)
 {
 	struct probe_job *job = arg;
 
 	bio_probe_content(job->path, &job->probe);
 	probe_job_leave(job);
-	return NULL;
-}
-
-/** It counts single seconds, so that the time in which the process is stopped is not blamed on the disk. */
-static bool
-joins_within(pthread_t thread, uint32_t seconds)
-{
-	struct timespec until;
-
-	for (uint32_t i = 0; i < seconds; i++) {
-		clock_gettime(CLOCK_REALTIME, &until);
-		until.tv_sec++;
-		if (pthread_timedjoin_np(thread, NULL, &until) == 0)
-			return true;
-	}
-	pthread_detach(thread);
-	return false;
 }
 
 static void
 probe_within(const char *path, uint32_t timeout_s, struct bio_probe *ret_probe)
 {
 	struct probe_job *job = timeout_s > 0 ? calloc(1, sizeof(*job)) : NULL;
-	pthread_t         thread;
+	struct plat_thread *thread;
 
 	if (job != NULL)
 		snprintf(job->path, sizeof(job->path), "%s", path);
-	if (job == NULL || pthread_create(&thread, NULL, probe_main, job) != 0) {
+	if (job == NULL || plat_thread_create("disk-probe", probe_main, job, &thread) != 0) {
 		free(job);
 		bio_probe_content(path, ret_probe);
 		return;
 	}
-	if (joins_within(thread, timeout_s))
+	if (plat_thread_join_within(thread, timeout_s))
 		*ret_probe = job->probe;
 	else
 		*ret_probe = (struct bio_probe){.content = BIO_CONTENT_UNREADABLE, .what = "does not answer"};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The machine itself: clocks, the kernel's random numbers, pthreads. */
 #include "platform/platform.h"
+#include "platform/platform_join.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -134,6 +135,23 @@ plat_thread_join(struct plat_thread *thread)
 {
 	D_ASSERT(pthread_join(thread->id, NULL) == 0);
 	free(thread);
+}
+
+bool
+plat_thread_join_within(struct plat_thread *thread, uint32_t seconds)
+{
+	struct timespec until;
+
+	for (uint32_t i = 0; i < seconds; i++) {
+		clock_gettime(CLOCK_REALTIME, &until);
+		until.tv_sec++;
+		if (pthread_timedjoin_np(thread->id, NULL, &until) == 0) {
+			free(thread);
+			return true;
+		}
+	}
+	pthread_detach(thread->id);
+	return false;
 }
 
 int

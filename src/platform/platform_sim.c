@@ -18,6 +18,7 @@
  *  6. Nothing of the real machine affects a run: no address, clock, order of descriptors or content of fresh memory.
  * sim/sim_check.py tests item 6: it runs a seed twice and compares the runs.
  */
+#include "platform/platform_join.h"
 #include "platform/platform_sim_int.h"
 
 #include <daos_errno.h>
@@ -589,6 +590,14 @@ plat_thread_join(struct plat_thread *handle)
 		psim_park();
 	}
 	thread_free(thread);
+}
+
+/** No system call hangs in the simulation. */
+bool
+plat_thread_join_within(struct plat_thread *thread, uint32_t seconds)
+{
+	plat_thread_join(thread);
+	return true;
 }
 
 int
