@@ -75,9 +75,14 @@ def test_a_new_host_takes_the_rank_and_the_vote_of_a_dead_one():
         with pytest.raises(AssertionError, match='is on the running host'):
             c.set_up_storage(3, 'join', token, '--replace', '2')
         assert 'there is no rank 7' in refusal('7') and '--replace' in refusal('two')
+        c.cont('tank', 'single', '--properties=rd_fac:0')
         c.cut_off(2)
         c.stop('server2', signal.SIGKILL)
         wait_until('the rank is found dead', lambda: members(c)[2]['state'] == 'Excluded', 120)
+        wait_until('the pool misses data', lambda: 'Some data is unavailable' in c.dmg('pool', 'query', 'tank').out, 120)
+        assert 'may have the last copy of some data, because pool tank lacks' in refusal('2')
+        c.daos('container', 'destroy', 'tank', 'single', check=True)
+        wait_until('the pool misses nothing', lambda: 'Some data is unavailable' not in c.dmg('pool', 'query', 'tank').out)
         c.server_yml(3).write_text(re.sub(r'targets: \d+', 'targets: 3', c.server_yml(3).read_text()))  # as with more cores
         joined = c.set_up([*c.on_host(3), 'daos_server', 'join', token, '--replace', '2'], 'daos_server', lambda: c.start_again(3))
         assert joined['ranks'] == [2] and 'targets: 1' in c.server_yml(3).read_text()
@@ -85,6 +90,17 @@ def test_a_new_host_takes_the_rank_and_the_vote_of_a_dead_one():
         wait_redundant(c)
         c.stop('server0', signal.SIGKILL)
         assert {path: path.read_bytes() for path in files} == files
+
+
+def test_a_rank_of_a_pool_without_redundancy_is_replaced_only_by_force():
+    with Installed(hosts=2, spares=1, disk='300MiB', targets=1) as c:
+        c.up().pool('tank', '200MB', '--properties=rd_fac:0')
+        c.stop('server1')
+        wait_until('the rank is out', lambda: members(c)[1]['state'] != 'Joined')
+        join = 'join', c.token('storage'), '--replace', '1'
+        with pytest.raises(AssertionError, match='may have the last copy'):
+            c.set_up_storage(2, *join)
+        assert c.set_up([*c.on_host(2), 'daos_server', *join, '--force'], 'daos_server', lambda: c.start_again(2))['ranks'] == [1]
 
 
 def test_a_boot_does_not_found_a_system():

@@ -12,6 +12,7 @@
 #include "control/common/ctl_new_file.h"
 #include "control/server/host/server_host_cmd.h"
 #include "control/server/members/server_witness.h"
+#include "control/server/pools/server_guard.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_lead.h"
 
@@ -77,16 +78,19 @@ method_system_replace(struct server *srv, json_t *req, struct answer *a)
 	struct succession       s = {.rank = (uint32_t)db_int(req, "rank"), .addr = db_str(req, "addr")};
 	const struct ms_db     *db;
 	const struct ms_member *old;
+	int                     rc = 0;
 
 	if (!json_is_integer(json_object_get(req, "rank")) || db_int(req, "rank") >= NO_RANK || s.addr[0] == '\0')
 		return answer_fail(a, -DER_INVAL, "replace: rank must be a rank, and addr the address of the new server");
 	db = server_db_get(srv);
 	old = ms_db_member(db, s.rank);
 	s.is_present = old != NULL && server_member_is_present(srv, old);
-	if (old != NULL)
+	if (old != NULL && !s.is_present && !ms_member_serves(old) && !json_is_true(json_object_get(req, "force")))
+		rc = server_guard_disks(srv, s.rank, a);
+	if (old != NULL && rc == 0)
 		a->response = json_pack("{s:I}", "ntgts", (json_int_t)old->ntgts);
 	ms_db_release(db);
-	return server_change(srv, record_heir, &s, a);
+	return rc != 0 ? rc : server_change(srv, record_heir, &s, a);
 }
 
 /* ---- the new host ---- */
@@ -140,7 +144,7 @@ adopt_target_nr(const struct server_config *cfg, uint32_t nr, char *why)
 }
 
 int
-server_replace_ask(const struct server_config *cfg, uint32_t rank, char *why)
+server_replace_ask(const struct server_config *cfg, uint32_t rank, bool force, char *why)
 {
 	static const struct ctl_transport admin = {
 		.ca_cert = CTL_CA_CERT, .cert = CTL_CERTS "/admin.crt", .key = CTL_CERTS "/admin.key"};
@@ -159,7 +163,7 @@ server_replace_ask(const struct server_config *cfg, uint32_t rank, char *why)
 	if (rc != 0)
 		return rc;
 	ctl_addr_text(ctl_ip_text(&at, ip, sizeof(ip)), cfg->port, addr, sizeof(addr));
-	req = json_pack("{s:I, s:s}", "rank", (json_int_t)rank, "addr", addr);
+	req = json_pack("{s:I, s:s, s:b}", "rank", (json_int_t)rank, "addr", addr, "force", force);
 	rc = ctl_ms_call(http, cfg->ms_replicas, cfg->ms_replicas_count, cfg->port, "system/replace", req, &response, why,
 			 CTL_WHY_BYTES);
 	if (rc == 0)

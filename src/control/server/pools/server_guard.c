@@ -139,14 +139,22 @@ check_loss(struct server *srv, const struct pool_call *call, const struct server
 }
 
 static int
-guard_pool(struct server *srv, const struct ms_pool *pool, const struct server_selection *leaving, struct answer *a)
+query_health(struct server *srv, const struct ms_pool *pool, struct pool_call *call, struct answer *a)
 {
-	json_t          *req = json_pack("{s:s, s:b, s:i}", "id", pool->uuid, "health_only", 1, "timeout_s", QUERY_TIMEOUT_S);
-	struct answer    asked = {0};
-	struct pool_call call;
-	int              rc = pool_query_begin(srv, req, &call, &asked);
+	json_t *req = json_pack("{s:s, s:b, s:i}", "id", pool->uuid, "health_only", 1, "timeout_s", QUERY_TIMEOUT_S);
+	int     rc = pool_query_begin(srv, req, call, a);
 
 	json_decref(req);
+	return rc;
+}
+
+static int
+guard_pool(struct server *srv, const struct ms_pool *pool, const struct server_selection *leaving, struct answer *a)
+{
+	struct answer    asked = {0};
+	struct pool_call call;
+	int              rc = query_health(srv, pool, &call, &asked);
+
 	if (rc != 0)
 		return answer_fail(a, -DER_BUSY,
 				   "pool %s does not say whether it needs these ranks, so nothing was changed. See `dmg status`, "
@@ -181,6 +189,46 @@ method_system_guard(struct server *srv, json_t *req, struct answer *a)
 			rc = guard_pool(srv, pool, &leaving, a);
 	ms_db_release(db);
 	server_selection_free(&leaving);
+	return rc;
+}
+
+/** Returns why @pool may need the disks of @rank, or NULL. */
+static const char *
+need_of_disks(struct server *srv, const struct ms_pool *pool, uint32_t rank)
+{
+	const Mgmt__PoolQueryResp *query;
+	const char                *need = NULL;
+	struct pool_call           call;
+
+	if (query_health(srv, pool, &call, &(struct answer){0}) != 0)
+		return "does not respond";
+	query = (const Mgmt__PoolQueryResp *)call.resp;
+	if (QUERY_HAS(query, enabled_ranks, rank))
+		need = "has not excluded it";
+	else if (query->verdict != 0 && !QUERY_HAS(query, vacated_ranks, rank))
+		need = "lacks some data";
+	pool_call_end(&call);
+	return need;
+}
+
+int
+server_guard_disks(struct server *srv, uint32_t rank, struct answer *a)
+{
+	const struct ms_db *db = server_db_get(srv);
+	int                 rc = 0;
+
+	MS_EACH(pool, db->pools) {
+		bool        is_asked = rc == 0 && pool->state == MS_POOL_READY && ms_ranks_have(pool->ranks, rank);
+		const char *need = is_asked ? need_of_disks(srv, pool, rank) : NULL;
+
+		if (need != NULL)
+			rc = answer_fail(
+				a, -DER_RF,
+				"rank %u may have the last copy of some data, because pool %s %s. Start its host, or move its "
+				"disks with `daos_server import`. If they are lost, give that data up with --force",
+				rank, pool->label, need);
+	}
+	ms_db_release(db);
 	return rc;
 }
 

@@ -39,6 +39,7 @@ const struct cli_opt server_setup_opts[] = {
 	{"size", 0, CLI_VALUE, "SIZE", "with a folder: the space to use (default: a quarter of the free space, up to 100 GiB)"},
 	{"iface", 0, CLI_VALUE, "NAME", "the network interface through which the other hosts reach this one"},
 	{"replace", 0, CLI_VALUE, "RANK", "with join: take over the rank of a dead host; the pools rebuild its data here"},
+	{"force", 0, CLI_FLAG, NULL, "with --replace: give up the data that only the dead host has"},
 	{"keep-data", 0, CLI_FLAG, NULL, "the disks hold data: do what `daos_server import` does"},
 	{0},
 };
@@ -214,6 +215,8 @@ run_setup(struct cli *cli, int (*steps)(struct setup *s))
 	if (cli_has(cli, "replace") && cli_has(cli, "keep-data"))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL,
 				"--replace needs blank disks; with --keep-data, the disks tell the rank");
+	if (cli_has(cli, "force") && cli_has(cli, "keep-data"))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--force applies only to --replace; see `daos_server import --help`");
 	s.result = json_object();
 	rc = steps(&s);
 	if (rc != 0)
@@ -414,7 +417,7 @@ join_steps(struct setup *s)
 		rc = prepare_config(s);
 	ctl_join_free(&join);
 	if (rc == 0 && cli_has(s->cli, "replace"))
-		rc = server_replace_ask(s->cfg, s->replaced_rank, s->why);
+		rc = server_replace_ask(s->cfg, s->replaced_rank, cli_has(s->cli, "force"), s->why);
 	if (rc == 0)
 		rc = enter_service(s);
 	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;
