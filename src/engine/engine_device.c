@@ -300,6 +300,30 @@ dev_add(struct engine *eng, const uuid_t owner, const struct engine_bdev *entry,
 }
 
 static int
+is_also_on(const struct bio_blob_id *id, uint64_t bytes, void *dev)
+{
+	return (id->role == BIO_ROLE_WAL || id->role == BIO_ROLE_META || id->role == BIO_ROLE_DATA) && bio_blob_exists(dev, id);
+}
+
+/** A disk that was given up keeps its shards. If the engine's list is lost or old, nothing tells them from the present ones. */
+static int
+check_no_twins(const struct engine *eng)
+{
+	for (const struct engine_dev *a = eng->devs; a < eng->devs + eng->dev_nr; a++) {
+		for (const struct engine_dev *b = eng->devs; b < a; b++) {
+			if (bio_blob_list(a->dev, is_also_on, b->dev) == 0)
+				continue;
+			D_ERROR("%s: %s and %s have the same shard, so one of them was replaced or removed earlier. Take that one "
+				"out "
+				"of bdev_list; `dmg system events` names it as faulty",
+				eng->name, bio_dev_name(b->dev), bio_dev_name(a->dev));
+			return -DER_EXIST;
+		}
+	}
+	return 0;
+}
+
+static int
 count_targets(const struct bio_blob_id *id, uint64_t bytes, void *arg)
 {
 	uint32_t *tgt_nr = arg;
@@ -340,7 +364,9 @@ engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 			rc = dev_add(eng, attr->uuid, &attr->bdevs[i], &found[i]);
 	free(found);
 	if (rc == 0)
-		engine_known_write(eng);
+		rc = check_no_twins(eng);
+	if (rc == 0) /* a full file system must not keep the engine from serving */
+		(void)engine_known_write(eng, eng->devs);
 	if (rc == 0)
 		rc = check_target_nr(eng);
 	if (rc == 0)

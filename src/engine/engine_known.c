@@ -87,7 +87,7 @@ engine_known_read(const char *storage_path, struct engine_known *ret_known)
 }
 
 static bool
-list_write(const struct engine *eng, const char *path)
+list_write(const struct engine *eng, const struct engine_dev *devs, const char *path)
 {
 	FILE  *f = fopen(path, "we");
 	char   text[UUID_STR_LEN];
@@ -95,7 +95,7 @@ list_write(const struct engine *eng, const char *path)
 	bool   ok = f != NULL;
 
 	for (uint32_t i = 0; ok && i < eng->dev_nr; i++) {
-		const struct engine_dev *dev = &eng->devs[i];
+		const struct engine_dev *dev = &devs[i];
 		const char              *name = dev->configured;
 
 		if (dev->kind == BIO_RAM)
@@ -112,19 +112,20 @@ list_write(const struct engine *eng, const char *path)
 	return f != NULL && fclose(f) == 0 && ok;
 }
 
-void
-engine_known_write(const struct engine *eng)
+int
+engine_known_write(const struct engine *eng, const struct engine_dev *devs)
 {
 	char path[PATH_MAX], new[PATH_MAX];
 
 	if (!has_folder(eng->storage_path))
-		return;
+		return 0;
 	snprintf(path, sizeof(path), "%s/devices", eng->storage_path);
 	snprintf(new, sizeof(new), "%s/devices.new", eng->storage_path);
-	if (list_write(eng, new) && rename(new, path) == 0 && d_file_sync_name(path) == 0)
-		return;
-	D_ERROR("%s cannot be written: %s. If a device was added or replaced, the next start refuses it", path, strerror(errno));
+	if (list_write(eng, devs, new) && rename(new, path) == 0 && d_file_sync_name(path) == 0)
+		return 0;
+	D_ERROR("%s cannot be written: %s. Until it can, no disk can be replaced or removed", path, strerror(errno));
 	unlink(new);
+	return -DER_IO;
 }
 
 int

@@ -19,8 +19,9 @@ struct engine_known {
 };
 /** Errors, which are logged: DF_INVAL the file is damaged | IO | NOMEM */
 int  engine_known_read(const char *storage_path, struct engine_known *ret_known) MUST_CHECK;
-/** Record the devices that the engine has, with the absent and the removed ones. */
-void engine_known_write(const struct engine *eng);
+struct engine_dev;
+/** Records @devs[eng->dev_nr] as the engine's devices, with the absent and the removed ones. Errors, which are logged: IO */
+int engine_known_write(const struct engine *eng, const struct engine_dev *devs);
 /** Records the path of a replacement that bdev_list does not name. Does nothing without @storage_path. Blocks. Errors: IO */
 int engine_known_link(const char *storage_path, const struct bio_dev *dev) MUST_CHECK;
 /** The devices are about to be formatted or erased. Errors, which are logged: IO */

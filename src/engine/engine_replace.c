@@ -160,10 +160,32 @@ role_renew(struct engine_role *role, const struct bio_dev *old, struct bio_dev *
 }
 
 static int
-known_write(void *eng)
+known_write(void *arg)
 {
-	engine_known_write(eng);
-	return 0;
+	const struct engine_dev *devs = arg;
+
+	return engine_known_write(devs->eng, devs);
+}
+
+/** The list changes first. Otherwise the next start could use the old disk again, and drop all that was written since. */
+MAY_YIELD static int
+swap_record(struct engine *eng, uint32_t idx, enum engine_dev_state state)
+{
+	struct engine_dev *devs = calloc(eng->dev_nr, sizeof(*devs));
+	int                rc;
+
+	if (devs == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < eng->dev_nr; i++) {
+		const struct engine_dev *now = &eng->devs[i];
+
+		devs[i] = (struct engine_dev){.eng = eng, .kind = now->kind, .configured = now->configured};
+		devs[i].dev = i == idx ? now->spare : now->dev;
+		devs[i].state = i == idx ? state : now->state;
+	}
+	rc = ult_offload(known_write, devs);
+	free(devs);
+	return rc;
 }
 
 MAY_YIELD static int
@@ -171,11 +193,12 @@ swap(struct engine *eng, uint32_t idx, enum engine_dev_state state)
 {
 	struct engine_dev *slot = &eng->devs[idx];
 	struct bio_dev    *old = slot->dev;
-	int                rc = 0;
+	int                rc;
 
 	D_ASSERT(slot->spare != NULL);
-	if (eng->retired_nr == ENGINE_RETIRED_MAX)
-		return -DER_NOSPACE;
+	rc = eng->retired_nr == ENGINE_RETIRED_MAX ? -DER_NOSPACE : swap_record(eng, idx, state);
+	if (rc != 0)
+		return rc;
 	eng->retired[eng->retired_nr++] = old;
 	slot->dev = slot->spare;
 	slot->spare = NULL;
@@ -187,7 +210,6 @@ swap(struct engine *eng, uint32_t idx, enum engine_dev_state state)
 	role_renew(&eng->meta, old, slot->dev);
 	role_renew(&eng->data, old, slot->dev);
 	role_renew(&eng->all, old, slot->dev);
-	(void)ult_offload(known_write, eng);
 	for (uint32_t t = 0; t < eng->tgt_nr && rc == 0; t++)
 		rc = dss_ult_execute(eng, DSS_XS_OF_TGT(t), store_renew, eng);
 	return rc != 0 ? rc : dss_ult_execute(eng, DSS_TAG_SYS, store_renew, eng);
@@ -223,5 +245,9 @@ dss_dev_remove(struct engine *eng, uint32_t idx)
 	bio_dev_close(slot->spare);
 	slot->spare = NULL;
 	rc = bio_dev_open_absent(&attr, owner, &slot->spare);
-	return rc != 0 ? rc : swap(eng, idx, ENGINE_DEV_REMOVED);
+	if (rc == 0)
+		rc = swap(eng, idx, ENGINE_DEV_REMOVED);
+	bio_dev_close(slot->spare); /* after a failure, it must not pass for a new disk */
+	slot->spare = NULL;
+	return rc;
 }

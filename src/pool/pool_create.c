@@ -26,7 +26,8 @@ struct cast {
 	d_rank_t                      failed_rank;
 	const char                   *what;
 	d_rank_list_t                *ok; /* ranks that succeeded; may be NULL */
-	d_rank_list_t                *missed; /* ranks that did not answer, which is no failure; NULL: it is */
+	d_rank_list_t                *missed; /* ranks that may keep a part, which is no failure; NULL: it is */
+	bool                          force;  /* those that do not answer are among them */
 };
 
 static int
@@ -34,12 +35,14 @@ cast_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 {
 	struct cast *cast = arg;
 
-	if (rc != 0 && cast->missed != NULL) {
+	if (rc != 0 && cast->missed != NULL && cast->force) {
 		D_WARN("pool " DF_UUID ": %s on rank %u was skipped: " DF_RC, DP_UUID(cast->uuid), cast->what, rank, DP_RC(rc));
 		return d_rank_list_append(cast->missed, rank);
 	}
 	if (rc == 0)
 		rc = *(int32_t *)rpc->cr_output; /* the first member of each of these replies */
+	if (rc == -DER_NVME_IO && cast->missed != NULL && rpc->cr_opc == POOL_OPC(POOL_TGT_DESTROY))
+		return d_rank_list_append(cast->missed, rank);
 	if (rc == 0 && cast->ok != NULL)
 		rc = d_rank_list_append(cast->ok, rank);
 	if (rc != 0) {
@@ -345,7 +348,7 @@ MAY_YIELD int
 pool_destroy(struct engine *eng, const uuid_t uuid, const d_rank_list_t *ranks, const d_rank_list_t *svc_ranks, bool force,
 	     bool recursive, d_rank_list_t *missed)
 {
-	struct cast cast = {.uuid = uuid, .failed_rank = CRT_NO_RANK, .missed = missed};
+	struct cast cast = {.uuid = uuid, .failed_rank = CRT_NO_RANK, .missed = missed, .force = force};
 	int         rc = destroy_prep(uuid, svc_ranks, force, recursive);
 
 	if (rc == 0)

@@ -640,8 +640,7 @@ drpc_destroy(struct engine *eng, struct dss_drpc_call *call)
 	resp.status = missed != NULL ? target_of(req->uuid, req->svc_ranks, req->n_svc_ranks, &target) : -DER_NOMEM;
 	ranks = ranks_of(req->ranks, req->n_ranks);
 	if (resp.status == 0)
-		resp.status =
-			pool_destroy(eng, target.uuid, &ranks, &target.svc, req->force, req->recursive, req->force ? missed : NULL);
+		resp.status = pool_destroy(eng, target.uuid, &ranks, &target.svc, req->force, req->recursive, missed);
 	if (resp.status == 0) {
 		resp.missed = missed->rl_ranks;
 		resp.n_missed = missed->rl_nr;

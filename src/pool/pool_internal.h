@@ -354,7 +354,7 @@ struct pool_create_req {
 MAY_YIELD int pool_create(struct engine *eng, struct pool_create_req *req) MUST_CHECK;
 /**
  * @svc_ranks   asked first whether the pool is in use; none: nobody is asked
- * @missed      [out] ranks that did not answer, and may still hold a part of the pool; NULL: the first of them fails the call
+ * @missed      [out] ranks that may keep a part: those with an absent disk and, with @force, silent ones. NULL: they fail the call
  * Errors: BUSY in use, without force or recursive; those of requests
  */
 MAY_YIELD int pool_destroy(struct engine *eng, const uuid_t uuid, const d_rank_list_t *ranks, const d_rank_list_t *svc_ranks,

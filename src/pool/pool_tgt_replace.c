@@ -15,6 +15,8 @@
 #include "drpc/drpc_modules.h"
 #include "drpc/mgmt.pb-c.h"
 #include "pool/pool_internal.h"
+
+#define ASK_TIMEOUT_S 10
 #include "umem/umem.h"
 
 struct pools {
@@ -64,6 +66,19 @@ has_only_replica_on(struct ds_pool *pool, uint32_t idx)
 	       dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, BIO_TGT_SYS) && !pool_has_other_replicas(pool);
 }
 
+/** Errors: NOTREPLICA no rank has a replica of the service, so the whole pool may be on the absent device | those of the service */
+MAY_YIELD static int
+check_service(const struct mgmt_pool *pool)
+{
+	struct pool_query_in in = {.pool = pool->uuid};
+	crt_rpc_t           *rpc;
+	int                  rc = ds_pool_svc_call(pool->svc_ranks, POOL_OPC(POOL_QUERY), &in, sizeof(in), ASK_TIMEOUT_S, &rpc);
+
+	if (rc == 0)
+		crt_req_decref(rpc);
+	return rc == -DER_NONEXIST ? -DER_NOTREPLICA : rc;
+}
+
 /** The service refuses a target that its map lacks, so this tries fewer and fewer. In the end, the rank is not in the pool. */
 MAY_YIELD static int
 note_all_lost(const struct mgmt_pool *pool, struct crt_u32_array tgts)
@@ -92,7 +107,7 @@ note_unknown_lost(struct engine *eng)
 
 		if (pool != NULL)
 			ds_pool_put(pool);
-		else
+		else if ((rc = check_service(&all.v[i])) == 0)
 			rc = note_all_lost(&all.v[i], tgts);
 	}
 	mgmt_pools_free(&all);
@@ -278,7 +293,7 @@ stop_without_shards(struct ds_pool *pool)
 	return 0;
 }
 
-/** Errors: INPROGRESS a read hangs on the device | those of note_lost() */
+/** Errors: INPROGRESS a read hangs on the device | those of check_service() and note_lost() */
 MAY_YIELD static int
 give_up(struct engine *eng, uint32_t idx, const struct pools *pools)
 {

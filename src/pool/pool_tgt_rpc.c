@@ -55,6 +55,8 @@ pool_tgt_destroy_handler(crt_rpc_t *rpc)
 	if (out->rc != 0)
 		D_ERROR("pool " DF_UUID ": its targets here cannot be destroyed: " DF_RC, DP_UUID(in->pool.b),
 			DP_RC(out->rc));
+	else if (dss_absent_dev_nr(dss_engine()) > 0) /* that disk may bring shards back */
+		out->rc = -DER_NVME_IO;
 	crt_reply_send(rpc);
 }
 

@@ -2,7 +2,7 @@
 """An engine starts with the disks that it has. The others return, or are replaced or removed."""
 import os, signal
 import pytest
-from cluster import wait_until
+from cluster import expect_right, wait_until
 from installed import Installed
 from life_cycle import addr, wait_redundant
 from test_disk_contents import Host, disks, files, loop, tool  # noqa: F401
@@ -205,6 +205,59 @@ def test_disks_of_a_single_host_are_removed():
         assert 'no other working disk' in c.dmg('storage', 'remove', 'disk', used, '--force').err
         c.dmg('pool', 'grow', 'tank', '--size', '140MB', check=True)  # this restarts the engine
         assert c.states() == ['ok'] and not deleted.exists()
+
+
+def stored_pools(c):
+    return c.dmg('storage', 'query', 'list-pools', check=True).out
+
+
+def restart_after(c, change):
+    c.dmg('system', 'stop', check=True)
+    change()
+    c.dmg('system', 'start', check=True)
+
+
+def test_an_absent_disk_with_a_whole_pool_is_kept_until_the_pool_is_destroyed():
+    with Host() as c:
+        disk, away = c.dir / 'a', c.dir / 'away'
+        c.serve(files(disk, c.dir / 'b'))
+        c.dmg('storage', 'format', check=True)
+        pool = c.pool('tank', '100MB')['uuid']
+        assert pool in stored_pools(c)
+        restart_after(c, lambda: disk.rename(away))
+        assert 'last copy of a whole pool' in c.dmg('storage', 'remove', 'disk', disk).err
+        assert c.dmg('pool', 'destroy', 'tank').rc == 1
+        assert c.dmg('-j', 'pool', 'destroy', 'tank', '--recursive', check=True).json['response']['skipped_ranks'] == [0]
+        restart_after(c, lambda: away.rename(disk))
+        wait_until('the space of the pool is freed', lambda: pool not in stored_pools(c))
+
+
+def test_a_removed_disk_does_not_bring_its_old_shards_back():
+    with TwoDisks() as c:
+        c.up().pool('tank', '600MB', '--properties=rd_fac:1')
+        disk, obstacle = c.disks_of(2)[0], c.dir / 'engine2/devices.new'
+        obstacle.mkdir()
+        assert 'scm_mount is writable' in c.storage(2, 'remove', 'disk', disk, '--force').err
+        obstacle.rmdir()
+        c.storage(2, 'remove', 'disk', disk, check=True)
+        wait_redundant(c)
+        c.power_off(2)
+        (c.dir / 'engine2/devices').unlink()
+        c.start_server(2)
+        wait_until('the engine refuses the two disks', lambda: 'have the same shard' in (c.dir / 'engine2.log').read_text())
+
+
+@pytest.mark.known_defect('excluded-disk-is-given-up')
+def test_no_last_copy_is_given_up_without_force():
+    with TwoDisks() as c:
+        c.up().pool('tank', '600MB', '--properties=rd_fac:1')
+        c.cont('tank', 'single', '--properties=rd_fac:0')
+        c.power_off(2)
+        c.disks_of(2)[0].rename(c.dir / 'away')
+        c.power_on(2)
+        c.wait_disabled(1)
+        c.dmg('pool', 'exclude', 'tank', '--ranks=2', '--target-idx=0', check=True)
+        expect_right(c.storage(2, 'remove', 'disk', c.disks_of(2)[0]).rc != 0, 'the only copy is given up')
 
 
 def test_a_format_ends_the_attempts_to_start_without_any_disk():

@@ -206,7 +206,8 @@ print_skipped(const json_t *ranks)
 		v[i] = (uint32_t)json_integer_value(json_array_get(ranks, i));
 	text = v != NULL ? text_ranks(v, (uint32_t)nr) : NULL;
 	if (nr > 0 && text != NULL)
-		printf("Skipped because not running: rank%s %s. A skipped rank deletes its shards of the pool when it rejoins.\n",
+		printf("Skipped because not running: rank%s %s. A skipped rank deletes its shards of the pool when it rejoins.\n"
+		       "A rank that runs without one of its disks is listed too.\n",
 		       nr > 1 ? "s" : "", text);
 	free(text);
 	free(v);

@@ -110,7 +110,7 @@ unmake(d_rank_list_t *missed)
 {
 	uuid_t uuid = {'n'};
 
-	return pool_destroy(dss_engine(), uuid, &all, &svc, false, false, missed);
+	return pool_destroy(dss_engine(), uuid, &all, &svc, missed != NULL, false, missed);
 }
 
 /* ---- one request goes wrong ---- */

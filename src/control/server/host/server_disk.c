@@ -125,6 +125,18 @@ retire(struct server *srv, const char *old_uuid, const char *new_uuid, struct an
 				   msg.old_uuid);
 	case -DER_NOTSUPPORTED:
 		return refuse_last_disk(a, old_uuid);
+	case -DER_NOTREPLICA:
+		return answer_fail(
+			a, rc,
+			"%s may have the last copy of a whole pool, which `dmg status` names. Attach the disk, and restart "
+			"the engine. If the disk is lost, first run `dmg pool recover-service` or destroy that pool",
+			old_uuid);
+	case -DER_IO:
+		return answer_fail(
+			a, rc,
+			"%s could not be given up: a write failed. Check that the engine's scm_mount is writable and has "
+			"free space, and repeat the command",
+			old_uuid);
 	case -DER_INPROGRESS:
 		return answer_fail(a, rc,
 				   "the kernel does not return a request of %s: pull or reset the disk, and repeat the command",

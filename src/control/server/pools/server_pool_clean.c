@@ -95,6 +95,8 @@ shards_destroy(struct server *srv, const char *uuid, uint32_t rank)
 				DESTROY_TIMEOUT_S, &resp);
 	if (rc == 0) {
 		rc = ((Mgmt__PoolDestroyResp *)resp)->status;
+		if (rc == 0 && ((Mgmt__PoolDestroyResp *)resp)->n_missed > 0)
+			rc = -DER_NVME_IO;
 		protobuf_c_message_free_unpacked(resp, NULL);
 	}
 	return rc;
