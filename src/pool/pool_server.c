@@ -245,11 +245,8 @@ unmake_unfinished(struct engine *eng)
 	struct found found;
 	int          rc = scan_store(&dss_self()->dx_store, POOL_MAKING_ROLE, &found);
 
-	for (uint32_t i = 0; i < found.nr && rc == 0; i++) {
-		D_NOTE("pool " DF_UUID ": the engine ended while its shards were being made; what there is of them is removed",
-		       DP_UUID(found.v[i]));
-		rc = pool_tgts_destroy(eng, found.v[i], 0);
-	}
+	for (uint32_t i = 0; i < found.nr && rc == 0; i++)
+		rc = pool_tgts_settle(eng, found.v[i]);
 	free(found.v);
 	return rc;
 }

@@ -206,3 +206,31 @@ pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent)
 	ult_mutex_unlock(turn_of(pm, uuid));
 	return rc;
 }
+
+/** Errors: BUSY the shard has a container. One that was left unfinished does not open. */
+MAY_YIELD static int
+check_unused_on(void *uuid, uint32_t tgt)
+{
+	struct vos_pool_info info;
+	struct vos_pool     *shard;
+
+	if (vos_pool_open(&dss_self()->dx_store, uuid, &shard) != 0)
+		return 0;
+	vos_pool_query(shard, &info);
+	vos_pool_close(shard);
+	return info.cont_nr > 0 ? -DER_BUSY : 0;
+}
+
+MAY_YIELD int
+pool_tgts_settle(struct engine *eng, const uuid_t uuid)
+{
+	int rc = dss_tgt_collective(eng, check_unused_on, (void *)uuid);
+
+	if (rc == -DER_BUSY) /* The disk with the mark was absent, and the shards on the others have served meanwhile. */
+		return mark_set(uuid, false);
+	if (rc != 0)
+		return rc;
+	D_NOTE("pool " DF_UUID ": the engine ended while its shards were being made; what there is of them is removed",
+	       DP_UUID(uuid));
+	return pool_tgts_destroy(eng, uuid, 0);
+}

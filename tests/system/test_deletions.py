@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Nothing is destroyed on the word of a record (docs/internals/deletions.md): pools, containers, ranks and disks."""
-import contextlib, json, os, signal, subprocess, urllib.request
+import contextlib, json, os, signal, struct, subprocess, urllib.request
 from cluster import Cluster, wait_until
-from test_check import DISCARD, INTERACT, ON_MS, check_pools, edited
+from test_check import DISCARD, INTERACT, ON_MS, check_pools, crc32c, edited
 
 GHOST = '01234567-89ab-cdef-0123-456789abcdef'
 
@@ -183,6 +183,47 @@ def test_a_format_spares_the_engines_that_are_merely_stopped():
         (c.dir / 'disk0').unlink()
         assert erased_by('--replace', rc=1) == [0]
         assert erased_by() == [0, 1]
+
+
+def test_a_format_spares_an_engine_that_lacks_one_of_its_disks():
+    class WithSecondDisk(TwoEngines):
+        def server_config(self, i):
+            return super().server_config(i).replace(f'{self.dir}/disk0', f'{self.dir}/disk0, {self.dir}/second')
+
+    with WithSecondDisk(targets=1, disk='256MiB') as c:
+        c.start_server()
+        c.dmg('storage', 'format', check=True)
+        c.dmg('system', 'stop', check=True)
+        before = c.identities()
+        (c.dir / 'second').unlink()
+        assert c.dmg('storage', 'format', '--force', '--replace').rc == 1 and c.identities() == before
+
+
+def mark_as_unfinished(disk, pool):
+    """Adds that mark, in the disk's last cluster, to both blob tables (docs/internals/formats/device.md)."""
+    mark = bytes.fromhex(pool.replace('-', '')) + struct.pack('<6I', 0xffffffff, 4, 1, 0, (disk.stat().st_size >> 20) - 1, 1)
+    with open(disk, 'r+b') as file:
+        for offset in 1 << 20, 2 << 20:
+            [nr] = struct.unpack('<I', os.pread(file.fileno(), 4, offset + 40))
+            table = bytearray(os.pread(file.fileno(), 4096 + 256 * nr, offset) + mark.ljust(256, b'\0'))
+            struct.pack_into('<I', table, 40, nr + 1)
+            struct.pack_into('<I', table, 12, 0)
+            struct.pack_into('<I', table, 12, crc32c(table))
+            os.pwrite(file.fileno(), table, offset)
+
+
+def test_an_old_mark_of_unfinished_shards_erases_no_container():
+    """A disk can bring such a mark back after the shards on the other disks have gone into service."""
+    with Cluster() as c:
+        c.up()
+        used, empty = pool_with_data(c, 'used'), c.pool('empty', '100MB')['uuid']
+        for pool in empty, used:
+            c.dmg('system', 'stop', check=True)
+            mark_as_unfinished(c.dir / 'disk0', pool)
+            c.dmg('system', 'start', check=True)
+            [engine] = call(c, 'host/pool-parts')['response']['engines']
+            assert engine['pools'][pool]['targets'] == (pool == used), engine
+        assert has_data(c, 'used')
 
 
 def test_the_test_of_a_pool_destroys_only_its_own_container():

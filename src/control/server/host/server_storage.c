@@ -303,6 +303,23 @@ has_intact_disks(const struct server_engine *eng)
 	return intact;
 }
 
+/** An engine serves with any of its disks. */
+static bool
+has_any_disk(const struct server_engine *eng)
+{
+	json_t          *devs = engine_devices(eng), *dev;
+	bool             has = false;
+	struct bio_probe probe;
+	size_t           i;
+
+	json_array_foreach(devs, i, dev) {
+		bio_probe_content(db_str(dev, "path"), &probe);
+		has = has || (probe.content == BIO_CONTENT_OURS && !uuid_is_null(probe.owner));
+	}
+	json_decref(devs);
+	return has;
+}
+
 /**
  * Keeps the server from starting the engine during a format. An attempt that is under way is ended, if the engine keeps failing
  * for want of its disks. Returns false if the engine runs.
@@ -415,9 +432,9 @@ spare_intact(struct server *srv, bool replace, struct format *formats)
 	uint32_t nr = srv->cfg->engines_count, intact_nr = 0;
 
 	for (uint32_t i = 0; i < nr; i++) {
-		if (srv->engines[i].pid != 0 || !has_intact_disks(&srv->engines[i]))
+		if (srv->engines[i].pid != 0 || !has_any_disk(&srv->engines[i]))
 			continue;
-		intact_nr++;
+		intact_nr += has_intact_disks(&srv->engines[i]);
 		formats[i].rc = -DER_EXIST;
 		snprintf(
 			formats[i].error, sizeof(formats[i].error),
