@@ -69,7 +69,7 @@ probe_main(void *arg)
 static void
 probe_within(const char *path, uint32_t timeout_s, struct bio_probe *ret_probe)
 {
-	struct probe_job *job = timeout_s > 0 ? calloc(1, sizeof(*job)) : NULL;
+	struct probe_job   *job = timeout_s > 0 ? calloc(1, sizeof(*job)) : NULL;
 	struct plat_thread *thread;
 
 	if (job != NULL)

@@ -18,7 +18,7 @@ struct http_tls {
 struct http_server_args {
 	struct sockaddr_storage addr; /**< its port is ignored */
 	uint16_t                port;
-	bool                    may_block;    /**< @on_request may wait, so each connection gets a thread */
+	bool                    may_block; /**< @on_request may wait, so each connection gets a thread */
 	struct http_tls         tls;
 
 	MHD_AccessHandlerCallback    on_request;

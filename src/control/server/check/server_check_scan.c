@@ -407,8 +407,8 @@ check_orphans(struct check *check)
 bool
 check_still_holds(struct server *srv, const json_t *report)
 {
-	const char  *uuid = db_str(report, "pool_uuid");
-	struct check again = {.srv = srv, .sought = report, .parts = check_parts(srv, uuid, NULL)};
+	const char           *uuid = db_str(report, "pool_uuid");
+	struct check          again = {.srv = srv, .sought = report, .parts = check_parts(srv, uuid, NULL)};
 	const struct ms_db   *db = server_db_get(srv);
 	const struct ms_pool *rec = ms_db_pool(db, uuid);
 

@@ -86,43 +86,24 @@ refuse_last_disk(struct answer *a, const char *disk)
 			   disk);
 }
 
-/** Without @new_uuid, the disk is removed. */
 static int
-retire(struct server *srv, const char *old_uuid, const char *new_uuid, struct answer *a)
+explain_refusal(struct server *srv, int rc, const char *old_uuid, const char *new_uuid, struct answer *a)
 {
-	Mgmt__DevReplaceReq msg = MGMT__DEV_REPLACE_REQ__INIT;
-	ProtobufCMessage   *resp;
-	int                 rc = -DER_NONEXIST;
-
-	msg.old_uuid = (char *)old_uuid;
-	msg.removes = new_uuid == NULL;
-	if (new_uuid != NULL)
-		msg.new_uuid = (char *)new_uuid;
-	for (uint32_t i = 0; i < srv->cfg->engines_count && rc == -DER_NONEXIST; i++) {
-		if (srv->engines[i].pid == 0 || server_engine_call(&srv->engines[i], DRPC_METHOD_MGMT_DEV_REPLACE, &msg.base,
-								   &mgmt__daos_resp__descriptor, REPLACE_TIMEOUT_S, &resp) != 0)
-			continue;
-		rc = ((Mgmt__DaosResp *)resp)->status;
-		protobuf_c_message_free_unpacked(resp, NULL);
-	}
 	switch (rc) {
-	case 0:
-		a->response = json_object();
-		return 0;
 	case -DER_NONEXIST:
 		return answer_fail(a, rc,
 				   "no engine of %s has a device %s; `dmg storage query list-devices` lists the devices in use",
-				   srv->addr, msg.old_uuid);
+				   srv->addr, old_uuid);
 	case -DER_UNINIT:
 		return answer_fail(
 			a, rc,
 			"%s was not added as a replacement for %s: `dmg storage nvme-add-device` adds a disk and prints its UUID",
-			msg.new_uuid, msg.old_uuid);
+			new_uuid, old_uuid);
 	case -DER_BUSY:
 		return answer_fail(a, rc,
 				   "%s is in use: it is not faulty, or a pool still depends on its targets; to give up those "
 				   "targets and their data, run `dmg pool exclude --force --target-idx`",
-				   msg.old_uuid);
+				   old_uuid);
 	case -DER_NOTSUPPORTED:
 		return refuse_last_disk(a, old_uuid);
 	case -DER_NOTREPLICA:
@@ -146,11 +127,36 @@ retire(struct server *srv, const char *old_uuid, const char *new_uuid, struct an
 			a, rc,
 			"%s may have the last copy of some data. If the disk still works, restart its engine, and wait for "
 			"the rebuild. To give that data up, run `dmg pool exclude --force --target-idx`",
-			msg.old_uuid);
+			old_uuid);
 	default:
-		return answer_fail(a, rc, "%s could not be given up: %s; `dmg status` shows whether its pools respond",
-				   msg.old_uuid, d_errdesc(rc));
+		return answer_fail(a, rc, "%s could not be given up: %s; `dmg status` shows whether its pools respond", old_uuid,
+				   d_errdesc(rc));
 	}
+}
+
+/** Without @new_uuid, the disk is removed. */
+static int
+retire(struct server *srv, const char *old_uuid, const char *new_uuid, struct answer *a)
+{
+	Mgmt__DevReplaceReq msg = MGMT__DEV_REPLACE_REQ__INIT;
+	ProtobufCMessage   *resp;
+	int                 rc = -DER_NONEXIST;
+
+	msg.old_uuid = (char *)old_uuid;
+	msg.removes = new_uuid == NULL;
+	if (new_uuid != NULL)
+		msg.new_uuid = (char *)new_uuid;
+	for (uint32_t i = 0; i < srv->cfg->engines_count && rc == -DER_NONEXIST; i++) {
+		if (srv->engines[i].pid == 0 || server_engine_call(&srv->engines[i], DRPC_METHOD_MGMT_DEV_REPLACE, &msg.base,
+								   &mgmt__daos_resp__descriptor, REPLACE_TIMEOUT_S, &resp) != 0)
+			continue;
+		rc = ((Mgmt__DaosResp *)resp)->status;
+		protobuf_c_message_free_unpacked(resp, NULL);
+	}
+	if (rc != 0)
+		return explain_refusal(srv, rc, old_uuid, msg.new_uuid, a);
+	a->response = json_object();
+	return 0;
 }
 
 int

@@ -273,14 +273,14 @@ judge_report(struct server *srv, const struct ms_report *report, bool ask_others
 static int
 confirm_death(struct server *srv, const struct ms_report *report)
 {
-	static const int statuses[] = {[MS_DEATH_CONFIRMED] = 0,
-				       [MS_DEATH_UNCONFIRMED] = -DER_AGAIN,
-				       [MS_DEATH_OUTDATED] = -DER_ALREADY,
-				       [MS_DEATH_REPORTER_OUT] = -DER_EXCLUDED};
+	static const int        statuses[] = {[MS_DEATH_CONFIRMED] = 0,
+					      [MS_DEATH_UNCONFIRMED] = -DER_AGAIN,
+					      [MS_DEATH_OUTDATED] = -DER_ALREADY,
+					      [MS_DEATH_REPORTER_OUT] = -DER_EXCLUDED};
 	const struct ms_member *accused = ms_db_member(srv->db->now, report->rank);
 	uint64_t                incarnation = accused != NULL ? accused->incarnation : 0;
-	enum ms_death    verdict;
-	int              rc = judge_report(srv, report, true, &verdict);
+	enum ms_death           verdict;
+	int                     rc = judge_report(srv, report, true, &verdict);
 
 	if (rc == 0 && verdict == MS_DEATH_CONFIRMED) { /* either rank may have left or joined again during the probes */
 		struct ms_report probed = *report;

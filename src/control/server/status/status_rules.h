@@ -118,7 +118,7 @@ struct status_pool {
 	struct ms_ranks        disabled; /**< ranks with a target that is out of service */
 	uint32_t               rank_target_nr;
 	bool                   rebuild_waits; /**< for an administrator */
-	const char            *scrub; /**< the value of that property; NULL or empty: not known */
+	const char            *scrub;         /**< the value of that property; NULL or empty: not known */
 	struct status_survival survives;
 };
 
