@@ -39,7 +39,7 @@ struct bio_dev {
 	void (*faulty_fn)(void *arg); /**< NULL: nobody wants to know */
 	void *faulty_arg;
 
-	struct timed_read *patrol; /**< bio_timeout.c, as the rest; NULL: none is under way */
+	struct timed_read *patrol; /**< bio_timeout.c, as the rest; NULL: none is in flight */
 	uint32_t           patrol_age_s;
 	uint32_t           pin_nr;       /**< atomic; stuck requests that cannot be abandoned */
 	bool               is_abandoned; /**< atomic */

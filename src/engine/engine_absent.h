@@ -12,5 +12,5 @@ uint32_t dss_absent_dev_nr(const struct engine *eng);
 bool dss_has_blob(const struct engine *eng, const uuid_t pool, uint32_t tgt, uint32_t role);
 /** Do other disks that work have all the roles of device @idx? */
 bool dss_dev_is_removable(const struct engine *eng, uint32_t idx);
-/** The engine does without device @idx for good. Nothing is open there. On xstream 0. Errors: NOMEM | as dss_dev_swap() */
+/** Removes device @idx permanently. Nothing is open there. On xstream 0. Errors: NOMEM | as dss_dev_swap() */
 MAY_YIELD int dss_dev_remove(struct engine *eng, uint32_t idx) MUST_CHECK;

@@ -247,7 +247,7 @@ dss_dev_remove(struct engine *eng, uint32_t idx)
 	rc = bio_dev_open_absent(&attr, owner, &slot->spare);
 	if (rc == 0)
 		rc = swap(eng, idx, ENGINE_DEV_REMOVED);
-	bio_dev_close(slot->spare); /* after a failure, it must not pass for a new disk */
+	bio_dev_close(slot->spare); /* after a failure, it must not count as a new disk */
 	slot->spare = NULL;
 	return rc;
 }

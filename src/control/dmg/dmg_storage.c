@@ -940,7 +940,7 @@ static const struct cli_opt remove_disk_opts[] = {
 	{0},
 };
 static const struct cli_cmd remove_cmds[] = {
-	{"disk", NULL, "Do without a disk for good; name it by UUID or path", "<disk>", 1, 1, remove_disk_opts,
+	{"disk", NULL, "Remove a disk permanently; name it by UUID or path", "<disk>", 1, 1, remove_disk_opts,
 	 .run = run_remove_disk},
 	{0},
 };

@@ -48,7 +48,7 @@ parts_of(struct server_engine *eng, const char *only)
 			       &resp) != 0)
 		return NULL;
 	blobs = (const Mgmt__StoragePoolsResp *)resp;
-	if (blobs->status != 0) { /* what is on an absent disk must not pass for lost */
+	if (blobs->status != 0) { /* what is on an absent disk must not count as lost */
 		protobuf_c_message_free_unpacked(resp, NULL);
 		return NULL;
 	}

@@ -321,8 +321,8 @@ has_any_disk(const struct server_engine *eng)
 }
 
 /**
- * Keeps the server from starting the engine during a format. An attempt that is under way is ended, if the engine keeps failing
- * for want of its disks. Returns false if the engine runs.
+ * Keeps the server from starting the engine during a format. An attempt in progress is ended, if the engine keeps failing
+ * because it lacks its disks. Returns false if the engine runs.
  */
 static bool
 hold_stopped(struct server_engine *eng, bool force, bool *ret_wanted)

@@ -11,7 +11,7 @@ void server_pool_add_survival(struct server *srv, const char *uuid, const Mgmt__
  * Errors: RF one cannot | BUSY one does not say
  */
 int method_system_guard(struct server *srv, json_t *req, struct answer *a);
-/** Can every pool do without the disks of the dead @rank for good? Errors: RF one cannot, or does not say */
+/** Can every pool survive the loss of the disks of the dead @rank? Errors: RF one cannot, or does not say */
 int server_guard_disks(struct server *srv, uint32_t rank, struct answer *a);
 /** method_storage_set_faulty() behind the guard. Earlier releases of dmg omit "force" for --force, so only false is guarded. */
 int method_guarded_set_faulty(struct server *srv, json_t *req, struct answer *a);
