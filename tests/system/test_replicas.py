@@ -115,6 +115,12 @@ def test_one_host_becomes_three():
         c.pool('later', '100MB', '--properties=rd_fac:0')
         c.stop_servers()
         assert 'later' in c.ms(2, 'status')
+        c.replicas = 1
+        c.configure()
+        refused = c.run(*c.on_host(0), *c.server_command(0))
+        assert refused.rc == 1 and 'daos_server ms recover' in refused.out, refused
+        c.replicas = 3
+        c.configure()
         c.ms(2, 'recover', '--force')
         for i in (0, 1):
             c.db(i).unlink()

@@ -406,7 +406,7 @@ static void
 run_with_faults(const struct scenario *scenario, uint32_t first, uint32_t second, uint32_t faults)
 {
 	world = (struct world){.has_client = scenario->has_client};
-	assert_int_equal(server_db_shared("alpha", write_file, NULL, &world.db), 0);
+	assert_int_equal(server_db_open("alpha", write_file, NULL, &world.db), 0);
 	world.file = json_incref(world.db->now->stored);
 	for (uint32_t rank = 0; rank < RANK_NR; rank++)
 		assert_int_equal(set_state(rank, MS_MEMBER_JOINED), 0);

@@ -15,6 +15,7 @@
 
 #include "base/util.h"
 #include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_log.h"
 #include "control_file.h"
 #include "platform/platform.h"
 
@@ -25,6 +26,29 @@ struct world {
 };
 
 static int
+put_file(void *path, json_t *doc)
+{
+	return server_file_replace(path, doc);
+}
+
+/** The steps of a server that starts with a bare file. */
+static int
+open_as(struct world *w, const char *system)
+{
+	struct server_log log;
+	int               rc = server_log_read(&log, w->path, w->errors, sizeof(w->errors));
+
+	if (rc == -DER_UNINIT)
+		rc = server_db_check(w->path, log.snap.doc, system, w->errors, sizeof(w->errors));
+	if (rc == 0)
+		rc = server_db_open(system, put_file, w->path, &w->db);
+	if (rc == 0)
+		rc = server_db_take(w->db, log.snap.doc, NULL, NULL);
+	server_log_free(&log);
+	return rc;
+}
+
+static int
 setup(void **state)
 {
 	struct world *w = calloc(1, sizeof(*w));
@@ -32,8 +56,8 @@ setup(void **state)
 	assert_non_null(w);
 	test_dir_make(&w->dir);
 	test_dir_file(&w->dir, "daos_system.json", w->path, sizeof(w->path));
-	assert_int_equal(server_db_open(w->dir.path, "alpha", &w->db, w->errors, sizeof(w->errors)),
-			 0);
+	assert_int_equal(server_db_create(w->path, "alpha", w->errors, sizeof(w->errors)), 0);
+	assert_int_equal(open_as(w, "alpha"), 0);
 	*state = w;
 	return 0;
 }
@@ -55,7 +79,7 @@ reopen(struct world *w)
 	server_db_close(w->db);
 	w->db = NULL;
 	w->errors[0] = '\0';
-	return server_db_open(w->dir.path, "alpha", &w->db, w->errors, sizeof(w->errors));
+	return open_as(w, "alpha");
 }
 
 /** @arg is the first rank and the last one. */
@@ -339,8 +363,7 @@ another_system_is_refused(void **state)
 
 	server_db_close(w->db);
 	w->db = NULL;
-	assert_int_equal(server_db_open(w->dir.path, "beta", &w->db, w->errors, sizeof(w->errors)),
-			 -DER_MISMATCH);
+	assert_int_equal(open_as(w, "beta"), -DER_MISMATCH);
 	assert_non_null(strstr(w->errors, "'alpha'"));
 	assert_non_null(strstr(w->errors, "'beta'"));
 	assert_int_equal(reopen(w), 0);
@@ -359,12 +382,9 @@ static void
 a_missing_directory(void **state)
 {
 	struct world	 *w = *state;
-	struct server_db *db = NULL;
 
-	assert_int_not_equal(
-	    server_db_open("/nonexistent/daos", "alpha", &db, w->errors, sizeof(w->errors)), 0);
+	assert_int_not_equal(server_db_create("/nonexistent/daos/daos_system.json", "alpha", w->errors, sizeof(w->errors)), 0);
 	assert_non_null(strstr(w->errors, "/nonexistent/daos/daos_system.json"));
-	assert_null(db);
 }
 
 /** A save that fails midway (here: a limit on the size of files) leaves the old state. */

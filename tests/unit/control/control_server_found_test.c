@@ -144,19 +144,6 @@ a_log_comes_back(void **state)
 	server_log_free(&log);
 }
 
-/** One host alone does not take it: others may know more. */
-static void
-it_is_not_for_one_host(void **state)
-{
-	struct world     *w = *state;
-	struct server_db *db = NULL;
-	char              errors[8000] = "";
-
-	assert_int_equal(server_db_open(w->dir.path, "alpha", &db, errors, sizeof(errors)), -DER_MISMATCH);
-	assert_null(db);
-	assert_non_null(strstr(errors, "daos_server ms recover"));
-}
-
 static void
 damage_is_refused(void **state)
 {
@@ -222,7 +209,6 @@ main(void)
 		cmocka_unit_test(a_database_of_one_host),
 		cmocka_unit_test(a_lost_disk),
 		CASE(a_log_comes_back),
-		CASE(it_is_not_for_one_host),
 		CASE(damage_is_refused),
 		CASE(nonsense_is_refused),
 	};

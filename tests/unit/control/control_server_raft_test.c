@@ -493,6 +493,40 @@ a_changed_set_decides_the_quorum_after_a_restart(void **state)
 	assert_string_equal(leader(net, NULL)->mark, "alone");
 }
 
+static void
+a_lone_replica_leads_without_a_writable_file(void **state)
+{
+	struct net       *net = *state;
+	struct node      *n = &net->nodes[0];
+	json_t           *doc = doc_new("bare"), *names = json_pack("[s]", "a:1");
+	struct server_log log;
+	char              obstacle[200], errors[1024];
+
+	for (int i = 0; i < NR; i++)
+		stop(&net->nodes[i]);
+	assert_int_equal(server_file_replace(n->path, doc), 0);
+	snprintf(obstacle, sizeof(obstacle), "%s.new", n->path);
+	assert_int_equal(mkdir(obstacle, 0700), 0);
+	assert_int_equal(server_log_read(&log, n->path, errors, sizeof(errors)), -DER_UNINIT);
+	server_log_begin_bare(&log, GROUP, names);
+	run(n, &log);
+	server_raft_await_lead(n->raft);
+	assert_string_equal(n->mark, "bare");
+	for (int i = 0; i < 20; i++) { /* beyond a compaction */
+		assert_int_equal(put(n, "lost"), -DER_IO);
+		assert_true(server_raft_leads(n->raft, n->term));
+		assert_int_equal(rmdir(obstacle), 0);
+		assert_int_equal(put(n, "kept"), 0);
+		assert_int_equal(mkdir(obstacle, 0700), 0);
+	}
+	assert_int_equal(rmdir(obstacle), 0);
+	assert_int_equal(server_log_read(&log, n->path, errors, sizeof(errors)), -DER_UNINIT);
+	assert_string_equal(db_str(log.snap.doc, "mark"), "kept");
+	server_log_free(&log);
+	json_decref(names);
+	json_decref(doc);
+}
+
 #define CASE(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int
@@ -508,6 +542,7 @@ main(void)
 		CASE(the_leader_resigns),
 		CASE(a_changed_set_decides_the_quorum_after_a_restart),
 		CASE(who_cannot_write_pauses),
+		CASE(a_lone_replica_leads_without_a_writable_file),
 		CASE(messages_of_others_are_refused),
 	};
 

@@ -21,6 +21,18 @@ server_db_new_doc(const char *system)
 }
 
 int
+server_db_create(const char *path, const char *system, char *errors, size_t errors_bytes)
+{
+	json_t *doc = server_db_new_doc(system);
+	int     rc = doc != NULL ? server_file_replace(path, doc) : -DER_NOMEM;
+
+	if (rc != 0)
+		snprintf(errors, errors_bytes, "cannot write %s: %s", path, d_errdesc(rc));
+	json_decref(doc);
+	return rc;
+}
+
+int
 server_db_check(const char *path, json_t *doc, const char *system, char *errors, size_t errors_bytes)
 {
 	const struct ms_db *state;
@@ -44,15 +56,8 @@ server_db_check(const char *path, json_t *doc, const char *system, char *errors,
 	return rc;
 }
 
-void
-server_db_share(struct server_db *db, int (*put)(void *arg, json_t *doc), void *arg)
-{
-	db->put = put;
-	db->put_arg = arg;
-}
-
 int
-server_db_shared(const char *system, int (*put)(void *arg, json_t *doc), void *arg, struct server_db **ret_db)
+server_db_open(const char *system, int (*put)(void *arg, json_t *doc), void *arg, struct server_db **ret_db)
 {
 	struct server_db *db = calloc(1, sizeof(*db));
 	json_t           *doc = server_db_new_doc(system);
@@ -63,7 +68,8 @@ server_db_shared(const char *system, int (*put)(void *arg, json_t *doc), void *a
 		free(db);
 		return rc;
 	}
-	server_db_share(db, put, arg);
+	db->put = put;
+	db->put_arg = arg;
 	*ret_db = db;
 	return 0;
 }
@@ -109,43 +115,6 @@ server_db_take(struct server_db *db, json_t *doc, ms_edit_t edit, void *arg)
 	return rc;
 }
 
-int
-server_db_open(const char *dir, const char *system, struct server_db **ret_db, char *errors, size_t errors_bytes)
-{
-	struct server_db *db = calloc(1, sizeof(*db));
-	json_t           *doc = NULL;
-	int               rc;
-
-	if (db == NULL)
-		return -DER_NOMEM;
-	snprintf(db->path, sizeof(db->path), "%s/daos_system.json", dir);
-	rc = server_file_read(db->path, &doc, errors, errors_bytes);
-	if (rc == -DER_NONEXIST) {
-		doc = server_db_new_doc(system);
-		rc = doc != NULL ? server_file_replace(db->path, doc) : -DER_NOMEM;
-		if (rc != 0)
-			snprintf(errors, errors_bytes, "cannot write %s: %s", db->path, d_errdesc(rc));
-	} else if (rc == 0) {
-		rc = server_db_check(db->path, doc, system, errors, errors_bytes);
-	}
-	if (rc == 0 && json_object_get(doc, "raft") != NULL) {
-		rc = -DER_MISMATCH;
-		snprintf(errors, errors_bytes,
-			 "%s was replicated on several hosts, but mgmt_svc_replicas names only one: to continue with this host "
-			 "alone, run `daos_server ms recover`",
-			 db->path);
-	}
-	if (rc == 0)
-		rc = server_db_take(db, doc, NULL, NULL);
-	json_decref(doc);
-	if (rc != 0) {
-		server_db_close(db);
-		return rc;
-	}
-	*ret_db = db;
-	return 0;
-}
-
 void
 server_db_close(struct server_db *db)
 {
@@ -168,7 +137,7 @@ server_db_change(struct server_db *db, ms_edit_t edit, void *arg, struct answer 
 		return 0;
 	}
 	json_object_set_new(state->stored, "serial", json_integer((json_int_t)(db_int(db->now->stored, "serial") % INT64_MAX) + 1));
-	rc = db->put != NULL ? db->put(db->put_arg, state->stored) : server_file_replace(db->path, state->stored);
+	rc = db->put(db->put_arg, state->stored);
 	if (rc != 0) {
 		db->is_unsure = true;
 		ms_db_release(state);

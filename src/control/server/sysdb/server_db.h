@@ -12,8 +12,7 @@
 struct server_db {
 	const struct ms_db *now;
 	bool                is_unsure; /**< a write has failed, and may have taken effect */
-	char                path[4096];
-	int (*put)(void *arg, json_t *doc); /**< NULL: the file is replaced */
+	int (*put)(void *arg, json_t *doc);
 	void *put_arg;
 	void (*saved)(void *arg, const struct ms_db *now);
 	void *saved_arg;
@@ -23,12 +22,10 @@ struct answer;
 /** Changes @draft and nothing else. It refuses with an error, which it explains in @a. */
 typedef int (*ms_edit_t)(struct ms_db *draft, void *arg, struct answer *a);
 
-/** Opens or, when there is none, creates. DF_INVAL: damaged, @errors says where; it is left as it is. */
-int server_db_open(const char *dir, const char *system, struct server_db **ret_db, char *errors, size_t errors_bytes) MUST_CHECK;
-/** One that @put makes durable, somewhere; it is empty until server_db_take(). @put may keep a reference to the document. */
-int server_db_shared(const char *system, int (*put)(void *arg, json_t *doc), void *arg, struct server_db **ret_db) MUST_CHECK;
-/** From now on @put makes the database durable, instead of its file. */
-void server_db_share(struct server_db *db, int (*put)(void *arg, json_t *doc), void *arg);
+/** Writes the file of an empty database. Errors: as server_file_replace(), with @errors */
+int server_db_create(const char *path, const char *system, char *errors, size_t errors_bytes) MUST_CHECK;
+/** The database is empty until server_db_take(). @put makes each change durable, and may keep a reference to the document. */
+int server_db_open(const char *system, int (*put)(void *arg, json_t *doc), void *arg, struct server_db **ret_db) MUST_CHECK;
 void server_db_close(struct server_db *db);
 /**
  * Makes the stored document @doc the present state. @edit, unless NULL, adds what this host knows better and would find again
@@ -38,7 +35,7 @@ int server_db_take(struct server_db *db, json_t *doc, ms_edit_t edit, void *arg)
 /**
  * Copies the state, has @edit change the copy, stores it, and only then makes it the present state. That ends all pointers into the
  * old one, unless a reference holds it. An edit without an effect writes nothing.
- * Errors, after which the state is as before: those of @edit | NOMEM | those of the file, or of `put`
+ * Errors, after which the state is as before: those of @edit | NOMEM | those of `put`
  */
 int server_db_change(struct server_db *db, ms_edit_t edit, void *arg, struct answer *a) MUST_CHECK;
 /** @saved is called after each change, with the same lock held. NULL ends that. */

@@ -47,8 +47,9 @@ stop_own_members(struct ms_db *draft, void *arg, struct answer *a)
 	return 0;
 }
 
-int
-server_lead_take(struct server *srv, json_t *doc)
+/** Makes @doc the state of the management service on this host. With the lock. */
+static int
+take_doc(struct server *srv, json_t *doc)
 {
 	server_changes_drop(srv);
 	json_decref(srv->check_state);
@@ -58,19 +59,25 @@ server_lead_take(struct server *srv, json_t *doc)
 	return server_db_take(srv->db, doc, stop_own_members, srv);
 }
 
+/** Without them, a new term is no news. Only a lone replica can lead before server_raft_start() has returned. */
+static bool
+has_other_replicas(struct server *srv)
+{
+	struct server_raft_state state;
+
+	server_replica_query(srv, &state);
+	return state.set.nr > 1;
+}
+
 static void
 on_step_up(void *arg, uint64_t term, json_t *doc)
 {
 	struct server *srv = arg;
+	bool           has_peers = has_other_replicas(srv);
 	int            rc;
 
 	pthread_mutex_lock(&srv->lock);
-	if (__atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE) == term) { /* server_replica_convert() */
-		pthread_mutex_unlock(&srv->lock);
-		json_decref(doc);
-		return;
-	}
-	rc = server_lead_take(srv, doc);
+	rc = take_doc(srv, doc);
 	json_decref(doc);
 	if (rc != 0) {
 		pthread_mutex_unlock(&srv->lock);
@@ -79,11 +86,12 @@ on_step_up(void *arg, uint64_t term, json_t *doc)
 		return;
 	}
 	__atomic_store_n(&srv->lead_term, term, __ATOMIC_RELEASE);
-	srv->took_over = true;
+	srv->took_over = has_peers;
 	server_known_tell(srv);
 	server_known_joined(srv);
 	pthread_mutex_unlock(&srv->lock);
-	server_say("this host leads the management service");
+	if (has_peers)
+		server_say("this host leads the management service");
 }
 
 static void
@@ -92,7 +100,8 @@ on_step_down(void *arg)
 	struct server *srv = arg;
 
 	__atomic_store_n(&srv->lead_term, 0, __ATOMIC_RELEASE);
-	server_say("this host no longer leads the management service");
+	if (has_other_replicas(srv))
+		server_say("this host has stopped leading the management service");
 }
 
 /** With the server's lock held. It is a call to other hosts, but lasts no longer than an election. */
@@ -110,17 +119,16 @@ const struct server_raft_cbs server_lead_cbs = {.send = on_send, .step_up = on_s
 bool
 server_leads(struct server *srv)
 {
-	enum ms_role        role = server_ms_role(srv);
 	struct server_raft *raft = server_raft_of(srv);
 	uint64_t term = __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE);
 
-	return role == MS_ALONE || (raft != NULL && term != 0 && server_raft_leads(raft, term));
+	return raft != NULL && term != 0 && server_raft_leads(raft, term);
 }
 
 bool
 server_ms_in_office(struct server *srv)
 {
-	return server_ms_role(srv) == MS_ALONE || __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE) != 0;
+	return __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE) != 0;
 }
 
 bool
@@ -144,7 +152,7 @@ server_ms_is_only_here(struct server *srv)
 	struct server_raft_state state;
 
 	server_replica_query(srv, &state);
-	return server_ms_role(srv) == MS_ALONE || (state.leads && replica_set_voter_nr(&state.set) == 1);
+	return state.leads && replica_set_voter_nr(&state.set) == 1;
 }
 
 /* ---- methods ---- */
@@ -161,7 +169,7 @@ int
 method_ms_state(struct server *srv, json_t *req, struct answer *a)
 {
 	json_t  *names = server_replicas_json(&srv->configured), *moved = server_ms_hosts_moved(srv);
-	bool     takes_part = server_ms_role(srv) == MS_FOUNDING || server_ms_role(srv) == MS_REPLICA;
+	bool     takes_part = server_ms_role(srv) == MS_FOUNDING || has_other_replicas(srv);
 	uint64_t id = db_int(req, "id");
 	char     text[2000];
 
@@ -262,7 +270,7 @@ server_ms_try(struct server *srv, const char *method, json_t *req, uint32_t pati
 	if (server_leads(srv)) {
 		rc = server_method_run(srv, method, CALLER_SERVER, req, a);
 		rc = rc != 0 ? rc : a->status;
-		if (rc != -DER_NOTLEADER || server_ms_role(srv) == MS_ALONE)
+		if (rc != -DER_NOTLEADER || server_ms_is_only_here(srv))
 			return rc;
 		json_decref(a->response);
 		*a = (struct answer){0};
@@ -291,8 +299,6 @@ method_leader_query(struct server *srv, json_t *req, struct answer *a)
 	json_t                  *down = json_array();
 
 	server_replica_query(srv, &state);
-	if (state.set.nr == 0)
-		replica_set_add(&state.set, 1, srv->addr, srv->addr, true);
 	for (const struct replica *replica = state.set.of; replica < state.set.of + state.set.nr; replica++) {
 		if (replica->id == state.id)
 			leader = replica->name;

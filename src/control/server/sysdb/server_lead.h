@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Who answers for the system: the management service, where the system database is. On one host it is a file, and that host
- * answers. On several they elect one (server_raft.h); it has the newest document in srv->db, changes it, and all store it.
+ * Who answers for the system: the management service, where the system database is. Its replicas, of which there may
+ * be just one, elect a leader (server_raft.h); it has the newest document in srv->db.
  */
 #pragma once
 
@@ -20,7 +20,7 @@ int server_ms_found(const struct server_config *cfg, char *why) MUST_CHECK;
 int server_ms_open(struct server *srv, bool may_create) MUST_CHECK;
 /** Does the configuration expect the database here, although this host has none, and knows of no other place? */
 bool server_ms_is_missing(struct server *srv);
-/** Take part, when engines and HTTPS are about to run. */
+/** A configured replica that has no database yet starts to ask the others. */
 int  server_ms_start(struct server *srv) MUST_CHECK;
 /** Let another replica lead, if this one does. */
 void server_ms_resign(struct server *srv);

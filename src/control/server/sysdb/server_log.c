@@ -96,6 +96,16 @@ server_log_begin(struct server_log *log, const char *group, json_t *replicas, js
 	log->snap = (struct server_snap){.index = 1, .term = 1, .doc = json_incref(doc)};
 }
 
+void
+server_log_begin_bare(struct server_log *log, const char *group, json_t *replicas)
+{
+	json_t *doc = log->snap.doc;
+
+	log->snap.doc = NULL;
+	server_log_begin(log, group, replicas, doc);
+	json_decref(doc);
+}
+
 int
 server_log_take_seed(struct server_log *log, json_t *replicas, const json_t *seed)
 {
@@ -134,9 +144,12 @@ raft_json(const struct server_log *log, const struct server_snap *snap, bool alo
 json_t *
 server_log_json(const struct server_log *log, const struct server_snap *snap, bool alone)
 {
-	json_t *doc = json_copy(snap->doc);
+	json_t *doc = server_log_newest(log);
 
 	D_ASSERT(snap->index >= log->snap.index);
+	if (json_array_size(log->replicas) == 1 && json_object_get(doc, SERVER_DB_REPLICA_SET) == NULL)
+		return json_incref(doc);
+	doc = json_copy(snap->doc);
 	if (json_object_set_new(doc, "raft", raft_json(log, snap, alone)) != 0) {
 		json_decref(doc);
 		return NULL;

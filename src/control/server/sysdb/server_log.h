@@ -9,6 +9,9 @@
  * replaced as a whole, so all in it fits together whenever the host loses power.
  *
  * "replicas" is absent once the document records the replica set itself. Earlier releases therefore refuse such a file.
+ *
+ * A group of one replica omits "raft" until it records its set, and stores only its newest document. No other replica has seen its
+ * terms, so it can begin a new group at each start. Recoveries, src/embed and all releases use that *bare* form.
  */
 #pragma once
 
@@ -38,11 +41,13 @@ struct server_log {
 
 /**
  * @log  empty, or its path is; server_log_free() it whatever comes back
- * Errors: NONEXIST no file | UNINIT it is of a database without replicas: log->snap.doc has it | DF_INVAL damaged
+ * Errors: NONEXIST no file | UNINIT the file is bare: log->snap.doc has its document | DF_INVAL damaged
  */
 int  server_log_read(struct server_log *log, const char *path, char *errors, size_t errors_bytes) MUST_CHECK;
 /** The first of all: replicas begin with @doc. @log has its path; all borrowed. */
 void server_log_begin(struct server_log *log, const char *group, json_t *replicas, json_t *doc);
+/** The same with the document of the bare file that @log was read from. */
+void server_log_begin_bare(struct server_log *log, const char *group, json_t *replicas);
 /** @seed  what server_raft_seed() of another replica told. Errors: PROTO it makes no sense */
 int  server_log_take_seed(struct server_log *log, json_t *replicas, const json_t *seed) MUST_CHECK;
 /** What the file is to have: the state at @snap, and unless it is @alone the entries after it. New; NULL: no memory. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/common/ctl_dir.h"
+#include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica.h"
 
@@ -81,7 +82,7 @@ server_ms_hosts(struct server *srv, struct replica_set *ret_set)
 	pthread_mutex_unlock(&srv->ms->lock);
 	if (ret_set->index != 0)
 		return;
-	if (srv->cfg->ms_spread && server_ms_role(srv) == MS_ALONE) {
+	if (srv->cfg->ms_spread && server_ms_is_only_here(srv)) {
 		replica_set_add(ret_set, 1, srv->addr, srv->addr, true);
 		return;
 	}
@@ -190,6 +191,8 @@ method_ms_announce(struct server *srv, json_t *req, struct answer *a)
 		return answer_fail(a, rc, "the system database in %s cannot be updated: %s", server_db_dir(srv->cfg),
 				   d_errdesc(rc));
 	server_replica_query(srv, &state);
+	if (state.set.index == 0 && state.set.nr == 1) /* it names no group, and must not pass for a replica of the caller's */
+		state.id = 0;
 	a->response = json_pack("{s:s, s:I, s:s}", "addr", srv->addr, "id", (json_int_t)state.id, "group", state.set.group);
 	return 0;
 }

@@ -95,7 +95,7 @@ current_set(struct server *srv, struct replica_set *ret_set)
 		for (uint32_t i = 0; i < state.set.nr; i++)
 			ret_set->of[i].silent = state.set.of[i].silent;
 	}
-	return state.id != 0 ? state.id : 1;
+	return state.id;
 }
 
 /** Checks that the @wanted hosts answer. Before the first move, it also checks that no running server is too old to follow. */
@@ -303,11 +303,13 @@ note_set(struct server *srv, const struct replica_set *set)
 static int
 record_first_set(struct server *srv, const struct replica_set *set)
 {
-	struct answer a = {0};
+	struct server_raft_state state;
+	struct answer            a = {0};
 
 	if (check_hosts(srv, set, NULL, &a) != 0)
 		return a.status;
-	return server_ms_role(srv) == MS_ALONE ? server_replica_convert(srv) : propose_set(srv, set);
+	server_replica_query(srv, &state);
+	return propose_set(srv, set->nr == 1 ? &state.set : set); /* the configured name of a lone host may be "localhost" */
 }
 
 /** Returns the hosts for mgmt_svc_spread. A voter that is silent, and whose engines are out, gives way to a spare that answers. */

@@ -18,7 +18,6 @@
 #define TICK_NS      (50 * NSEC_PER_MSEC)
 #define REOPEN_NS    (2 * NSEC_PER_SEC)
 #define FLIGHT_NR    4 /**< entries on their way to a replica */
-#define AWAIT_LEAD_S 10
 
 /* ---- replica sets ---- */
 
@@ -182,7 +181,7 @@ commit_doc(struct server_raft *r, uint64_t term, json_t *doc, json_t *set)
 {
 	struct raft_entry entry = {0};
 	char              buf[RAFT_CONF_BYTES_MAX];
-	uint64_t          index = r->raft.log.last + 1;
+	uint64_t          index = r->raft.log.last + 1, drop_nr = r->drop_nr;
 	int               rc = -DER_NOMEM;
 
 	if (!leads(r, term))
@@ -196,9 +195,13 @@ commit_doc(struct server_raft *r, uint64_t term, json_t *doc, json_t *set)
 		server_raft_drive(r);
 	json_decref(r->incoming);
 	r->incoming = NULL;
-	while (rc == 0 && r->applied.index < index && leads(r, term))
+	while (rc == 0 && r->applied.index < index && leads(r, term) && r->drop_nr == drop_nr)
 		pthread_cond_wait(&r->applied_cond, &r->lock);
-	return rc == 0 && !leads(r, term) ? -DER_NOTLEADER : rc;
+	if (rc != 0)
+		return rc;
+	if (!leads(r, term))
+		return -DER_NOTLEADER;
+	return r->drop_nr == drop_nr ? 0 : r->drop_err;
 }
 
 int
@@ -238,20 +241,13 @@ server_raft_change(struct server_raft *r, uint64_t term, const struct replica_se
 	return rc;
 }
 
-uint64_t
+void
 server_raft_await_lead(struct server_raft *r)
 {
-	struct timespec until;
-	uint64_t        term;
-
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += AWAIT_LEAD_S;
 	pthread_mutex_lock(&r->lock);
-	while (r->want_term == 0 && pthread_cond_timedwait(&r->applied_cond, &r->lock, &until) == 0)
-		;
-	term = r->want_term;
+	while (server_raft_is_lone(r) && r->up_term == 0)
+		pthread_cond_wait(&r->applied_cond, &r->lock);
 	pthread_mutex_unlock(&r->lock);
-	return term;
 }
 
 void
@@ -348,6 +344,10 @@ reopen(struct server_raft *r)
 	int               rc = server_log_read(&r->log, old.path, errors, sizeof(errors));
 
 	r->err_ns = plat_now_ns();
+	if (rc == -DER_UNINIT && json_array_size(old.replicas) == 1) {
+		server_log_begin_bare(&r->log, old.group, old.replicas);
+		rc = 0;
+	}
 	if (rc == 0) {
 		raft_fini(&r->raft);
 		rc = load(r);
@@ -382,7 +382,12 @@ tick_thread(void *arg)
 		}
 		at = plat_now_ns() + TICK_NS;
 		ts = (struct timespec){.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
-		pthread_cond_timedwait(&r->tick_cond, &r->lock, &ts);
+		r->is_resting = server_raft_is_lone(r);
+		if (r->is_resting)
+			pthread_cond_wait(&r->tick_cond, &r->lock);
+		else
+			pthread_cond_timedwait(&r->tick_cond, &r->lock, &ts);
+		r->is_resting = false;
 	}
 	pthread_mutex_unlock(&r->lock);
 }
@@ -409,6 +414,7 @@ role_thread(void *arg)
 			r->cbs->step_down(r->arg);
 		pthread_mutex_lock(&r->lock);
 		r->up_term = doc != NULL ? term : 0;
+		pthread_cond_broadcast(&r->applied_cond);
 	}
 	pthread_mutex_unlock(&r->lock);
 }

@@ -42,7 +42,8 @@ int  server_raft_receive(struct server_raft *raft, const json_t *msg) MUST_CHECK
 /**
  * Have a majority store @doc, borrowed; it must not change any more.
  * @term  in which the caller led when it took the document that it changed
- * Errors: NOTLEADER it does not lead that term, or ceased to: the document is stored, or not | NOMEM
+ * Errors: NOTLEADER it does not lead that term, or ceased to: the document is stored, or not | NOMEM |
+ * those of server_file_replace(), if this is the only replica
  */
 int  server_raft_put(struct server_raft *raft, uint64_t term, json_t *doc) MUST_CHECK;
 /**
@@ -50,8 +51,8 @@ int  server_raft_put(struct server_raft *raft, uint64_t term, json_t *doc) MUST_
  * Errors: as server_raft_put() | BUSY the set has changed, the new voter lags, or too few voters answer | INVAL
  */
 int  server_raft_change(struct server_raft *raft, uint64_t term, const struct replica_set *set) MUST_CHECK;
-/** Waits a few seconds at most until this replica leads. Returns its term, or 0. */
-uint64_t server_raft_await_lead(struct server_raft *raft);
+/** If this is the only replica, waits until step_up() has returned. */
+void server_raft_await_lead(struct server_raft *raft);
 /** Does it lead @term, and nobody else can? */
 bool server_raft_leads(struct server_raft *raft, uint64_t term);
 /** Have another replica lead, and wait for it a short time. */

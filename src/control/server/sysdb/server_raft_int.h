@@ -18,6 +18,7 @@ struct server_raft {
 	pthread_cond_t                applied_cond, role_cond, tick_cond, write_cond;
 	struct plat_thread           *ticker, *roles, *writer;
 	bool                          closing;
+	bool                          is_resting; /**< the ticker waits without a timeout */
 
 	struct raft        raft;
 	struct server_log  log;      /**< as the core sees it */
@@ -27,6 +28,8 @@ struct server_raft {
 	json_t            *names;    /**< {id: name} of all replicas that this one has heard of */
 	int                err;      /**< its file cannot be written */
 	uint64_t           err_ns;
+	uint64_t           drop_nr;  /**< how often a lone replica has dropped unwritten entries */
+	int                drop_err; /**< the last cause */
 
 	/* what the writer has to do */
 	bool     dirty, writing;
@@ -47,6 +50,8 @@ struct server_raft {
 const char *server_raft_name(const struct server_raft *r, uint64_t id);
 /** Notes the names of the replicas in @doc, which may be NULL. With the lock. */
 void server_raft_note_names(struct server_raft *r, const json_t *doc);
+/** Is this replica the only one, also before a change of the set that is not committed yet? With the lock. */
+bool server_raft_is_lone(const struct server_raft *r);
 /** Carry out what the last input to the core left. With the lock. */
 void server_raft_drive(struct server_raft *r);
 /** A thread: writes the file, and tells the core. */

@@ -3,7 +3,9 @@
  * What the core of a replica wants done. The file is written by a thread of its own, so that a slow disk keeps nobody from
  * hearing that this replica lives. Until term and vote are durable, messages that depend on them are held back.
  *
- * A replica whose file cannot be written is silent, and begins again from the file, as after a crash.
+ * A replica whose file cannot be written is silent, and begins again from the file, as after a crash. A lone replica has nobody to
+ * take over, and must answer from a full disk too. Nobody else has seen its log, so it drops the entries that it could not write.
+ * For the same reason it writes nothing for an election.
  */
 #include <daos_errno.h>
 #include <string.h>
@@ -16,6 +18,13 @@
 /** A new leader waits so long for all replicas, to know who is silent. */
 #define SETTLE_NS   (200 * NSEC_PER_MSEC)
 #define ENTRIES_MAX 16 /**< kept in memory, for replicas that are a little behind */
+
+bool
+server_raft_is_lone(const struct server_raft *r)
+{
+	return r->err == 0 && r->raft.state == RAFT_LEADER && r->raft.conf.nr == 1 &&
+	       (r->raft.conf_index <= r->raft.commit || r->raft.conf_old.nr == 1);
+}
 
 static void
 fail(struct server_raft *r, int rc)
@@ -174,6 +183,8 @@ server_raft_drive(struct server_raft *r)
 	if (r->err == 0)
 		apply(r);
 	note_role(r);
+	if (r->is_resting && !server_raft_is_lone(r))
+		pthread_cond_signal(&r->tick_cond);
 }
 
 /* ---- the writer ---- */
@@ -182,8 +193,17 @@ server_raft_drive(struct server_raft *r)
 struct write {
 	struct server_snap snap; /**< in place of older entries */
 	uint64_t           save_nr, store_index, store_epoch;
-	bool               stores, installs;
+	bool               stores, installs, is_needed;
 };
+
+static bool
+has_unwritten_doc(const struct server_raft *r)
+{
+	for (uint64_t index = r->raft.stored + 1; index <= r->raft.log.last; index++)
+		if (server_log_at(&r->log, index)->doc != NULL)
+			return true;
+	return false;
+}
 
 static json_t *
 write_begin(struct server_raft *r, struct write *w)
@@ -193,7 +213,8 @@ write_begin(struct server_raft *r, struct write *w)
 			    r->store_index,
 			    r->store_epoch,
 			    r->store_due,
-			    r->install.doc != NULL};
+			    r->install.doc != NULL,
+			    !server_raft_is_lone(r) || has_unwritten_doc(r)};
 	json_incref(w->snap.doc);
 	r->dirty = r->store_due = false;
 	r->log.term = r->raft.term;
@@ -243,6 +264,21 @@ write_end(struct server_raft *r, const struct write *w)
 	}
 }
 
+static void
+write_failed(struct server_raft *r, int rc)
+{
+	if (server_raft_is_lone(r) && raft_leads(&r->raft) && has_unwritten_doc(r)) {
+		r->drop_err = rc;
+		r->drop_nr++;
+		r->store_due = false;
+		server_log_truncate(&r->log, r->raft.stored + 1);
+		raft_not_stored(&r->raft, plat_now_ns(), r->raft.stored + 1);
+	} else {
+		fail(r, rc);
+	}
+	server_raft_drive(r);
+}
+
 void
 server_raft_write(void *arg)
 {
@@ -260,16 +296,16 @@ server_raft_write(void *arg)
 		doc = write_begin(r, &w);
 		r->writing = true;
 		pthread_mutex_unlock(&r->lock);
-		rc = doc != NULL ? server_file_replace(r->log.path, doc) : -DER_NOMEM;
+		rc = doc != NULL ? 0 : -DER_NOMEM;
+		if (rc == 0 && w.is_needed)
+			rc = server_file_replace(r->log.path, doc);
 		json_decref(doc);
 		pthread_mutex_lock(&r->lock);
 		r->writing = false;
 		if (rc != 0)
-			fail(r, rc);
+			write_failed(r, rc);
 		else if (r->err == 0)
 			write_end(r, &w);
-		if (rc != 0)
-			server_raft_drive(r);
 		json_decref(w.snap.doc);
 	}
 	pthread_mutex_unlock(&r->lock);

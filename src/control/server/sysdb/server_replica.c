@@ -204,48 +204,6 @@ founder(void *arg)
 
 /* ---- changes in service ---- */
 
-/** With both locks. Requests in progress keep srv->db, because the callback for a new leader finds its term set already. */
-static int
-convert_locked(struct server *srv)
-{
-	struct server_ms  *ms = srv->ms;
-	json_t            *doc = json_deep_copy(srv->db->now->stored);
-	struct replica_set set = {.epoch = db_int(doc, "recovered_at"), .index = 1};
-	uuid_t             uuid;
-	int                rc = -DER_NOMEM;
-
-	plat_uuid_generate(uuid);
-	uuid_unparse_lower(uuid, set.group);
-	snprintf(set.origin, sizeof(set.origin), "%s", replica_set_origin(doc));
-	replica_set_add(&set, 1, srv->addr, srv->addr, true);
-	if (json_object_set_new(doc, SERVER_DB_REPLICA_SET, replica_set_encode(&set)) == 0) {
-		server_log_begin(&ms->log, set.group, NULL, doc);
-		rc = store_and_run(ms, 1);
-	}
-	json_decref(doc);
-	if (rc != 0)
-		return rc;
-	server_db_share(srv->db, server_lead_put, srv);
-	__atomic_store_n(&srv->lead_term, server_raft_await_lead(ms->raft), __ATOMIC_RELEASE);
-	set_role(ms, MS_REPLICA);
-	return 0;
-}
-
-int
-server_replica_convert(struct server *srv)
-{
-	int rc;
-
-	pthread_mutex_lock(&srv->ms->role_lock);
-	pthread_mutex_lock(&srv->lock);
-	rc = srv->ms->role == MS_ALONE ? convert_locked(srv) : -DER_NOTLEADER;
-	pthread_mutex_unlock(&srv->lock);
-	pthread_mutex_unlock(&srv->ms->role_lock);
-	if (rc != 0)
-		server_say("system database: %s cannot be prepared for replication: %s", srv->ms->path, d_errdesc(rc));
-	return rc;
-}
-
 int
 server_replica_create(struct server *srv, uint64_t id, const json_t *seed)
 {
@@ -289,8 +247,6 @@ server_replica_retire(struct server *srv)
 		__atomic_store_n(&ms->raft, NULL, __ATOMIC_RELEASE);
 	}
 	pthread_mutex_lock(&srv->lock);
-	if (ms->role == MS_ALONE)
-		server_db_share(srv->db, server_lead_put, srv);
 	set_role(ms, MS_ELSEWHERE);
 	pthread_mutex_unlock(&srv->lock);
 	snprintf(path, sizeof(path), "%s/daos_system.retired.json", server_db_dir(srv->cfg));
@@ -323,16 +279,11 @@ server_ms_create(struct server *srv)
 static enum ms_role
 first_role(const struct server *srv, bool moved, int file)
 {
-	if (moved || srv->cfg->ms_spread) {
-		if (file == -DER_NONEXIST)
-			return !moved && srv->configured.is_first ? MS_ALONE : MS_ELSEWHERE;
-		return file == -DER_UNINIT ? MS_ALONE : MS_REPLICA;
-	}
+	if (moved || srv->cfg->ms_spread)
+		return file != -DER_NONEXIST || (!moved && srv->configured.is_first) ? MS_REPLICA : MS_ELSEWHERE;
 	if (srv->configured.self == 0)
 		return MS_ELSEWHERE;
-	if (srv->configured.nr == 1)
-		return MS_ALONE;
-	return file == -DER_NONEXIST || file == -DER_UNINIT ? MS_FOUNDING : MS_REPLICA;
+	return srv->configured.nr > 1 && (file == -DER_NONEXIST || file == -DER_UNINIT) ? MS_FOUNDING : MS_REPLICA;
 }
 
 /** The id of a replica that has never moved is its place in mgmt_svc_replicas, so that list must not have changed. */
@@ -347,11 +298,73 @@ take_configured_id(struct server_ms *ms, char *errors, size_t errors_bytes)
 	ms->log.id = ms->srv->configured.self;
 	if (same)
 		return 0;
+	if (ms->srv->configured.nr == 1) {
+		snprintf(errors, errors_bytes,
+			 "%s was replicated on several hosts, but mgmt_svc_replicas names only one: to continue with this host "
+			 "alone, run `daos_server ms recover`",
+			 ms->path);
+		return -DER_MISMATCH;
+	}
 	snprintf(errors, errors_bytes,
 		 "%s was replicated on %s, but mgmt_svc_replicas names other hosts: see \"The system database\" in "
 		 "docs/operate/hosts.md",
 		 ms->path, server_names_text(ms->log.replicas, before, sizeof(before)));
 	return -DER_MISMATCH;
+}
+
+/**
+ * Makes a group of one from the bare file in ms->log. After a recovery, the other hosts look for the database in its old place
+ * until this host announces a replica set, so the group then begins with a recorded one.
+ */
+static int
+begin_lone_group(struct server *srv, bool moved, char *errors, size_t errors_bytes)
+{
+	struct server_log *log = &srv->ms->log;
+	json_t            *doc = log->snap.doc, *names = json_pack("[s]", srv->addr);
+	struct replica_set set = {.epoch = db_int(doc, "recovered_at"), .index = 1};
+	uuid_t             uuid;
+	int                rc = -DER_NOMEM;
+
+	plat_uuid_generate(uuid);
+	uuid_unparse_lower(uuid, set.group);
+	server_log_begin_bare(log, set.group, names);
+	json_decref(names);
+	log->id = 1;
+	if (json_object_get(doc, SERVER_DB_REPLICA_SET) == NULL && (set.epoch == 0 || !(moved || srv->cfg->ms_spread)))
+		return 0;
+	snprintf(set.origin, sizeof(set.origin), "%s", replica_set_origin(doc));
+	replica_set_add(&set, log->id, srv->addr, srv->addr, true);
+	if (json_object_set_new(doc, SERVER_DB_REPLICA_SET, replica_set_encode(&set)) == 0)
+		rc = server_log_write(log);
+	if (rc != 0)
+		snprintf(errors, errors_bytes, "cannot write %s: %s", log->path, d_errdesc(rc));
+	return rc;
+}
+
+/** @file is the result of reading ms->log. */
+static int
+start_replica(struct server *srv, bool moved, int file, char *errors, size_t errors_bytes)
+{
+	struct server_ms *ms = srv->ms;
+	int               rc;
+
+	if (file == -DER_NONEXIST && (file = server_db_create(ms->path, srv->cfg->name, errors, errors_bytes)) == 0)
+		file = server_log_read(&ms->log, ms->path, errors, errors_bytes);
+	if (file != 0 && file != -DER_UNINIT)
+		return file;
+	rc = server_db_check(ms->path, ms->log.snap.doc, srv->cfg->name, errors, errors_bytes);
+	if (rc == 0 && file == -DER_UNINIT)
+		rc = begin_lone_group(srv, moved, errors, errors_bytes);
+	else if (rc == 0 && (!moved || ms->log.id == 0))
+		rc = take_configured_id(ms, errors, errors_bytes);
+	if (rc != 0)
+		return rc;
+	rc = raft_run(ms);
+	if (rc == 0)
+		server_raft_await_lead(ms->raft);
+	else
+		snprintf(errors, errors_bytes, "%s is damaged: %s", ms->path, d_errdesc(rc));
+	return rc;
 }
 
 static int
@@ -362,9 +375,9 @@ open_database(struct server *srv, bool may_create, char *errors, size_t errors_b
 	int               file = server_log_read(&ms->log, ms->path, errors, errors_bytes);
 	bool         moved = ms->known.index != 0 || json_object_get(server_log_newest(&ms->log), SERVER_DB_REPLICA_SET) != NULL;
 	enum ms_role role = first_role(srv, moved, file);
-	int          rc = role == MS_REPLICA ? file : 0;
+	int               rc = server_db_open(srv->cfg->name, server_lead_put, srv, &srv->db);
 
-	if (role == MS_ALONE && file == -DER_NONEXIST && !may_create) {
+	if (role == MS_REPLICA && file == -DER_NONEXIST && !may_create) {
 		server_say(SERVER_MS_MISSING);
 		role = MS_ELSEWHERE;
 	}
@@ -374,16 +387,11 @@ open_database(struct server *srv, bool may_create, char *errors, size_t errors_b
 	}
 	if (role == MS_FOUNDING)
 		ms->alone = json_incref(ms->log.snap.doc);
-	if (rc == 0 && (role == MS_REPLICA || ms->alone != NULL))
-		rc = server_db_check(ms->path, ms->log.snap.doc, srv->cfg->name, errors, errors_bytes);
-	if (rc == 0 && role == MS_REPLICA && (!moved || ms->log.id == 0))
-		rc = take_configured_id(ms, errors, errors_bytes);
-	if (role != MS_REPLICA)
-		server_log_free(&ms->log);
-	if (rc == 0 && role == MS_ALONE)
-		rc = server_db_open(dir, srv->cfg->name, &srv->db, errors, errors_bytes);
-	else if (rc == 0)
-		rc = server_db_shared(srv->cfg->name, server_lead_put, srv, &srv->db);
+	if (rc == 0 && ms->alone != NULL)
+		rc = server_db_check(ms->path, ms->alone, srv->cfg->name, errors, errors_bytes);
+	if (rc == 0 && role == MS_REPLICA)
+		rc = start_replica(srv, moved, file, errors, errors_bytes);
+	server_log_free(&ms->log);
 	if (rc == 0)
 		set_role(ms, role);
 	return rc;
@@ -409,16 +417,15 @@ server_ms_found(const struct server_config *cfg, char *why)
 	const char             *dir = server_db_dir(cfg);
 	struct server_replicas  configured;
 	struct sockaddr_storage at;
-	struct server_db       *db = NULL;
+	char                    path[4200];
 	int                     rc = server_replicas_find(cfg, true, &configured, &at, why, CTL_WHY_BYTES);
 
 	if (rc != 0 || !configured.is_first || has_trace_of_system(dir))
 		return rc;
 	if (ctl_dirs_make(dir, 0700) != 0)
 		return CTL_FAIL(why, -DER_NO_PERM, "cannot create %s: %s", dir, strerror(errno));
-	rc = server_db_open(dir, cfg->name, &db, why, CTL_WHY_BYTES);
-	server_db_close(db);
-	return rc;
+	snprintf(path, sizeof(path), "%s/daos_system.json", dir);
+	return server_db_create(path, cfg->name, why, CTL_WHY_BYTES);
 }
 
 int
@@ -436,37 +443,13 @@ server_ms_open(struct server *srv, bool may_create)
 			   rc == -DER_DF_INVAL
 				   ? "; restore it from a backup. It records the pools and ranks, so it was left unchanged"
 				   : "");
-	else if (srv->ms->role == MS_ALONE)
-		rc = server_lead_take(srv, srv->db->now->stored);
 	return rc;
-}
-
-/** After a recovery, the other hosts look for the database in its old place until this host announces a replica set. */
-static bool
-must_announce(struct server *srv)
-{
-	bool recovered;
-
-	pthread_mutex_lock(&srv->lock);
-	recovered = srv->db->now->recovered_at != 0;
-	pthread_mutex_unlock(&srv->lock);
-	return recovered && (srv->cfg->ms_spread || srv->ms->known.index != 0);
 }
 
 int
 server_ms_start(struct server *srv)
 {
-	struct server_ms *ms = srv->ms;
-	int               rc;
-
-	if (ms->role == MS_FOUNDING)
-		return plat_thread_create("ms-found", founder, ms, &ms->founder);
-	if (ms->role == MS_ALONE && must_announce(srv))
-		return server_replica_convert(srv);
-	rc = ms->role == MS_REPLICA ? raft_run(ms) : 0;
-	if (rc != 0)
-		server_say("system database: %s is damaged: %s", ms->path, d_errdesc(rc));
-	return rc;
+	return srv->ms->role == MS_FOUNDING ? plat_thread_create("ms-found", founder, srv->ms, &srv->ms->founder) : 0;
 }
 
 void
@@ -494,6 +477,8 @@ server_ms_stop(struct server *srv)
 	if (ms->founder != NULL)
 		plat_thread_join(ms->founder);
 	ms->founder = NULL;
+	if (server_leads(srv)) /* stores the queued facts, such as the ends of this host's engines */
+		(void)!server_change(srv, NULL, NULL, NULL);
 	if (ms->raft != NULL)
 		server_raft_stop(ms->raft);
 }

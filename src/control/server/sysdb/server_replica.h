@@ -7,7 +7,6 @@
 
 enum ms_role {
 	MS_ELSEWHERE, /**< other hosts have the database */
-	MS_ALONE,     /**< this host has it as a plain file, without raft */
 	MS_FOUNDING,  /**< this host waits for the other hosts of mgmt_svc_replicas (server_found.h) */
 	MS_REPLICA,
 };
@@ -42,13 +41,11 @@ int server_ms_create(struct server *srv) MUST_CHECK;
 enum ms_role server_ms_role(const struct server *srv);
 /** Gives the state of this host's replica, or zeros if it has none. */
 void server_replica_query(const struct server *srv, struct server_raft_state *ret_state);
-/** MS_ALONE becomes the only replica of a new raft, and leads without a break. Without the lock. */
-int server_replica_convert(struct server *srv) MUST_CHECK;
 /** MS_ELSEWHERE becomes replica @id of the known set, from the leader's @seed. Errors: STALE it is not in the set | PROTO */
 int server_replica_create(struct server *srv, uint64_t id, const json_t *seed) MUST_CHECK;
 /** Any role becomes MS_ELSEWHERE, and the file becomes daos_system.retired.json. With role_lock. */
 int server_replica_retire(struct server *srv) MUST_CHECK;
-/** NULL: the database is on one host, or elsewhere, or has not begun. */
+/** NULL: the database is elsewhere, or has not begun. */
 struct server_raft *server_raft_of(const struct server *srv);
 /** {"state", "seed"} for replica @for_id, as in server_found.h; new. */
 json_t *server_replica_state(struct server_ms *ms, uint64_t for_id);
@@ -57,5 +54,3 @@ json_t *server_replica_state(struct server_ms *ms, uint64_t for_id);
 extern const struct server_raft_cbs server_lead_cbs; /**< with the server */
 /** Stores a change of the leader. @arg: the server */
 int  server_lead_put(void *arg, json_t *doc);
-/** Makes @doc the state of the management service on this host. With the lock. Errors: as server_db_take() */
-int server_lead_take(struct server *srv, json_t *doc) MUST_CHECK;
