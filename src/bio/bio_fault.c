@@ -21,6 +21,7 @@ bio_fault_text(enum bio_fault fault)
 		[BIO_FAULT_DELETED] = "its file was deleted",
 		[BIO_FAULT_DEAD] = "it has lost its capacity, or cannot be read",
 		[BIO_FAULT_ABSENT] = "it was missing or unreadable when the engine started",
+		[BIO_FAULT_BLANK] = "it was erased or overwritten while in use",
 	};
 
 	return texts[fault];
@@ -43,17 +44,26 @@ bio_dev_refuses(const struct bio_dev *dev, enum bio_op op)
 {
 	enum bio_fault fault = bio_dev_fault(dev);
 
+	if (fault == BIO_FAULT_BLANK)
+		return op != BIO_OP_READ;
 	return fault != BIO_FAULT_NONE && (op != BIO_OP_READ || (fault > BIO_FAULT_FULL && fault != BIO_FAULT_DELETED));
 }
 
-/** A later cause in the enum replaces an earlier one, but only the first is reported. */
+/** The numbers travel between servers, so BLANK is the last one although it is mild. */
+static int
+severity_of(enum bio_fault fault)
+{
+	return fault == BIO_FAULT_BLANK ? BIO_FAULT_FULL : (int)fault;
+}
+
+/** A more severe cause replaces an earlier one, but only the first is reported. */
 void
 bio_dev_fail(struct bio_dev *dev, enum bio_fault fault)
 {
 	enum bio_fault before = bio_dev_fault(dev);
 
 	do {
-		if (before >= fault)
+		if (severity_of(before) >= severity_of(fault))
 			return;
 	} while (!__atomic_compare_exchange_n(&dev->fault, &before, fault, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
 	if (before != BIO_FAULT_NONE)

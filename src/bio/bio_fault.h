@@ -17,6 +17,7 @@ enum bio_fault {
 	BIO_FAULT_DELETED, /**< its file has no name any more; as an exception, it still serves reads */
 	BIO_FAULT_DEAD,    /**< it has lost its capacity, or neither of its superblocks can be read */
 	BIO_FAULT_ABSENT,  /**< bio_dev_open_absent() */
+	BIO_FAULT_BLANK,   /**< its superblocks and blob tables were erased; it still serves reads, which have checksums */
 };
 
 enum bio_fault bio_dev_fault(const struct bio_dev *dev);

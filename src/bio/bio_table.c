@@ -173,11 +173,10 @@ table_copy_same(struct bio_dev *dev, uint32_t copy, bool *ret_same)
 	int                  rc = t == NULL ? -DER_NOMEM : 0;
 
 	if (rc == 0)
-		rc = bio_dev_pread(dev, BIO_TABLE_OFF(copy), t, sizeof(*t));
-	if (rc == 0)
-		*ret_same = memcmp(t, dev->table, BIO_BLOCK_BYTES + dev->table->entry_nr * sizeof(t->entries[0])) == 0;
+		rc = bio_timeout_pread(dev, BIO_TABLE_OFF(copy), t, table_bytes(dev->table));
+	*ret_same = rc == 0 && memcmp(t, dev->table, BIO_BLOCK_BYTES + dev->table->entry_nr * sizeof(t->entries[0])) == 0;
 	free(t);
-	return rc;
+	return rc == -DER_IO ? 0 : rc; /* A write makes the disk use a spare sector. */
 }
 
 /** The present copy is read again and not written, so that a crash in between loses nothing. */

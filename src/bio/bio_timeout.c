@@ -270,16 +270,34 @@ is_unreadable_at(struct timed_read *job, off_t off)
 	return got == 0 || (got < 0 && errno != EINTR && errno != ENOMEM && errno != EAGAIN);
 }
 
+static bool
+lacks_magic_at(struct timed_read *job, uint64_t off, uint64_t magic)
+{
+	return pread(job->fd, job->buf, job->bytes, (off_t)off) == (ssize_t)job->bytes && *(uint64_t *)job->buf != magic;
+}
+
+/** While one of these structures is left, a scrub repairs the others. The buffer holds the superblock that was just read. */
+static bool
+is_blank(struct timed_read *job)
+{
+	return *(uint64_t *)job->buf != BIO_SUPER_MAGIC && lacks_magic_at(job, 0, BIO_SUPER_MAGIC) &&
+	       lacks_magic_at(job, job->off, BIO_SUPER_MAGIC) && lacks_magic_at(job, BIO_TABLE_OFF(0), BIO_TABLE_MAGIC) &&
+	       lacks_magic_at(job, BIO_TABLE_OFF(1), BIO_TABLE_MAGIC);
+}
+
 static void *
 patrol_main(void *arg)
 {
 	struct timed_read *job = arg;
 	struct stat        st;
 
+	*(uint64_t *)job->buf = 0;
 	if (is_unreadable_at(job, 0) && is_unreadable_at(job, (off_t)job->off))
 		job->fault = BIO_FAULT_DEAD;
 	else if (fstat(job->fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 0)
 		job->fault = BIO_FAULT_DELETED;
+	else if (is_blank(job))
+		job->fault = BIO_FAULT_BLANK;
 	sem_post(&job->done);
 	timed_read_put(job);
 	return NULL;

@@ -52,6 +52,7 @@ enum drpc_module {
 	X(MGMT_CONT_TARGETS_DESTROY, 245, Mgmt__ContTargetsReq, Mgmt__DaosResp)                    \
 	X(MGMT_CONT_LABEL_MEND, 248, Mgmt__ContLabelMendReq, Mgmt__DaosResp)                       \
 	X(MGMT_CONT_UNLOCK_HISTORY, 290, Mgmt__ContUnlockHistoryReq, Mgmt__DaosResp)               \
+	X(MGMT_POOL_SCRUB, 293, Mgmt__PoolScrubReq, Mgmt__PoolScrubResp)                           \
 	X(MGMT_PROBE, 260, Mgmt__ProbeReq, Mgmt__ProbeResp)                                        \
 	X(MGMT_POOL_SVC_STATE, 270, Mgmt__PoolSvcStateReq, Mgmt__PoolSvcStateResp)                 \
 	X(MGMT_SHARD_HEALTH, 275, Mgmt__ShardHealthReq, Mgmt__ShardHealthResp)                     \

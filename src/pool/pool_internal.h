@@ -156,6 +156,8 @@ MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;
 const char *pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt);
 /* pool_tgt_health.c */
 extern const struct ds_mgmt_drpc_method pool_health_methods[];
+/* pool_drpc_scrub.c */
+extern const struct ds_mgmt_drpc_method pool_scrub_methods[];
 /* pool_tgt_worn.c */
 /** On a target's xstream: it is to be drained. An event says what came of it. */
 MAY_YIELD int pool_shard_worn(struct ds_pool_child *child) MUST_CHECK;

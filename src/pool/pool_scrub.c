@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * One ULT for a shard, from when there is something to do. It mends the blocks that were found damaged, whatever the pool's
- * properties say, and between that it reads all metadata, then all blocks in use, once in scrub_freq seconds:
+ * properties say, and between that it reads the superblocks, all metadata and all blocks in use, once in scrub_freq seconds:
  *
- *     lazy    while no user asks the target for anything, half of the time
  *     timed   evenly over the whole period, at most half of the time, users or not
+ *     lazy    half of the time while the target has no users, and otherwise as timed
+ *
+ * Disks often fail in several places, so a bad block makes all shards on its disk suspect. Each of them then begins a hurried
+ * pass, which takes a tenth of the time while there are users.
  *
  * Before another engine erases a damaged shard, it asks for a pass (pool_scrub_verify()). That pass takes half of the time.
  *
@@ -22,6 +25,7 @@
 #include "pool/pool_internal.h"
 #include "umem/umem.h"
 #include "vos/vos_mend.h"
+#include "vos/vos_probe.h"
 
 #define STEP_BLK_NR  64u
 #define MARK_NS      (60 * NSEC_PER_SEC) /**< so much of a pass is repeated after a restart */
@@ -30,7 +34,15 @@
 #define RETRY_NS_MIN NSEC_PER_SEC
 #define RETRY_NS_MAX (3600 * NSEC_PER_SEC)
 #define NAMED_MAX    10u /**< values that one walk names in the log */
+#define SUSPECT_NS   (3600 * NSEC_PER_SEC) /**< between the end of a hurried pass and the start of the next */
+#define HURRIED_PART 10u
 #define NEVER        UINT64_MAX
+
+enum suspicion {
+	SUSPICION_NONE,
+	SUSPICION_WAITS,   /**< for the next pass */
+	SUSPICION_HURRIES, /**< the present pass */
+};
 
 struct pool_scrub {
 	struct ds_pool_child *child;
@@ -45,6 +57,11 @@ struct pool_scrub {
 	uint64_t          begun_s, marked_ns, step_due_ns, pass_nr, read_nr;
 	uint64_t          begun_epoch, verified_epoch; /**< when this pass began, and the last complete one; 0: before the start */
 	uint64_t          wanted_epoch;                /**< another engine waits for a pass that begins after this */
+	uint64_t          busy_due_ns;                 /**< when the next step is due although there are users */
+	enum suspicion    suspicion;
+	uint64_t          suspect_due_ns; /**< no suspicion begins a pass before this */
+	uint64_t          alerted_nr;     /**< bad blocks of which the other shards have heard */
+	bool              is_new;         /**< the shard has just been created, so its first pass is due after one period */
 	/* mending */
 	uint64_t               mended_ns, retry_ns; /**< when the last walk ended; how long after it the next one is due */
 	uint32_t               failed_nr;           /**< in this walk */
@@ -67,6 +84,8 @@ obj_ops(const struct pool_scrub *s)
 {
 	return pool_module_of(s->child->spc_pool->sp_engine)->obj_ops;
 }
+
+static void rouse(struct pool_scrub *s);
 
 /* ---- mending ---- */
 
@@ -177,15 +196,63 @@ is_verifying(const struct pool_scrub *s)
 	return s->wanted_epoch > s->verified_epoch;
 }
 
+static uint64_t
+ns_until(uint64_t due_ns)
+{
+	uint64_t now = plat_now_ns();
+
+	return due_ns > now ? due_ns - now : 0;
+}
+
+/** A slow pass may have read the bad part of the disk days ago, so it starts again. */
+static void
+suspect(struct pool_scrub *s)
+{
+	if (s->mode == DAOS_SCRUB_MODE_OFF || s->suspicion != SUSPICION_NONE || is_verifying(s))
+		return;
+	s->suspicion = SUSPICION_WAITS;
+	s->step_due_ns = 0;
+	rouse(s);
+}
+
+static int
+suspect_on(void *arg, uint32_t tgt)
+{
+	struct pool_tls   *tls = dss_module_tls(&pool_module_key);
+	struct pool_child *child;
+
+	d_list_for_each(child, &tls->children, pub.spc_link)
+		if (vos_pool_shares_disk(child->pub.spc_vos, arg))
+			suspect(child->scrub);
+	return 0;
+}
+
+/** Tells the shards on this disk of new bad blocks, this shard included. */
+MAY_YIELD static void
+alert_disk(struct pool_scrub *s)
+{
+	struct vos_damage_stat stat;
+
+	vos_pool_damage(s->child->spc_vos, &stat);
+	if (stat.found_nr != s->alerted_nr && !mend_stop(s) &&
+	    dss_tgt_collective(s->child->spc_pool->sp_engine, suspect_on, s->child->spc_vos) == 0)
+		s->alerted_nr = stat.found_nr;
+}
+
 /** Begin a pass if it is time; else returns in how many nanoseconds it is. A clock that was set back delays none. */
 static uint64_t
 pass_begin(struct pool_scrub *s)
 {
-	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC;
+	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC, wait_ns = 0;
 
-	D_ASSERT(is_verifying(s) || (!s->running && s->at.blk_off == 0));
 	if (!is_verifying(s) && s->begun_s != 0 && now_s >= s->begun_s && now_s - s->begun_s < s->freq_s)
-		return (s->freq_s - (now_s - s->begun_s)) * NSEC_PER_SEC;
+		wait_ns = (s->freq_s - (now_s - s->begun_s)) * NSEC_PER_SEC;
+	if (s->suspicion == SUSPICION_WAITS)
+		wait_ns = MIN_OF(wait_ns, ns_until(s->suspect_due_ns));
+	if (wait_ns > 0)
+		return wait_ns;
+	if (s->suspicion == SUSPICION_WAITS)
+		s->suspicion = SUSPICION_HURRIES;
 	s->meta = (struct umem_scrub){0};
 	s->at = (struct vos_scrub){0};
 	s->begun_s = now_s;
@@ -194,36 +261,80 @@ pass_begin(struct pool_scrub *s)
 	return 0;
 }
 
+static bool
+has_users(const struct pool_scrub *s)
+{
+	return obj_ops(s) != NULL && obj_ops(s)->has_users();
+}
+
+MAY_YIELD static int
+mark_store(struct pool_scrub *s)
+{
+	s->marked_ns = plat_now_ns();
+	return vos_pool_set_scrub_mark(s->child->spc_vos, (struct vos_scrub_mark){s->begun_s, s->at.blk_off});
+}
+
+/** Whoever waits for the pass wants to know what remains after the repairs. */
+MAY_YIELD static void
+pass_end(struct pool_scrub *s)
+{
+	if (mend_due_ns(s) != NEVER)
+		mend(s);
+	alert_disk(s);
+	if (s->suspicion == SUSPICION_HURRIES) {
+		s->suspicion = SUSPICION_NONE;
+		s->suspect_due_ns = plat_now_ns() + SUSPECT_NS;
+	}
+	s->running = false;
+	s->pass_nr++;
+	if (!mend_stop(s))
+		s->verified_epoch = s->begun_epoch;
+}
+
+MAY_YIELD static int
+read_some(struct pool_scrub *s)
+{
+	struct vos_pool *vos = s->child->spc_vos;
+	uint64_t         before = s->at.checked_nr;
+	int              rc = s->meta.ended || s->meta.page > 0 ? 0 : vos_pool_scrub_disks(vos);
+
+	if (rc == 0 && !s->meta.ended)
+		rc = vos_pool_scrub_meta(vos, &s->meta, (uint64_t)STEP_BLK_NR * BIO_BLOCK_BYTES);
+	if (rc != 0 || !s->meta.ended) /* A mark without a block would say that the pass has ended. */
+		return rc;
+	rc = vos_pool_scrub(vos, &s->at, STEP_BLK_NR);
+	s->read_nr += s->at.checked_nr - before;
+	if (rc == 0 && s->at.ended)
+		pass_end(s);
+	return rc == 0 && (s->at.ended || plat_now_ns() - s->marked_ns >= MARK_NS) ? mark_store(s) : rc;
+}
+
 /** Returns the pause before the next one. */
 MAY_YIELD static uint64_t
 step(struct pool_scrub *s)
 {
-	uint64_t begun_ns = plat_now_ns(), before = s->at.checked_nr, took_ns, share_ns;
-	int      rc;
+	uint64_t begun_ns = plat_now_ns(), took_ns, share_ns;
+	bool     uses_idle_time = s->mode == DAOS_SCRUB_MODE_LAZY || s->suspicion == SUSPICION_HURRIES;
 
-	if (!s->running || s->begun_epoch < s->wanted_epoch)
-		return pass_begin(s);
-	if (!is_verifying(s) && s->mode == DAOS_SCRUB_MODE_LAZY && obj_ops(s) != NULL && obj_ops(s)->has_users())
-		return BUSY_NS;
-	rc = s->meta.ended ? 0 : vos_pool_scrub_meta(s->child->spc_vos, &s->meta, (uint64_t)STEP_BLK_NR * BIO_BLOCK_BYTES);
-	if (rc == 0 && s->meta.ended)
-		rc = vos_pool_scrub(s->child->spc_vos, &s->at, STEP_BLK_NR);
-	s->read_nr += s->at.checked_nr - before;
-	s->running = !s->at.ended;
-	s->pass_nr += s->at.ended;
-	if (rc == 0 && s->at.ended)
-		s->verified_epoch = s->begun_epoch;
-	if (rc == 0 && (s->at.ended || begun_ns - s->marked_ns >= MARK_NS)) {
-		s->marked_ns = begun_ns;
-		rc = vos_pool_set_scrub_mark(s->child->spc_vos, (struct vos_scrub_mark){s->begun_s, s->at.blk_off});
+	if (s->is_new) {
+		s->is_new = false;
+		s->begun_s = plat_realtime_ns() / NSEC_PER_SEC;
+		return mark_store(s) == 0 ? 0 : FAILED_NS;
 	}
-	if (rc != 0)
+	if (!s->running || s->begun_epoch < s->wanted_epoch || (s->suspicion == SUSPICION_WAITS && begun_ns >= s->suspect_due_ns)) {
+		s->busy_due_ns = 0;
+		return pass_begin(s);
+	}
+	if (!is_verifying(s) && uses_idle_time && begun_ns < s->busy_due_ns && has_users(s))
+		return MIN_OF(s->busy_due_ns - begun_ns, BUSY_NS);
+	if (read_some(s) != 0)
 		return FAILED_NS; /* the device, or the log, has said why */
 	took_ns = plat_now_ns() - begun_ns;
-	if (s->mode == DAOS_SCRUB_MODE_LAZY || is_verifying(s) || s->at.ended)
-		return took_ns;
 	share_ns = s->freq_s * NSEC_PER_SEC / (used_bytes(s, true) / BIO_BLOCK_BYTES / STEP_BLK_NR + 1);
-	return MAX_OF(share_ns, 2 * took_ns) - took_ns;
+	if (s->suspicion == SUSPICION_HURRIES)
+		share_ns = MIN_OF(share_ns, HURRIED_PART * took_ns);
+	s->busy_due_ns = begun_ns + MAX_OF(share_ns, 2 * took_ns);
+	return uses_idle_time || is_verifying(s) || !s->running ? took_ns : ns_until(s->busy_due_ns);
 }
 
 /* ---- the ULT ---- */
@@ -244,9 +355,12 @@ scrub_main(void *arg)
 			s->lost_told = pool_shard_lost_page(s->child) == 0; /* else the next loss does */
 		} else if (mend_ns <= now) {
 			mend(s);
+			alert_disk(s);
 		} else if (step_ns <= now) {
+			s->step_due_ns = NEVER;
 			step_ns = step(s);
-			s->step_due_ns = plat_now_ns() + step_ns;
+			step_ns += plat_now_ns();
+			s->step_due_ns = MIN_OF(s->step_due_ns, step_ns); /* A request may have come meanwhile. */
 			ult_yield();
 		} else {
 			ult_eventual_reset(&s->wake);
@@ -257,15 +371,22 @@ scrub_main(void *arg)
 
 /** Without memory for the ULT, the next reason starts it. */
 static void
+rouse(struct pool_scrub *s)
+{
+	if (!ult_eventual_is_set(&s->wake))
+		ult_eventual_set(&s->wake, 0);
+	if (s->ult == NULL && !s->stopping && ult_create(NULL, ULT_POOL_GENERIC, scrub_main, s, 0, &s->ult) != 0)
+		s->ult = NULL;
+}
+
+/** There is a new reason to try the repairs. */
+static void
 wake(void *arg)
 {
 	struct pool_scrub *s = arg;
 
 	s->retry_ns = RETRY_NS_MIN;
-	if (!ult_eventual_is_set(&s->wake))
-		ult_eventual_set(&s->wake, 0);
-	if (s->ult == NULL && !s->stopping && ult_create(NULL, ULT_POOL_GENERIC, scrub_main, s, 0, &s->ult) != 0)
-		s->ult = NULL;
+	rouse(s);
 }
 
 static void
@@ -287,6 +408,8 @@ pool_scrub_open(struct ds_pool_child *child)
 		return -DER_NOMEM;
 	*s = (struct pool_scrub){.child = child, .at.blk_off = mark.blk_off, .running = mark.blk_off != 0, .begun_s = mark.begun_s};
 	s->meta.ended = s->running;
+	s->is_new = child->spc_pool->sp_creating;
+	s->retry_ns = RETRY_NS_MIN;
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
 	vos_pool_set_damage_fn(child->spc_vos, wake, s);
@@ -314,7 +437,8 @@ pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop)
 	uint64_t           freq_s = MAX_OF(prop_list_num(prop, DAOS_PROP_PO_SCRUB_FREQ, s->freq_s), 1);
 
 	if (mode != s->mode || freq_s != s->freq_s)
-		s->step_due_ns = 0;
+		s->step_due_ns = s->busy_due_ns = 0;
+	s->is_new &= mode != DAOS_SCRUB_MODE_OFF;
 	s->mode = mode;
 	s->freq_s = freq_s;
 	s->thresh = prop_list_num(prop, DAOS_PROP_PO_SCRUB_THRESH, s->thresh);
@@ -333,7 +457,7 @@ pool_scrub_verify(struct ds_pool_child *child, uint64_t since)
 	if (s->verified_epoch < since) {
 		s->wanted_epoch = MAX_OF(s->wanted_epoch, since);
 		s->step_due_ns = 0;
-		wake(s);
+		rouse(s);
 		return POOL_VERIFIED_NOT_YET;
 	}
 	vos_pool_damage(child->spc_vos, &stat);
@@ -354,6 +478,7 @@ pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SC
 	ret_counts[POOL_SCRUB_MENDED] = stat.mended_nr;
 	ret_counts[POOL_SCRUB_LEFT] = stat.left_nr;
 	ret_counts[POOL_SCRUB_RUNNING] = running;
+	ret_counts[POOL_SCRUB_ASKED] = is_verifying(s);
 	ret_counts[POOL_SCRUB_TODO] = running ? used_bytes(s, false) : 0;
 	ret_counts[POOL_SCRUB_DONE] = MIN_OF(s->at.checked_nr * BIO_BLOCK_BYTES, ret_counts[POOL_SCRUB_TODO]);
 }

@@ -14,6 +14,7 @@ enum pool_scrub_count {
 	POOL_SCRUB_RUNNING, /**< 1: a pass is under way */
 	POOL_SCRUB_DONE,    /**< bytes that it has read */
 	POOL_SCRUB_TODO,    /**< bytes in use, while it is */
+	POOL_SCRUB_ASKED,   /**< 1: a pass that pool_scrub_verify() has asked for has not ended */
 	POOL_SCRUB_COUNT_NR
 };
 

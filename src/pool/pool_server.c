@@ -134,6 +134,8 @@ pool_init(struct engine *eng)
 	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_health_methods);
 	if (rc == 0)
+		rc = ds_mgmt_drpc_register(eng, pool_scrub_methods);
+	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_grow_methods);
 	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_recover_methods);

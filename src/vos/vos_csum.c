@@ -95,12 +95,13 @@ csums_compare(struct vos_pool *pool, uint64_t blk_off, const void *buf, const ui
 		if (LIKELY(csums[i] == crc))
 			continue;
 		rc = -DER_CSUM;
+		if (csums[i] != ~crc && !vos_damage_has(pool, blk_off + i))
+			bio_blob_note_csum_err(pool->data);
 		vos_damage_note(pool, blk_off + i, csums[i] != ~crc);
 		if (csums[i] == ~crc || said)
 			continue;
 		said = true;
 		pool->csum_err_nr++;
-		bio_blob_note_csum_err(pool->data);
 		D_ERROR("%s: block %lu does not match its checksum: the device returned other bytes than were "
 			"written; replace it if this repeats\n",
 			bio_blob_name(pool->data), (unsigned long)(blk_off + i));

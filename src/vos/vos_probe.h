@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** A trial of a shard's disks, for `dmg status`. */
+/** Checks of a shard's disks, for `dmg status` and for the scrubber. */
 #pragma once
 
 #include "vos/vos.h"
@@ -9,3 +9,7 @@
  * It allocates no space, so it works in a full pool. Errors: those of a commit and of a read | DF_INVAL the header is damaged
  */
 MAY_YIELD int vos_pool_probe(struct vos_pool *pool) MUST_CHECK;
+/** Runs bio_dev_scrub() on each disk of the shard that is not faulty. Errors: NOMEM | IO */
+MAY_YIELD int vos_pool_scrub_disks(struct vos_pool *pool) MUST_CHECK;
+/** Does @pool store anything on the disk that has the data blocks of @other? @other may belong to another xstream. */
+bool vos_pool_shares_disk(const struct vos_pool *pool, const struct vos_pool *other);

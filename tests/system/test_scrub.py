@@ -49,7 +49,7 @@ def damage(c):
 def thousand_bits(*cont_options):
     with cluster.Cluster(engines=2, targets=1, disk='512MiB') as c:
         c.up()
-        c.pool('tank', '400MB', '--properties=rd_fac:1')
+        c.pool('tank', '400MB', '--properties=rd_fac:1,scrub:off')
         c.cont('tank', 'home', *cont_options)
         path = c.mount('tank', 'home', '--disable-caching') / 'file'
         data = write_file(path, 2048)
@@ -88,7 +88,7 @@ def test_a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
 
     with cluster.Cluster(engines=3, targets=1, disk='512MiB') as c:
         c.up()
-        c.pool('tank', '300MB', '--properties=rd_fac:1')
+        c.pool('tank', '300MB', '--properties=rd_fac:1,scrub:off')
         c.cont()
         path = c.mount('tank', 'home', '--disable-caching') / 'file'
         data = write_file(path, 2048)
@@ -213,7 +213,7 @@ def test_a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
     with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
         files, mnt = beyond_the_cache(c, '--properties=rd_fac:1')
         assert {name: (mnt / name).read_bytes() for name in files} == files
-        c.dmg('pool', 'set-prop', 'tank', 'scrub:lazy', check=True)
+        c.dmg('pool', 'scrub', 'tank', check=True)
         wait_until('its shard is emptied', lambda: 'being rebuilt from replicas' in c.dmg('system', 'events').out)
         wait_until('all serve', lambda: all_serve(c, 2))
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)

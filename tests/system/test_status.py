@@ -189,9 +189,7 @@ def test_the_check_itself_finds_a_dead_disk_of_an_idle_pool(bad_disk):
         c.up()
         with c.first_disk_behind(bad_disk, 0) as switch:
             c.pool('tank', '200MB')
-            for mode in 'lazy', 'off':
-                c.dmg('pool', 'set-prop', 'tank', f'scrub:{mode}', check=True)
-                assert wait_healthy(c)['pools'][0]['scrubs'] == (mode != 'off')
+            assert wait_healthy(c)['pools'][0]['scrubs']
             assert not c.daos('-j', 'cont', 'list', 'tank', check=True).json['response']
             switch('fail').touch()
             assert 'a write failed' in c.dmg('status').out

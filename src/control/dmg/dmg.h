@@ -78,6 +78,10 @@ int dmg_put_props(struct cli *cli, const char *text, json_t *request, const char
 extern const struct cli_opt dmg_pool_grow_opts[];
 int dmg_pool_run_grow(struct cli *cli);
 
+/* dmg_pool_scrub.c */
+extern const struct cli_opt dmg_pool_scrub_opts[];
+int dmg_pool_run_scrub(struct cli *cli);
+
 /* dmg_pool_loss.c */
 extern const struct cli_opt dmg_pool_accept_loss_opts[];
 int                         dmg_pool_run_accept_loss(struct cli *cli);

@@ -592,6 +592,8 @@ const struct cli_cmd dmg_pool_cmds[] = {
 	{"extend", NULL, "Add ranks to a pool and rebalance its data", "<pool>", 1, 1, ranks_opts, .run = run_ranks,
 	 .data = (uintptr_t) "pool/extend"},
 	{"rebuild", NULL, "Start or stop rebuilds", .subs = rebuild_cmds},
+	{"scrub", NULL, "Verify all stored data now, and repair it", "<pool>", 1, 1, dmg_pool_scrub_opts,
+	 .run = dmg_pool_run_scrub},
 	{"accept-loss", NULL, "Let a pool continue without the data that it has lost", "<pool>", 1, 1, dmg_pool_accept_loss_opts,
 	 .run = dmg_pool_run_accept_loss},
 	{"recover-service", NULL, "Recover a pool service that has lost its quorum, from one surviving copy", "<pool>", 1, 1,

@@ -330,6 +330,7 @@ static const struct method {
 	{"pool/room", CALLER_ADMIN, true, method_pool_size_and_room},
 	{"pool/rebuild-start", CALLER_ADMIN, true, method_pool_rebuild_start},
 	{"pool/rebuild-stop", CALLER_ADMIN, true, method_pool_rebuild_stop},
+	{"pool/scrub", CALLER_ADMIN, true, method_pool_scrub},
 	{"pool/accept-loss", CALLER_ADMIN, true, method_pool_accept_loss},
 	{"pool/evict", CALLER_ADMIN, true, method_pool_evict},
 	{"pool/close-handles", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_pool_close_handles},

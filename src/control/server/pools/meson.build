@@ -12,6 +12,7 @@ server_sources += files(
   'server_pool_prop.c',
   'server_pool_query.c',
   'server_pool_room.c',
+  'server_pool_scrub.c',
   'server_pool_service.c',
   'server_pool_targets.c',
   'server_survival.c',

@@ -7,4 +7,5 @@ server_sources += files(
   'status_ports.c',
   'status_risk.c',
   'status_rules.c',
+  'status_scrub.c',
 )

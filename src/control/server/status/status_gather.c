@@ -262,6 +262,7 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 							      .serial = db_str(disk, "serial"),
 							      .fault = (enum bio_fault)db_int(disk, "fault"),
 							      .cause = db_str(disk, "cause"),
+							      .corrupt_nr = db_int(disk, "corrupt"),
 							      .is_slow = is_set(disk, "slow"),
 							      .free_bytes = db_int(disk, "free_bytes")};
 }

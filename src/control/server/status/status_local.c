@@ -87,6 +87,7 @@ disks_json(struct server_engine *eng)
 						       dev->slow, "free_bytes", (json_int_t)dev->free_bytes));
 		json_object_update_new(json_array_get(disks, i),
 				       json_pack("{s:s, s:s}", "class", dev->class_name, "state", dev->faulty ? "faulty" : "ok"));
+		json_object_set_new(json_array_get(disks, i), "corrupt", json_integer((json_int_t)dev->csum_errors));
 	}
 	server_disks_identify(eng, disks);
 	mgmt__storage_query_resp__free_unpacked(resp, NULL);

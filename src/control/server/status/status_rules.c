@@ -374,6 +374,7 @@ check_disk(struct verdict *v, const struct status_disk *disk)
 			   "If it stays slow under a light load, run `dmg -l %s storage replace disk NEW_DISK --old %s --force`.",
 			   addr, disk->uuid);
 	}
+	status_check_corruption(v, disk);
 	if (disk->fault == BIO_FAULT_NONE)
 		return;
 	add_problem(v, CRITICAL, disk->fault == BIO_FAULT_HUNG ? "disk_hung" : "disk_faulty",
@@ -387,7 +388,8 @@ check_disk(struct verdict *v, const struct status_disk *disk)
 		add_advice(v, "First reset the disk or pull it, so that the kernel ends its requests.");
 	add_advice(v, "If the disk is broken, insert a blank one, and run `dmg -l %s storage replace disk NEW_DISK --old %s`.",
 		   addr, disk->uuid);
-	add_advice(v, "Only if the same disk works again, run " RESTART_RANK ".", eng->rank, eng->rank);
+	if (disk->fault != BIO_FAULT_BLANK && disk->fault != BIO_FAULT_DELETED)
+		add_advice(v, "Only if the same disk works again, run " RESTART_RANK ".", eng->rank, eng->rank);
 }
 
 /* ---- pools ---- */
@@ -550,6 +552,7 @@ check_pool(struct verdict *v, const struct status_pool *pool)
 		check_data(v, pool);
 		check_space(v, pool);
 		check_service_space(v, pool);
+		status_check_scrubbing(v, pool);
 	} else if (pool->reply != STATUS_SKIPPED) {
 		add_problem(v, CRITICAL, "pool_unresponsive", json_string(pool->label), "Pool %s does not respond (%s).",
 			    pool->label, pool->error);

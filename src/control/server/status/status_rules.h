@@ -76,6 +76,7 @@ struct status_disk {
 	const char                 *cause; /**< the fault in words */
 	bool                        is_slow;
 	uint64_t                    free_bytes; /**< that no pool has reserved */
+	uint64_t                    corrupt_nr; /**< blocks, since its engine started */
 };
 
 /** A path through the fabric that does not work. */

@@ -20,6 +20,10 @@ void add_problem(struct verdict *v, enum severity severity, const char *id, json
 void add_advice(struct verdict *v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 bool engine_serves(const struct status_facts *f, const struct status_engine *eng);
 
+/* ---- status_scrub.c ---- */
+void status_check_corruption(struct verdict *v, const struct status_disk *disk);
+void status_check_scrubbing(struct verdict *v, const struct status_pool *pool);
+
 /* ---- status_risk.c ---- */
 /** Reports a pool that works, but survives less than it should. */
 void status_check_risk(struct verdict *v, const struct status_pool *pool);

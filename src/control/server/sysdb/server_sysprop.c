@@ -69,20 +69,22 @@ static const struct {
 } sys_props[] = {
 	{"daos_version", D_VERSION, true}, /* of the API, and not of the release */
 	{"daos_system", NULL, true},
-	{"pool_scrub_mode", "off", false, "scrub"},
+	{"pool_scrub_mode", "lazy", false, "scrub"},
 	{"pool_scrub_thresh", "0", false, "scrub_thresh"},
 	{"self_heal", SERVER_HEAL_DEFAULT, false},
 };
 
 /** What @props, of the system, mean for pools: {"properties": [{"name", "value"}]}. */
 static json_t *
-pool_props_of(const json_t *props)
+pool_props_of(const json_t *props, bool with_defaults)
 {
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < ARRAY_NR(sys_props); i++) {
 		const char *value = json_string_value(json_object_get(props, sys_props[i].name));
 
+		if (value == NULL && with_defaults)
+			value = sys_props[i].deflt;
 		if (sys_props[i].of_pools != NULL && value != NULL)
 			json_array_append_new(list, json_pack("{s:s, s:s}", "name", sys_props[i].of_pools, "value", value));
 	}
@@ -95,7 +97,7 @@ server_pool_defaults(struct server *srv)
 	json_t *defaults;
 
 	pthread_mutex_lock(&srv->lock);
-	defaults = pool_props_of(srv->db->now->props);
+	defaults = pool_props_of(srv->db->now->props, true);
 	pthread_mutex_unlock(&srv->lock);
 	return defaults;
 }
@@ -221,7 +223,7 @@ store_values(struct ms_db *draft, void *req, struct answer *a)
 int
 method_system_set(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *props = json_object_get(req, "properties"), *of_pools = pool_props_of(props);
+	json_t *props = json_object_get(req, "properties"), *of_pools = pool_props_of(props, false);
 	int     rc = check_props(props, of_pools, a);
 
 	if (rc == 0)
