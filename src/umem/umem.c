@@ -173,7 +173,8 @@ umem_stat(const struct umem *u, struct umem_stat *stat)
 	stat->log_used_bytes = log_used_bytes(u->log);
 	stat->log_write_nr   = u->log->write_nr;
 	stat->log_written_bytes = u->log->written_bytes;
-	stat->checkpoint_nr  = u->ckpt->checkpoint_nr;
+	stat->repaired_nr = u->table->repaired_nr;
+	stat->checkpoint_nr = u->ckpt->checkpoint_nr;
 	stat->replay_rate    = u->replay_rate;
 	stat->replay_bytes   = MIN_OF(u->log->threshold_bytes, u->log->ring_bytes / 100 * u->log->threshold_pct);
 }

@@ -202,12 +202,12 @@ void umem_set_checkpoint(struct umem *u, uint32_t interval_s, uint32_t log_pct);
 
 /** Zeroed: at the beginning. */
 struct umem_scrub {
-	uint32_t page; /**< the next one */
+	uint32_t phase, at; /**< umem_scrub.c */
 	bool     ended;
 	uint64_t checked_bytes;
-	uint64_t bad_nr; /**< pages that are not what was written: those in memory are written anew, the others are lost */
+	uint64_t bad_nr; /**< pages that are not what was written: they are written anew if memory or parity has them */
 };
-/** Read some more pages, about @bytes, from the meta blob and compare their checksums. NOMEM, IO */
+/** Verifies and repairs about @bytes more of the meta blob. NOMEM, IO */
 MAY_YIELD int umem_scrub(struct umem *u, struct umem_scrub *scrub, uint64_t bytes) MUST_CHECK;
 
 /** Free bytes of the heap, and whether @bytes are free in one piece. Cheap. */
@@ -220,6 +220,7 @@ struct umem_stat {
 	uint64_t heap_bytes, used_bytes, free_bytes, largest_free_bytes;
 	uint64_t log_bytes, log_used_bytes, tx_nr, log_write_nr, log_written_bytes, checkpoint_nr, replayed_tx_nr;
 	uint64_t replay_rate; /**< bytes of log a second, as the last replay was, or supposed */
+	uint64_t repaired_nr; /**< damaged pages and blocks that the heap has restored by itself */
 	uint64_t replay_bytes; /**< of log that start a checkpoint */
 };
 void umem_stat(const struct umem *u, struct umem_stat *stat);

@@ -26,7 +26,7 @@
 #include "umem/umem_log.h"
 #include "umem/umem_page.h"
 
-#define ROUND_MAX  256U
+#define ROUND_MAX  META_STRIPE_SLOTS
 #define COPY_BYTES (256U << 10) /**< between two yields */
 
 /* ---- a round ---- */
@@ -56,7 +56,7 @@ round_add(struct umem_ckpt *ck, struct round *r, uint32_t page)
 	pg->states[page] |= PAGE_WRITING;
 	memcpy(image, page_ptr(pg, page), page_bytes(pg));
 	r->pages[r->nr] = page;
-	r->places[r->nr++] = (struct table_place){table_slot_take(ck->u->table) + 1, d_crc32c(0, image, page_bytes(pg))};
+	r->places[r->nr++] = (struct table_place){stripes_take(ck->stripes) + 1, d_crc32c(0, image, page_bytes(pg))};
 }
 
 /** Slots that are neighbours in one write. */
@@ -98,8 +98,6 @@ round_run(struct umem_ckpt *ck, const uint32_t *pages, uint32_t nr)
 	int          rc = u->err;
 
 	D_ASSERT(nr <= round_max(ck));
-	if (rc == 0 && u->table->slot_nr - u->table->taken_nr < nr)
-		rc = table_commit(u->table);
 	if (rc != 0)
 		return rc;
 	for (uint32_t i = 0; i < nr; i++) {
@@ -115,10 +113,12 @@ round_run(struct umem_ckpt *ck, const uint32_t *pages, uint32_t nr)
 	D_CHECK_INVARIANTS(ckpt_check_invariants(ck, &r));
 	for (uint32_t i = 0; i < r.nr; i++) {
 		u->pages->states[r.pages[i]] &= ~PAGE_WRITING;
-		if (rc == 0)
-			table_set(u->table, r.pages[i], r.places[i]);
-		else
+		if (rc != 0) {
 			ckpt_dirty(ck, (uint64_t)r.pages[i] << ck->shift, 1);
+			continue;
+		}
+		stripes_written(ck->stripes, r.places[i], u->table->buf + ((size_t)i << ck->shift));
+		table_set(u->table, r.pages[i], r.places[i]);
 	}
 	u->pages->cache->stat.write_nr += r.nr;
 	return rc;
@@ -127,11 +127,17 @@ round_run(struct umem_ckpt *ck, const uint32_t *pages, uint32_t nr)
 MAY_YIELD int
 ckpt_write(struct umem_ckpt *ck, const uint32_t *pages, uint32_t nr)
 {
-	int rc = 0;
+	int rc = 0, parity_rc;
 
 	ult_mutex_lock(&ck->write_lock);
-	for (uint32_t i = 0; rc == 0 && i < nr; i += round_max(ck))
-		rc = round_run(ck, pages + i, MIN_OF(nr - i, round_max(ck)));
+	for (uint32_t i = 0, room = 0; rc == 0 && i < nr; i += room) {
+		rc = ck->u->err != 0 ? ck->u->err : stripes_make_room(ck->stripes, &room);
+		room = MIN_OF(room, round_max(ck));
+		if (rc == 0)
+			rc = round_run(ck, pages + i, MIN_OF(nr - i, room));
+	}
+	parity_rc = stripes_wait(ck->stripes);
+	rc = rc != 0 ? rc : parity_rc;
 	if (rc != 0)
 		umem_fail(ck->u, rc, "writing pages", ck->u->table->blob);
 	ult_mutex_unlock(&ck->write_lock);
@@ -153,7 +159,7 @@ ckpt_write_dirty(struct umem_ckpt *ck)
 	}
 	ult_mutex_lock(&ck->write_lock); /* the cache's round has ended then */
 	if (rc == 0)
-		rc = ck->u->err != 0 ? ck->u->err : table_commit(ck->u->table);
+		rc = ck->u->err != 0 ? ck->u->err : stripes_commit(ck->stripes);
 	if (rc != 0)
 		umem_fail(ck->u, rc, "a checkpoint", ck->u->table->blob);
 	ult_mutex_unlock(&ck->write_lock);
@@ -263,8 +269,8 @@ ckpt_create(struct umem *u, struct umem_ckpt **ret_ckpt)
 	if (ck == NULL)
 		return -DER_NOMEM;
 	ck->dirty = calloc(u->table->page_nr / 64 + 1, sizeof(*ck->dirty));
-	if (ck->dirty == NULL) {
-		free(ck);
+	if (ck->dirty == NULL || stripes_create(u->table, &ck->stripes) != 0) {
+		ckpt_destroy(ck);
 		return -DER_NOMEM;
 	}
 	ck->u = u;
@@ -282,6 +288,7 @@ ckpt_destroy(struct umem_ckpt *ck)
 	if (ck == NULL)
 		return;
 	D_ASSERT(ck->ult == NULL);
+	stripes_destroy(ck->stripes);
 	free(ck->dirty);
 	free(ck);
 }

@@ -4,11 +4,12 @@
 
 #include "ult/ult.h"
 #include "umem/umem_int.h"
-#include "umem/umem_table.h"
+#include "umem/umem_stripe.h"
 
 struct umem_ckpt {
 	struct umem        *u;
-	uint32_t            shift; /**< of a page's bytes */
+	struct umem_stripes *stripes;
+	uint32_t             shift; /**< of a page's bytes */
 	uint64_t           *dirty; /**< bit a page: changed since it was last copied */
 	uint64_t            dirty_nr;
 	uint64_t            done_seq;

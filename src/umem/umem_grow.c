@@ -12,13 +12,23 @@
 #include "bio/bio_group.h"
 #include "platform/platform.h"
 #include "umem/umem_int.h"
-#include "umem/umem_table.h"
+#include "umem/umem_stripe.h"
 
 struct heap_copy {
 	struct umem_table *from, *to;
-	uint32_t           page_bytes;
+	struct umem_stripes *from_stripes, *to_stripes;
+	uint32_t             page_bytes;
 	uint32_t           slot_nr; /**< slots of `to` that are written; they are filled in order */
 };
+
+/** Verifies the @image of a page, which was read with the result @rc. Parity restores a damaged one. */
+static int
+image_verify(const struct heap_copy *copy, struct table_place place, uint8_t *image, int rc)
+{
+	if (rc == 0 && d_crc32c(0, image, copy->page_bytes) == place.crc)
+		return 0;
+	return rc == 0 || rc == -DER_IO ? stripes_restore(copy->from_stripes, place, image) : rc;
+}
 
 /** Reads the pages of the range, which is page aligned, and verifies them. */
 MAY_YIELD static int
@@ -34,8 +44,7 @@ read_range(struct heap_copy *copy, uint64_t off, uint64_t bytes, uint8_t *buf)
 			continue;
 		rc = bio_readv(copy->from->blob, table_slot_off(copy->from, place.slot1 - 1),
 			       &(struct iovec){buf + done, copy->page_bytes}, 1);
-		if (rc == 0 && d_crc32c(0, buf + done, copy->page_bytes) != place.crc)
-			rc = -DER_CSUM;
+		rc = image_verify(copy, place, buf + done, rc);
 	}
 	return rc;
 }
@@ -89,7 +98,7 @@ copy_chunk_table(struct heap_copy *copy)
 }
 
 /**
- * Copies the next pages from *@page on that have a slot. A page that fails its checksum fails the copy: the read may be at fault.
+ * Copies the next pages from *@page on that have a slot. A lost page fails the copy: the read may be at fault.
  */
 MAY_YIELD static int
 copy_some_pages(struct heap_copy *copy, uint32_t *page)
@@ -110,10 +119,10 @@ copy_some_pages(struct heap_copy *copy, uint32_t *page)
 	}
 	D_ASSERT(copy->slot_nr <= to->page_nr); /* these slots are contiguous */
 	rc = bio_group_wait(&group);
-	for (const struct table_place *place = to->places + first_page; place < to->places + *page && rc == 0; place++)
-		if (place->slot1 != 0 && d_crc32c(0, to->buf + (size_t)(place->slot1 - 1 - first_slot) * copy->page_bytes,
-						  copy->page_bytes) != place->crc)
-			rc = -DER_CSUM;
+	for (uint32_t at = first_page; at < *page && rc == 0; at++)
+		if (from->places[at].slot1 != 0)
+			rc = image_verify(copy, from->places[at],
+					  to->buf + (size_t)(to->places[at].slot1 - 1 - first_slot) * copy->page_bytes, 0);
 	return rc != 0 || bytes == 0 ? rc
 				     : bio_writev(to->blob, table_slot_off(to, first_slot), &(struct iovec){to->buf, bytes}, 1);
 }
@@ -129,6 +138,10 @@ copy_heap(struct heap_copy *copy)
 		rc = copy_chunk_table(copy);
 	for (uint32_t page = 1; page < copy->from->page_nr && rc == 0;)
 		rc = copy_some_pages(copy, &page);
+	for (uint32_t slot = 0; slot < copy->slot_nr; slot++)
+		table_slot_take(copy->to, slot);
+	for (uint32_t slot = 0; slot < copy->slot_nr && rc == 0; slot += META_STRIPE_SLOTS)
+		rc = stripes_renew(copy->to_stripes, slot / META_STRIPE_SLOTS);
 	if (rc == 0)
 		rc = table_format(copy->to);
 	return rc != 0 ? rc : table_hdr_write(copy->to);
@@ -170,10 +183,16 @@ umem_copy_larger(const struct umem_attr *attr, const unsigned char uuid[16], str
 		rc = umem_check_bytes(hdr.heap_bytes, uuid, attr->cache != NULL && hdr.page_bytes >= plat_page_bytes());
 	if (rc == 0)
 		rc = table_create(NULL, to, &hdr, &copy.to);
+	if (rc == 0)
+		rc = stripes_create(copy.from, &copy.from_stripes);
+	if (rc == 0)
+		rc = stripes_create(copy.to, &copy.to_stripes);
 	if (rc == 0) {
 		copy.page_bytes = hdr.page_bytes;
 		rc = copy_heap(&copy);
 	}
+	stripes_destroy(copy.from_stripes);
+	stripes_destroy(copy.to_stripes);
 	table_destroy(copy.from);
 	table_destroy(copy.to);
 	return rc;

@@ -64,7 +64,7 @@ table_hdr_init(struct meta_hdr_df *hdr, uint64_t heap_bytes, const unsigned char
 static bool
 chunk_table_fits(const struct meta_hdr_df *hdr)
 {
-	if (hdr->version != META_VERSION_GROWN)
+	if (hdr->version < META_VERSION_GROWN || (hdr->version == META_VERSION_MIRRORED && hdr->chunk_tab_off == 0))
 		return hdr->chunk_tab_off == 0 && hdr->fixed_chunk_nr == 0;
 	return hdr->chunk_tab_off % UMEM_CHUNK_BYTES == 0 && hdr->fixed_chunk_nr > 0 &&
 	       hdr->fixed_chunk_nr <= hdr->chunk_tab_off / UMEM_CHUNK_BYTES &&
@@ -74,7 +74,7 @@ chunk_table_fits(const struct meta_hdr_df *hdr)
 int
 table_hdr_grow(struct meta_hdr_df *hdr, uint64_t blob_bytes)
 {
-	if (hdr->version != META_VERSION_GROWN)
+	if (hdr->chunk_tab_off == 0)
 		hdr->fixed_chunk_nr = heap_fixed_chunk_nr(hdr->heap_bytes);
 	hdr->version = META_VERSION_GROWN;
 	hdr->chunk_tab_off = hdr->heap_bytes;
@@ -96,7 +96,7 @@ hdr_crc(const struct meta_hdr_df *hdr)
 static bool
 version_is_read(uint32_t version)
 {
-	return version >= META_VERSION_RELEASED && version <= META_VERSION_GROWN;
+	return version >= META_VERSION_RELEASED && version <= META_VERSION_MIRRORED;
 }
 
 static bool
@@ -135,7 +135,7 @@ hdr_choose(struct bio_blob *blob, const unsigned char uuid[16], const struct met
 		       !use);
 	if (!version_is_read(copies[use].version)) {
 		D_ERROR("%s: format %u, this program reads %u to %u", bio_blob_name(blob), copies[use].version,
-			META_VERSION_RELEASED, META_VERSION_GROWN);
+			META_VERSION_RELEASED, META_VERSION_MIRRORED);
 		return -DER_DF_INCOMPT;
 	}
 	*ret_hdr = copies[use];
@@ -143,10 +143,26 @@ hdr_choose(struct bio_blob *blob, const unsigned char uuid[16], const struct met
 }
 
 MAY_YIELD int
+hdr_copies_read(struct bio_blob *blob, void *copies)
+{
+	int rc = bio_readv(blob, 0, &(struct iovec){copies, (size_t)UMEM_HDR_AREA}, 1);
+
+	if (rc != -DER_IO)
+		return rc;
+	for (size_t off = 0; off < (size_t)UMEM_HDR_AREA; off += BIO_BLOCK_BYTES) {
+		if (bio_readv(blob, off, &(struct iovec){(uint8_t *)copies + off, BIO_BLOCK_BYTES}, 1) == 0)
+			rc = 0;
+		else
+			memset((uint8_t *)copies + off, 0, BIO_BLOCK_BYTES);
+	}
+	return rc;
+}
+
+MAY_YIELD int
 table_hdr_read(struct bio_blob *blob, const unsigned char uuid[16], struct meta_hdr_df *ret_hdr)
 {
 	struct meta_hdr_df *copies = aligned_alloc(BIO_BLOCK_BYTES, 2 * sizeof(*copies));
-	int                 rc = copies == NULL ? -DER_NOMEM : bio_readv(blob, 0, &(struct iovec){copies, 2 * sizeof(*copies)}, 1);
+	int                 rc = copies == NULL ? -DER_NOMEM : hdr_copies_read(blob, copies);
 
 	if (rc == 0)
 		rc = hdr_choose(blob, uuid, copies, ret_hdr);
@@ -157,11 +173,15 @@ table_hdr_read(struct bio_blob *blob, const unsigned char uuid[16], struct meta_
 MAY_YIELD int
 table_hdr_write(struct umem_table *t)
 {
+	uint32_t try_nr = 0;
 	int rc = 0;
 
 	t->hdr->version = MAX_OF(t->hdr->version, META_VERSION);
 	t->hdr->crc = hdr_crc(t->hdr);
-	for (uint64_t copy = 0; rc == 0 && copy < 2; copy++)
-		rc = bio_writev_flush(t->blob, copy * BIO_BLOCK_BYTES, &(struct iovec){t->hdr, BIO_BLOCK_BYTES}, 1);
+	for (uint64_t copy = 0; rc == 0 && copy < 2; copy++) {
+		do
+			rc = bio_writev_flush(t->blob, copy * BIO_BLOCK_BYTES, &(struct iovec){t->hdr, BIO_BLOCK_BYTES}, 1);
+		while (umem_try_again(rc, &try_nr));
+	}
 	return rc;
 }

@@ -727,11 +727,10 @@ MAY_YIELD int
 log_load(struct umem_log *log)
 {
 	struct wal_hdr_df *copies = aligned_alloc(BIO_BLOCK_BYTES, 2 * sizeof(*copies));
-	struct iovec       iov    = {copies, 2 * sizeof(*copies)};
 	int                rc     = copies == NULL ? -DER_NOMEM : 0;
 
 	if (rc == 0)
-		rc = bio_readv(log->blob, 0, &iov, 1);
+		rc = hdr_copies_read(log->blob, copies);
 	if (rc == 0)
 		rc = hdr_choose(log, copies);
 	free(copies);

@@ -84,6 +84,7 @@ _Static_assert(sizeof(struct wal_data_df) == 8, "durable layout");
 #define META_HDR_MAGIC        0x6174656d6f616464ULL
 #define META_VERSION          4U
 #define META_VERSION_GROWN    5U /**< the chunk table is at chunk_tab_off */
+#define META_VERSION_MIRRORED 6U /**< either of those, and the highest slots hold a mirror of the page table */
 #define META_VERSION_RELEASED 3U /**< each page lies in the slot of its number */
 #define META_SLOT_MIX         0x9e3779b1U
 #define META_SLOT_UNMIX       0x0e8b2f51U
@@ -112,6 +113,23 @@ struct meta_page_df {
 	uint32_t check; /**< CRC-32C of (format_id, page number, crc, is it somewhere) ^ (slot ^ page number) * META_SLOT_MIX */
 };
 _Static_assert(sizeof(struct meta_page_df) == 8, "durable layout");
+
+#define META_STRIPE_MAGIC 0x6570697274536164ULL
+#define META_STRIPE_SLOTS 128U
+#define META_PARITY_NR    4U
+#define META_AREA_SLOTS   (META_PARITY_NR + 2U) /**< a descriptor, the rows of parity, and the descriptor again */
+
+/** Says from which bytes the parity of a stripe was computed. */
+struct meta_stripe_df {
+	uint64_t magic;
+	uint64_t format_id;
+	uint64_t members[META_STRIPE_SLOTS / 64]; /**< a bit for each slot that is part of the parity */
+	uint32_t page_crcs[META_STRIPE_SLOTS];
+	uint32_t row_crcs[META_PARITY_NR];
+	uint32_t stripe;
+	uint32_t crc; /**< of the bytes before it */
+};
+_Static_assert(sizeof(struct meta_stripe_df) == 568, "durable layout");
 
 #define META_V3_PAGE_BYTES  16384U
 #define META_V3_ROUND_MAX   256U

@@ -107,6 +107,7 @@ page_bring(struct umem_pages *pg, uint32_t page)
 {
 	if (page_place(pg, page).slot1 == 0) {
 		page_unguard(pg, page);
+		page_arrived(pg, page);
 	} else if (page_recall(pg, page)) {
 		return true;
 	} else if (pg->look != NULL) {
@@ -118,7 +119,6 @@ page_bring(struct umem_pages *pg, uint32_t page)
 		umem_fail(pg->u, -DER_IO, "reading a page that an operation was in the middle of", pg->u->table->blob);
 		return false;
 	}
-	page_arrived(pg, page);
 	return true;
 }
 

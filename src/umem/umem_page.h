@@ -146,7 +146,7 @@ pages_have(struct umem_pages *pg, uint64_t off, uint64_t bytes)
 
 /* ---- umem_read.c ---- */
 
-/** The thread waits. */
+/** The page is absent, and arrives while the thread waits. */
 int  page_read_now(struct umem_pages *pg, uint32_t page) MUST_CHECK;
 /** Begin to read it, unless that was done; the running look, if there is one, will wait for it. */
 void page_read_soon(struct umem_pages *pg, uint32_t page);
@@ -156,8 +156,10 @@ uint8_t *page_peek(struct umem_pages *pg, uint32_t page);
 bool page_recall(struct umem_pages *pg, uint32_t page);
 /** page_read_soon() for what is absent of a range. */
 void pages_read_ahead(struct umem_pages *pg, uint64_t off, uint64_t bytes);
-/** An absent page cannot be read, or is not what was written: @rc. */
-void page_lost(struct umem_pages *pg, uint32_t page, int rc);
+/** Has the next checkpoint write the page to a new slot. An absent page first arrives from @image, which is verified. */
+void page_rewrite(struct umem_pages *pg, uint32_t page, const uint8_t *image);
+/** Reading an absent page into @buf has failed with @rc. The page is restored from parity and arrives, or is reported as lost. */
+int page_restore(struct umem_pages *pg, uint32_t page, uint8_t *buf, int rc) MUST_CHECK;
 /** Of all pages that are absent; with @redo_only of those for which replay has left something. */
 MAY_YIELD int pages_read_all(struct umem_pages *pg, bool redo_only) MUST_CHECK;
 /** If they fit, the pages that are absent are read in the background. */

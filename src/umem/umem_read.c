@@ -24,6 +24,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "bio/bio_group.h"
+#include "umem/umem_ckpt.h"
 #include "umem/umem_page.h"
 
 #define TRY_MAX        3U
@@ -45,12 +46,12 @@ struct page_read {
 	struct umem_peek   *peek; /**< nobody else waits for it; NULL: the page is to arrive */
 };
 
-void
+static void
 page_lost(struct umem_pages *pg, uint32_t page, int rc)
 {
 	struct umem_table *t = pg->u->table;
 
-	if (rc == -DER_NVME_IO || rc == -DER_NOMEM || pg->lost_page1 == page + 1)
+	if (pg->lost_page1 == page + 1)
 		return;
 	pg->lost_page1 = page + 1;
 	pg->cache->stat.lost_nr++;
@@ -62,6 +63,37 @@ page_lost(struct umem_pages *pg, uint32_t page, int rc)
 		rc == -DER_CSUM ? "is damaged" : "cannot be read");
 	if (pg->lost_fn != NULL)
 		pg->lost_fn(pg->lost_arg);
+}
+
+static void
+page_install(struct umem_pages *pg, uint32_t page, const uint8_t *image)
+{
+	page_unguard(pg, page);
+	if (image != page_ptr(pg, page))
+		memcpy(page_ptr(pg, page), image, page_bytes(pg));
+	page_arrived(pg, page);
+}
+
+void
+page_rewrite(struct umem_pages *pg, uint32_t page, const uint8_t *image)
+{
+	if (!(pg->states[page] & PAGE_PRESENT))
+		page_install(pg, page, image);
+	ckpt_dirty(pg->u->ckpt, (uint64_t)page << pg->shift, 1);
+}
+
+int
+page_restore(struct umem_pages *pg, uint32_t page, uint8_t *buf, int rc)
+{
+	int restored =
+		rc == -DER_NVME_IO || rc == -DER_NOMEM ? rc : stripes_restore(pg->u->ckpt->stripes, page_place(pg, page), buf);
+
+	if (restored == 0)
+		page_rewrite(pg, page, buf);
+	if (restored != -DER_CSUM)
+		return restored;
+	page_lost(pg, page, rc);
+	return rc;
 }
 
 void
@@ -94,8 +126,9 @@ page_read_now(struct umem_pages *pg, uint32_t page)
 			rc = verify(pg, place, page_ptr(pg, page));
 	}
 	if (rc != 0)
-		page_lost(pg, page, rc);
-	return rc;
+		return page_restore(pg, page, page_ptr(pg, page), rc);
+	page_arrived(pg, page);
+	return 0;
 }
 
 /* ---- reads that nobody's thread waits for ---- */
@@ -150,14 +183,6 @@ read_is_of(const struct page_read *r, const struct umem_pages *pg, uint32_t page
 	       r->place.slot1 == page_place(pg, page).slot1 && r->place.crc == page_place(pg, page).crc;
 }
 
-static void
-read_install(const struct page_read *r)
-{
-	page_unguard(r->pg, r->page);
-	memcpy(page_ptr(r->pg, r->page), r->buf, page_bytes(r->pg));
-	page_arrived(r->pg, r->page);
-}
-
 static struct page_read **
 passed_of(const struct umem_pages *pg, uint32_t page)
 {
@@ -169,7 +194,7 @@ page_recall(struct umem_pages *pg, uint32_t page)
 {
 	if (!read_is_of(*passed_of(pg, page), pg, page))
 		return false;
-	read_install(*passed_of(pg, page));
+	page_install(pg, page, (*passed_of(pg, page))->buf);
 	return true;
 }
 
@@ -219,9 +244,9 @@ read_done(void *arg, int rc)
 	if (rc == 0 && wanted && r->peek != NULL && r->peek->nr < UMEM_PEEK_MAX)
 		read_pass(r);
 	else if (rc == 0 && wanted)
-		read_install(r);
+		page_install(pg, r->page, r->buf);
 	else if (wanted)
-		page_lost(pg, r->page, rc);
+		rc = page_restore(pg, r->page, r->buf, rc);
 	pg->states[r->page] &= ~PAGE_READING;
 	pg->read_nr--;
 	d_list_del(&r->link);

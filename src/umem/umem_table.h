@@ -4,7 +4,11 @@
 
 #include "umem/umem_media_df.h"
 
+struct bio_group;
 struct umem;
+
+/** bio_group_read() or bio_group_write() */
+typedef void (*table_io_t)(struct bio_group *group, struct bio_blob *blob, uint64_t off, const struct iovec *iov, int nr);
 
 /** Zeroed: the page is nowhere, and reads as zeroes. */
 struct table_place {
@@ -26,7 +30,9 @@ struct umem_table {
 	uint32_t            page_top;  /**< none of them is at or above it */
 	uint64_t           *taken;     /**< bit a slot */
 	uint64_t           *left[2];   /**< the same: its page has gone since the last commit began; before that */
-	uint32_t            taken_nr, slot_top, cursor;
+	uint32_t            taken_nr, slot_top;
+	uint32_t            mirror_first; /**< the first slot of the table's mirror */
+	uint64_t            repaired_nr;  /**< blocks and pages that were damaged, and that parity or a second copy has restored */
 	bool                begun; /**< pages may be written */
 };
 
@@ -37,6 +43,8 @@ int table_hdr_grow(struct meta_hdr_df *hdr, uint64_t blob_bytes) MUST_CHECK;
 /** Errors: DF_INVAL, DF_INCOMPT, IO, NOMEM */
 MAY_YIELD int table_hdr_read(struct bio_blob *blob, const unsigned char uuid[16], struct meta_hdr_df *ret_hdr) MUST_CHECK;
 MAY_YIELD int table_hdr_write(struct umem_table *t) MUST_CHECK;
+/** Reads the two blocks at the start of @blob. If only one is unreadable, it gives zeroes. */
+MAY_YIELD int hdr_copies_read(struct bio_blob *blob, void *copies) MUST_CHECK;
 
 /** All pages are nowhere. */
 int  table_create(struct umem *u, struct bio_blob *blob, const struct meta_hdr_df *hdr, struct umem_table **ret_table) MUST_CHECK;
@@ -49,12 +57,19 @@ MAY_YIELD int table_load(struct umem_table *t) MUST_CHECK;
 MAY_YIELD int table_begin(struct umem_table *t) MUST_CHECK;
 
 uint64_t table_slot_off(const struct umem_table *t, uint32_t slot);
-/** There is one. */
-uint32_t table_slot_take(struct umem_table *t);
+void table_slot_take(struct umem_table *t, uint32_t slot);
 /** The page was written to a slot that was taken for it; a zeroed @place: nobody needs it any more. */
 void table_set(struct umem_table *t, uint32_t page, struct table_place place);
 /** Make the table durable as it is, and free the slots that pages have left. No page is being written meanwhile. */
 MAY_YIELD int table_commit(struct umem_table *t) MUST_CHECK;
+/** Writes the table's mirror, unless it exists or pages are in its slots. Nothing has changed since the last commit. */
+MAY_YIELD int table_mirror_begin(struct umem_table *t) MUST_CHECK;
+/** Before a page is written to a slot of the mirror. */
+MAY_YIELD int table_mirror_end(struct umem_table *t) MUST_CHECK;
+/** Verifies the stored entries of some pages from *@page on, and advances it. The next commit rewrites the wrong ones. */
+MAY_YIELD int table_scrub(struct umem_table *t, uint32_t *page) MUST_CHECK;
+/** Logs and counts damage at the byte @off of the blob, which has cost nothing. */
+void table_note_repair(struct umem_table *t, const char *what, uint64_t off);
 /** The entry that says so on the medium. */
 struct meta_page_df table_entry(const struct meta_hdr_df *hdr, uint32_t page, struct table_place place);
 int                 table_check(const struct umem_table *t) MUST_CHECK;

@@ -6,11 +6,12 @@ import cluster
 from cluster import store, wait_until
 
 BLOCK, MARK = 4096, b'a block of a file'
+STRIPE_MAGIC = b'daStripe'
 rnd = random.Random(int(os.environ.get('SEED', '1')))
 
 
-def write_file(path, block_nr):
-    data = b''.join((MARK + i.to_bytes(4, 'big')).ljust(32) + rnd.randbytes(BLOCK - 32) for i in range(block_nr))
+def write_file(path, block_nr, first=0):
+    data = b''.join((MARK + i.to_bytes(4, 'big')).ljust(32) + rnd.randbytes(BLOCK - 32) for i in range(first, first + block_nr))
     with open(path, 'wb', buffering=0) as f:
         for at in range(0, len(data), 128 * BLOCK):  # the kernel would cut longer writes in the middle of a block
             f.write(data[at:at + 128 * BLOCK])
@@ -142,11 +143,11 @@ def small_files(mnt):
 
 
 def turn_bits_of_small_values(disk, only=None):
-    """In heap and log; `only`: of the values that contain these bytes."""
+    """In heap and log; `only`: of the values that contain these bytes. All parity is destroyed too, so those pages are lost."""
     with open(disk, 'r+b', buffering=0) as f, mmap.mmap(f.fileno(), 0) as m:
         places = [found.start() for found in re.finditer(re.escape(only or b'a small value'), m)]
         assert places
-        for at in places:
+        for at in places + [found.start() for found in re.finditer(STRIPE_MAGIC, m)]:
             m[at] ^= 1
         m.flush()
 

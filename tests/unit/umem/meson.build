@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-foreach name : ['heap', 'redo', 'durable', 'damage', 'data', 'scrub', 'cache']
+foreach name : ['heap', 'redo', 'durable', 'damage', 'data', 'parity', 'scrub', 'cache']
   exe = executable('test_umem_' + name, 'test_' + name + '.c', include_directories: inc,
     dependencies: [umem_dep, base_dep, cmocka_dep])
   test('umem/' + name, exe, suite: 'umem', protocol: 'exitcode', timeout: 300)
-  if name in ['durable', 'damage', 'data', 'scrub']
+  if name in ['durable', 'damage', 'data', 'parity', 'scrub']
     test('umem/' + name + '_paged', exe, suite: 'umem', protocol: 'exitcode', timeout: 300,
       env: {'TEST_CACHE_BYTES': name == 'data' ? '4096' : '49152', 'UMEM_SEEDS': '60', 'UMEM_SPARSE': '4'})
   endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** A heap many times as large as its cache. */
+#include "parity_erase.h"
 #include "umem_fixture.h"
 
 #define MIB         (1U << 20)
@@ -248,6 +249,7 @@ lose(struct rig *r)
 	struct umem_scrub scrub = {0};
 
 	umem_set_lost_fn(r->f.u, count_lost, r);
+	parity_erase(r->f.ram, r->f.u);
 	fix_rot(&r->f, r->offs[7]);
 	assert_int_equal(umem_scrub(r->f.u, &scrub, UINT64_MAX), 0);
 	assert_int_equal(scrub.bad_nr, 1);

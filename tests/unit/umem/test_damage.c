@@ -4,6 +4,7 @@
  * nothing, or gives exactly what was acknowledged.
  */
 #include "damage_fixture.h"
+#include "parity_erase.h"
 
 MAY_YIELD static void
 flip_ult(void *arg)
@@ -102,9 +103,18 @@ flipped_bits_in_the_checkpoint(void **state)
 	damage_create(&d, 14, 8);
 	hdr = (struct meta_hdr_df *)(d.image + meta_at(0));
 	flip_range(&d, meta_at(hdr->table_off), 1024, 3);
-	assert_true(d.refused > 50 / sparse());
+	assert_int_equal(d.refused, 0);
 	flip_range(&d, meta_at(hdr->spare_off), 65536, 977);
 	assert_int_equal(d.refused, 0);
+	flip_range(&d, meta_at(hdr->pages_off), hdr->heap_bytes, 2999);
+	assert_int_equal(d.refused, 0);
+
+	/* Without its redundancy, the heap still notices the damage. */
+	parity_erase(d.f.ram, NULL);
+	memset(bio_ram_data(d.f.ram) + meta_at(hdr->spare_off), 0, hdr->pages_off - hdr->spare_off);
+	memcpy(d.image, bio_ram_data(d.f.ram), bio_ram_bytes(d.f.ram));
+	flip_range(&d, meta_at(hdr->table_off), 1024, 3);
+	assert_true(d.refused > 50 / sparse());
 	flip_range(&d, meta_at(hdr->pages_off), hdr->heap_bytes, 2999);
 	assert_true(d.refused > 5 / sparse());
 	damage_destroy(&d);
@@ -169,7 +179,7 @@ misplaced_blocks(void **state)
 	d.to      = meta_at(MIB + MIB / 2);
 	d.refused = 0;
 	fix_run(blocks_ult, &d);
-	assert_true(d.refused > 4);
+	assert_int_equal(d.refused, 0);
 	damage_destroy(&d);
 }
 

@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "bio/bio_df.h"
 #include "umem/umem_int.h"
-#include "umem/umem_table.h"
+#include "../umem/parity_erase.h"
 #include "vos/vos_internal.h"
 #include "vos_test_util.h"
 
@@ -228,6 +228,7 @@ any_page_may_be_damaged(void **state)
 		slots = bio_ram_data(rig.ram) + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES; /* the first blob */
 		vos_pool_set_lost_fn(rig.pool, count_lost, &lost_nr);
 		if (t->places[page].slot1 != 0) {
+			parity_erase(rig.ram, rig.pool->umem);
 			slots[table_slot_off(t, t->places[page].slot1 - 1)] ^= 1;
 			work_damaged(&rig, 300, page % 2 == 0);
 		}
