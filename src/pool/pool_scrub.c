@@ -296,7 +296,7 @@ read_some(struct pool_scrub *s)
 {
 	struct vos_pool *vos = s->child->spc_vos;
 	uint64_t         before = s->at.checked_nr;
-	int              rc = s->meta.ended || s->meta.page > 0 ? 0 : vos_pool_scrub_disks(vos);
+	int              rc = s->meta.ended || s->meta.checked_bytes > 0 ? 0 : vos_pool_scrub_disks(vos);
 
 	if (rc == 0 && !s->meta.ended)
 		rc = vos_pool_scrub_meta(vos, &s->meta, (uint64_t)STEP_BLK_NR * BIO_BLOCK_BYTES);
