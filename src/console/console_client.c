@@ -130,16 +130,34 @@ con_client_make(struct console *con, const char *user, struct client **ret_cl, u
 	return rc;
 }
 
+/** Another ticket makes the client repeat its handshakes, so it gets one only after a rotation of the secret. */
+static void
+renew_pass(struct client *cl, const char *user, const char *grant, uint32_t *secret_id)
+{
+	struct na_session_ticket pass;
+
+	if (grant == NULL || make_pass(grant, user, &pass) != 0 || pass.ticket.secret_id == *secret_id)
+		return;
+	crt_pass_set(client_crt(cl), &pass);
+	*secret_id = pass.ticket.secret_id;
+}
+
 int
-con_client_refresh(struct console *con, struct client *cl, uint64_t *at_ns)
+con_client_refresh(struct console *con, const char *user, struct client *cl, uint64_t *at_ns, uint32_t *secret_id)
 {
 	char         error[CON_ERROR_BYTES];
 	struct ranks ranks;
-	json_t      *info;
+	json_t      *info, *ask;
 	int          rc;
 
-	if (plat_now_ns() - *at_ns < REFRESH_NS || con_call(con, "attach-info", NULL, &info, error) != 0)
+	if (plat_now_ns() - *at_ns < REFRESH_NS)
 		return 0;
+	ask = json_pack("{s:b}", "grant", true);
+	rc = con_call(con, "attach-info", ask, &info, error);
+	json_decref(ask);
+	if (rc != 0)
+		return 0;
+	renew_pass(cl, user, json_string_value(json_object_get(info, "grant")), secret_id);
 	rc = ranks_take(info, &ranks);
 	if (rc == 0)
 		rc = client_members_set(cl, ranks.version, ranks.nr, ranks.members);

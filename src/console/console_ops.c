@@ -51,6 +51,8 @@ login_by_certificate(struct con_req *r, struct con_session **ret_session)
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 	struct ctl_peer                 peer;
 	const char                     *user;
+	char                            error[CON_ERROR_BYTES];
+	int                             rc;
 
 	ctl_peer_read(info != NULL ? info->tls_session : NULL, &peer);
 	if (peer.why[0] != '\0')
@@ -58,7 +60,13 @@ login_by_certificate(struct con_req *r, struct con_session **ret_session)
 	user = strncmp(peer.cn, "admin.", 6) == 0 ? peer.cn + 6 : peer.cn;
 	if (!ctl_peer_is_admin(&peer) || !ctl_user_name_ok(user))
 		return con_fail(r, -DER_NO_PERM, "a certificate for '%s' is not one of an administrator", peer.cn);
-	return con_login_as(r->con, user, true, NULL, ret_session);
+	rc = con_key_check(r->con, peer.key_id, error);
+	if (rc != 0)
+		return con_fail(r, rc, "%s", error);
+	rc = con_login_as(r->con, user, true, NULL, ret_session);
+	if (rc == 0) /* no other request has its token yet */
+		memcpy((*ret_session)->key_id, peer.key_id, sizeof(peer.key_id));
+	return rc;
 }
 
 /** The request's session ends, and @s, taken, is the browser's. */

@@ -309,6 +309,17 @@ con_login(struct console *con, const char *user, const char *password, struct co
 	return rc;
 }
 
+int
+con_key_check(struct console *con, const char *key_id, char error[CON_ERROR_BYTES])
+{
+	json_t *req = json_pack("{s:s}", "id", key_id), *resp = NULL;
+	int     rc = con_call(con, "key/check", req, &resp, error);
+
+	json_decref(req);
+	json_decref(resp);
+	return rc;
+}
+
 /** Whoever is removed, has another password, or is no administrator any more, is out. When nobody answers, all stays as it is. */
 static bool
 check_again(struct console *con, struct con_session *s)
@@ -318,6 +329,8 @@ check_again(struct console *con, struct con_session *s)
 	json_t       *users;
 	bool          there;
 
+	if (s->key_id[0] != '\0')
+		return con_key_check(con, s->key_id, error) != -DER_NO_PERM;
 	if (con_call(con, "console/users", NULL, &users, error) != 0)
 		return true;
 	found = find_user(users, s->user);
@@ -343,7 +356,7 @@ con_session_get(struct console *con, const char *token)
 		found = s;
 		s->used_ns = now_ns;
 		s->ref_nr++;
-		check = s->hash[0] != '\0' && now_ns - s->checked_ns > CHECK_NS;
+		check = s->key_id[0] != '\0' || (s->hash[0] != '\0' && now_ns - s->checked_ns > CHECK_NS);
 		if (check)
 			s->checked_ns = now_ns;
 	}
@@ -373,7 +386,7 @@ con_act_as(struct console *con, struct con_session *s, char error[CON_ERROR_BYTE
 	pthread_mutex_lock(&s->lock);
 	D_CHECK_INVARIANTS(con_session_check_invariants(s));
 	rc = s->cl == NULL ? con_client_make(con, s->user, &s->cl, &s->attached_ns, error)
-			   : con_client_refresh(con, s->cl, &s->attached_ns);
+			   : con_client_refresh(con, s->user, s->cl, &s->attached_ns, &s->secret_id);
 	pthread_mutex_unlock(&s->lock);
 	if (rc == 0)
 		client_set_current(s->cl);

@@ -9,6 +9,7 @@
 #include "console/console.h"
 #include "console/console_call.h"
 #include "control/pki/ctl_password.h"
+#include "control/pki/ctl_pki.h"
 
 #define CON_TOKEN_BYTES 65 /**< 256 bits, hexadecimal */
 
@@ -19,11 +20,13 @@ struct con_session {
 	char            user[64];
 	bool            admin;                    /**< may do what dmg does */
 	char            hash[CTL_PASSWORD_BYTES]; /**< of the password then; "": a certificate was shown */
+	char            key_id[CTL_KEY_ID_BYTES]; /**< of that certificate */
 	uint64_t        begin_ns, used_ns, checked_ns;
 	uint32_t        ref_nr;      /**< requests that use it, and the list */
 	pthread_mutex_t lock;        /**< of what follows */
 	struct client  *cl;          /**< NULL: not made yet */
 	uint64_t        attached_ns; /**< when it heard where ranks are */
+	uint32_t        secret_id;   /**< for con_client_refresh() */
 	json_t         *access;      /**< console_access.c; NULL: not asked yet */
 	uint64_t        access_ns;
 };
@@ -35,6 +38,8 @@ void con_sessions_close(struct console *con);
 /** Errors: NO_PERM name or password is wrong | those of con_call(), with @error */
 int con_login(struct console *con, const char *user, const char *password, struct con_session **ret_session,
 	      char error[CON_ERROR_BYTES]) MUST_CHECK;
+/** Asks this host's server about the key of a certificate. Errors: NO_PERM it is refused | those of con_call() */
+int con_key_check(struct console *con, const char *key_id, char error[CON_ERROR_BYTES]) MUST_CHECK;
 /** Of somebody whom a certificate names, with @hash NULL. Errors: NOMEM | BUSY too many sessions */
 int con_login_as(struct console *con, const char *user, bool admin, const char *hash, struct con_session **ret_session) MUST_CHECK;
 /** NULL: there is none, or it has ended. Ends with con_session_put(). */

@@ -36,6 +36,8 @@ struct cont_hdl_df {
 	uint64_t capas; /**< SEC_CONT_CAPA_* */
 };
 _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
+/** In cont_hdl_df.capas: its rights to data have changed since the open, so an engine's copy may be out of date. */
+#define CONT_HDL_REVISED (1ull << 63)
 
 #define CONT_KVS_CONTS  "conts"
 #define CONT_KVS_LABELS "labels"

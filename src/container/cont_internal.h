@@ -58,6 +58,8 @@ struct cont_hdls {
 /** Those of a container, and of any of the pool handles; NULL or 0: whichever. */
 MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const uuid_t *pool_hdls, uint32_t pool_hdl_nr,
 			     struct cont_hdls *ret_hdls) MUST_CHECK;
+/** Those of which every engine's copy is right: all without CONT_HDL_REVISED. free(v), also after an error. */
+MAY_YIELD int cont_hdls_find_unrevised(struct rdb_tx *tx, struct cont_hdls *ret_hdls) MUST_CHECK;
 /** A recovered service must not hand out the object IDs that its lost leader may have handed out. */
 MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 /** ds_pool_cont_ops.redun_facs */
@@ -95,6 +97,8 @@ void cont_holders_begin(struct pool_svc *svc, const uuid_t hdl);
 void cont_holders_forget(struct pool_svc *svc, const uuid_t hdl);
 /** In the transaction that reads the handle for @ranks. */
 void cont_holders_add(struct pool_svc *svc, const uuid_t hdl, const d_rank_list_t *ranks);
+/** In the transaction that marks @hdl as revised: the next cont_holders_resolve() makes its holders drop their copies. */
+int cont_holders_outdate(struct pool_svc *svc, const uuid_t hdl) MUST_CHECK;
 /** Makes the engines drop all closed handles that they may still have. Errors: UNREACH an engine does not answer | of the rdb */
 MAY_YIELD int cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing) MUST_CHECK;
 /** Removes @hdls [nr] in @tx. *@ret_revocation must be NULL, and stays so on errors and without handles. */
@@ -183,12 +187,18 @@ MAY_YIELD int cont_pins_put_timeline(struct rdb_tx *tx, crt_rpc_t *rpc, const uu
 				     bool gives_way, struct cont_snaps *snaps) MUST_CHECK;
 
 /* cont_svc_access.c */
-/** What a container's list gives the user of a pool handle now. A container handle may have less, or have it from an older list. */
+/** What a container's list gives the user of a pool handle now. A container handle may have less. */
 struct cont_rights {
 	uint64_t perms; /**< DAOS_ACL_PERM_* */
 	bool     is_owner;
 };
 MAY_YIELD int cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, struct cont_rights *ret_rights) MUST_CHECK;
+/**
+ * After a change of the ACL or the owners in @op: gives each handle of @cont the rights that it would get now, and evicts those
+ * that would get none. @author, which may be NULL, is the handle that made the change. cont_revoke_end() must follow.
+ */
+MAY_YIELD int cont_hdls_review(struct pool_op *op, const uuid_t cont, const unsigned char *author,
+			       struct cont_revocation **ret_revocation) MUST_CHECK;
 /** May @hdl set or delete @attrs? Some attributes close the container to everybody. Errors: NO_PERM */
 MAY_YIELD int cont_attrs_check_reserved(struct rdb_tx *tx, const struct cont_hdl_df *hdl, const struct pool_attrs *attrs,
 					bool sets) MUST_CHECK;

@@ -496,7 +496,7 @@ may_destroy(struct rdb_tx *tx, const crt_rpc_t *rpc, const uuid_t cont)
 	daos_prop_t            *prop;
 	int                     rc = pool_hdl_get(tx, rpc, &hdl);
 
-	if (rc == 0 && (hdl.flags & DAOS_PC_RO))
+	if (rc == 0 && !(hdl.capas & SEC_POOL_CAPAS_WRITING))
 		rc = -DER_NO_PERM;
 	if (rc == 0)
 		rc = hdl_ident(&hdl, &ident);

@@ -7,10 +7,13 @@
 #include "container/cont_internal.h"
 #include "container/cont_unfinished.h"
 
+#define DATA_CAPAS (SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_WRITE_DATA) /**< the only ones that targets check */
+
+static const uint32_t access_props[] = {DAOS_PROP_CO_ACL, DAOS_PROP_CO_OWNER, DAOS_PROP_CO_OWNER_GROUP};
+
 MAY_YIELD int
 cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, struct cont_rights *ret_rights)
 {
-	static const uint32_t types[] = {DAOS_PROP_CO_ACL, DAOS_PROP_CO_OWNER, DAOS_PROP_CO_OWNER_GROUP};
 	struct rdb_path       path = cont_props_path(cont);
 	struct sec_ident     *ident;
 	struct pool_hdl       hdl;
@@ -21,7 +24,7 @@ cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, str
 		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);
 	if (rc != 0)
 		return rc;
-	rc = pool_props_get(tx, &path, true, types, ARRAY_NR(types), &prop);
+	rc = pool_props_get(tx, &path, true, access_props, ARRAY_NR(access_props), &prop);
 	if (rc == 0) {
 		struct sec_owner owner = {prop_list_str(prop, DAOS_PROP_CO_OWNER), prop_list_str(prop, DAOS_PROP_CO_OWNER_GROUP)};
 
@@ -30,6 +33,77 @@ cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, str
 		daos_prop_free(prop);
 	}
 	free(ident);
+	return rc;
+}
+
+/** A handle for writing whose user may only read becomes one for reading, unless it keeps the others out. */
+MAY_YIELD static int
+present_capas(struct rdb_tx *tx, daos_prop_t *prop, const struct cont_hdl_df *df, uint64_t *ret_capas)
+{
+	struct sec_owner  owner = {prop_list_str(prop, DAOS_PROP_CO_OWNER), prop_list_str(prop, DAOS_PROP_CO_OWNER_GROUP)};
+	struct daos_acl  *acl = daos_prop_entry_get(prop, DAOS_PROP_CO_ACL)->dpe_val_ptr;
+	struct sec_ident *ident;
+	struct pool_hdl   hdl;
+	int               rc = pool_hdl_find(tx, df->pool_hdl, &hdl);
+
+	*ret_capas = 0;
+	if (rc == 0)
+		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);
+	if (rc != 0)
+		return rc == -DER_NO_HDL ? 0 : rc;
+	rc = sec_cont_capas(acl, &owner, ident, df->flags & ~(uint64_t)DAOS_COO_EVICT_ALL, ret_capas);
+	if (rc == -DER_NO_PERM && !(df->flags & DAOS_COO_EX))
+		rc = sec_cont_capas(acl, &owner, ident, DAOS_COO_RO, ret_capas);
+	free(ident);
+	return rc == -DER_NO_PERM ? 0 : rc;
+}
+
+/** Errors: NO_PERM the handle has to be evicted */
+MAY_YIELD static int
+review_hdl(struct pool_op *op, daos_prop_t *prop, const uuid_t hdl)
+{
+	struct cont_hdl_df df;
+	uint64_t           capas = 0, changed;
+	int                rc = cont_hdl_get(op->tx, hdl, &df);
+
+	if (rc == 0)
+		rc = present_capas(op->tx, prop, &df, &capas);
+	if (rc != 0 || capas == 0)
+		return rc != 0 ? rc : -DER_NO_PERM;
+	changed = (df.capas & ~CONT_HDL_REVISED) ^ capas;
+	df.capas ^= changed;
+	if (changed & DATA_CAPAS) {
+		df.capas |= CONT_HDL_REVISED;
+		rc = cont_holders_outdate(op->svc, hdl);
+	}
+	return rc != 0 || changed == 0 ? rc : cont_hdl_put(op->tx, hdl, &df);
+}
+
+/** The author keeps its rights: dfs_cont_set_owner() of every release gives the container away, and then its root directory. */
+MAY_YIELD int
+cont_hdls_review(struct pool_op *op, const uuid_t cont, const unsigned char *author, struct cont_revocation **ret_revocation)
+{
+	struct rdb_path  path = cont_props_path(cont);
+	struct cont_hdls hdls = {0};
+	uint32_t         evicted_nr = 0;
+	daos_prop_t     *prop;
+	int              rc = pool_props_get(op->tx, &path, true, access_props, ARRAY_NR(access_props), &prop);
+
+	if (rc != 0)
+		return rc;
+	rc = cont_hdls_find(op->tx, cont, NULL, 0, &hdls);
+	for (uint32_t i = 0; i < hdls.nr && rc == 0; i++) {
+		if (author == NULL || uuid_compare(hdls.v[i], author) != 0)
+			rc = review_hdl(op, prop, hdls.v[i]);
+		if (rc == -DER_NO_PERM) {
+			memmove(hdls.v[evicted_nr++], hdls.v[i], sizeof(uuid_t));
+			rc = 0;
+		}
+	}
+	if (rc == 0)
+		rc = cont_revoke_begin(op->svc, op->tx, hdls.v, evicted_nr, ret_revocation);
+	free(hdls.v);
+	daos_prop_free(prop);
 	return rc;
 }
 

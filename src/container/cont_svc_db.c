@@ -205,6 +205,26 @@ cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const uuid_t *pool_
 }
 
 static int
+unrevised_cb(const d_iov_t *key, const d_iov_t *value, void *hdls)
+{
+	struct cont_hdl_df df;
+
+	if (key->iov_len != sizeof(uuid_t) || value->iov_len != sizeof(df))
+		return -DER_DF_INVAL;
+	memcpy(&df, value->iov_buf, sizeof(df));
+	return df.capas & CONT_HDL_REVISED ? 0 : hdls_add(hdls, key->iov_buf);
+}
+
+MAY_YIELD int
+cont_hdls_find_unrevised(struct rdb_tx *tx, struct cont_hdls *ret_hdls)
+{
+	struct rdb_path path = pool_path(CONT_KVS_HDLS);
+
+	*ret_hdls = (struct cont_hdls){0};
+	return rdb_tx_iterate(tx, &path, unrevised_cb, ret_hdls);
+}
+
+static int
 uuid_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 {
 	return key->iov_len == sizeof(uuid_t) ? hdls_add(arg, key->iov_buf) : -DER_DF_INVAL;

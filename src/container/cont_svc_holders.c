@@ -7,6 +7,7 @@
  * term, and also handles that the previous leader removed from the rdb but failed to revoke. A rank that may hold a removed handle
  * is "in doubt". The leader resolves the doubt by sending it the list of all open handles, and the rank drops the others. That
  * happens in the background, and before the reply to an eviction or to a close that finds its handle already gone.
+ * The list leaves out handles whose rights have changed, so the rank fetches those again.
  *
  * Invariants, checked by holders_check_invariants():
  *  1. Only xstream 0 touches this state. A holder is noted in the transaction that reads the handle for it, so the transaction that
@@ -202,6 +203,21 @@ is_in_doubt(const struct rank_doubt *doubt)
 	return doubt->revoking_nr > 0 || doubt->listed <= doubt->missed;
 }
 
+int
+cont_holders_outdate(struct pool_svc *svc, const uuid_t hdl)
+{
+	struct cont_holders     *holders = holders_of(svc);
+	const struct holder_set *set = set_find(holders, hdl);
+	int                      rc = doubts_grow(svc);
+
+	pool_svc_check(svc, true);
+	for (uint32_t rank = 0; rank < holders->doubt_nr; rank++)
+		if (set == NULL || set_has(set, rank))
+			holders->doubts[rank].missed = ++holders->clock;
+	pool_svc_sweep_anew(svc);
+	return rc;
+}
+
 /* ---- telling engines ---- */
 
 struct telling {
@@ -269,7 +285,7 @@ send_open_handles(struct pool_svc *svc, enum ds_pool_closing closing, const d_ra
 	if (rc != 0)
 		return rc;
 	telling.listed = ++holders_of(svc)->clock;
-	rc = pool_tx_end(svc, tx, false, cont_hdls_find(tx, NULL, NULL, 0, &open));
+	rc = pool_tx_end(svc, tx, false, cont_hdls_find_unrevised(tx, &open));
 	if (rc == 0) {
 		cont_uuids_sort(open.v, open.nr);
 		d_iov_set(&telling.in.open_hdls, open.v, open.nr * sizeof(uuid_t));

@@ -325,13 +325,25 @@ status_clear(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, struct 
 	return 0;
 }
 
-MAY_YIELD static int
-prop_set_tx(struct pool_op *op, void *vprop)
+struct prop_change {
+	daos_prop_t            *prop;
+	struct cont_revocation *revocation;
+};
+
+static bool
+changes_access(const daos_prop_t *prop)
 {
+	return (capa_to_set(prop) & (SEC_CONT_CAPA_SET_ACL | SEC_CONT_CAPA_SET_OWNER)) != 0;
+}
+
+MAY_YIELD static int
+prop_set_tx(struct pool_op *op, void *arg)
+{
+	struct prop_change      *change = arg;
 	struct cont_prop_set_in *in = op->rpc->cr_input;
 	struct pool_svc         *svc = op->svc;
 	struct rdb_tx           *tx = op->tx;
-	daos_prop_t             *prop = vprop;
+	daos_prop_t             *prop = change->prop;
 	struct rdb_path          path = cont_props_path(in->cont.b);
 	struct daos_prop_entry  *status = daos_prop_entry_get(prop, DAOS_PROP_CO_STATUS);
 	const char              *label = prop_list_str(prop, DAOS_PROP_CO_LABEL);
@@ -346,7 +358,28 @@ prop_set_tx(struct pool_op *op, void *vprop)
 		rc = cont_history_set(op, in->cont.b, prop);
 	if (rc == 0)
 		rc = pool_props_put(tx, &path, prop);
+	if (rc == 0 && changes_access(prop))
+		rc = cont_hdls_review(op, in->cont.b, in->cont_hdl.b, &change->revocation);
 	return rc != 0 ? rc : cont_mtime_update(svc, tx, in->cont.b);
+}
+
+MAY_YIELD static int
+set_props(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
+{
+	struct prop_change change = {.prop = prop};
+	int                rc = pool_op_run(svc, rpc, prop_set_tx, &change);
+
+	return changes_access(prop) ? cont_revoke_end(svc, change.revocation, DS_POOL_EVICT, rc) : rc;
+}
+
+/** @body gets the place for the result of cont_hdls_review(). */
+MAY_YIELD static int
+change_access(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body)
+{
+	struct cont_revocation *revocation = NULL;
+	int                     rc = pool_op_run(svc, rpc, body, &revocation);
+
+	return cont_revoke_end(svc, revocation, DS_POOL_EVICT, rc);
 }
 
 MAY_YIELD static int
@@ -359,7 +392,7 @@ set_with_history(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
 	ult_mutex_lock(&cs->snap_lock);
 	rc = cont_tgts_probe(svc);
 	if (rc == 0)
-		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
+		rc = set_props(svc, rpc, prop);
 	if (rc == 0)
 		rc = cont_history_settle(svc, rpc, in->cont.b, 0);
 	ult_mutex_unlock(&cs->snap_lock);
@@ -381,7 +414,7 @@ cont_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc == 0 && acl != NULL)
 		rc = sec_acl_check_cont(acl->dpe_val_ptr);
 	if (rc == 0)
-		rc = cont_props_have_history(prop) ? set_with_history(svc, rpc, prop) : pool_op_run(svc, rpc, prop_set_tx, prop);
+		rc = cont_props_have_history(prop) ? set_with_history(svc, rpc, prop) : set_props(svc, rpc, prop);
 	if (rc == 0 &&
 	    (daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_IOPS) != NULL || daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_BW) != NULL))
 		rc = cont_limits_changed(svc, in->cont.b);
@@ -390,7 +423,7 @@ cont_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 }
 
 MAY_YIELD static int
-acl_change_tx(struct pool_op *op, void *arg)
+acl_change_tx(struct pool_op *op, void *ret_revocation)
 {
 	static const uint32_t            type = DAOS_PROP_CO_ACL;
 	const struct cont_acl_change_in *in = op->rpc->cr_input;
@@ -415,6 +448,8 @@ acl_change_tx(struct pool_op *op, void *arg)
 	if (rc == 0)
 		rc = pool_props_put(op->tx, &path, prop);
 	daos_prop_free(prop);
+	if (rc == 0)
+		rc = cont_hdls_review(op, in->cont.b, in->cont_hdl.b, ret_revocation);
 	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
 }
 
@@ -425,11 +460,11 @@ cont_op_acl_change(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (in->change != POOL_ACL_UPDATE && in->change != POOL_ACL_DELETE)
 		return -DER_INVAL;
-	return pool_op_run(svc, rpc, acl_change_tx, NULL);
+	return change_access(svc, rpc, acl_change_tx);
 }
 
 MAY_YIELD static int
-set_owner_tx(struct pool_op *op, void *arg)
+set_owner_tx(struct pool_op *op, void *ret_revocation)
 {
 	const struct cont_set_owner_in *in = op->rpc->cr_input;
 	struct rdb_tx         *tx = op->tx;
@@ -451,6 +486,8 @@ set_owner_tx(struct pool_op *op, void *arg)
 		return rc;
 	path = cont_props_path(cont);
 	rc = pool_props_put(tx, &path, &prop);
+	if (rc == 0)
+		rc = cont_hdls_review(op, cont, NULL, ret_revocation);
 	return rc != 0 ? rc : cont_mtime_update(op->svc, tx, cont);
 }
 
@@ -459,7 +496,7 @@ cont_op_set_owner(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
-	return pool_op_run(svc, rpc, set_owner_tx, NULL);
+	return change_access(svc, rpc, set_owner_tx);
 }
 
 /* ---- attributes ---- */

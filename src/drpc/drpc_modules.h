@@ -41,6 +41,7 @@ enum drpc_module {
 	X(MGMT_NOTIFY_POOL_DISCONNECT, 236, Mgmt__PoolHandleReq, Mgmt__DaosResp)                   \
 	X(MGMT_POOL_GET_PROP, 237, Mgmt__PoolGetPropReq, Mgmt__PoolGetPropResp)                    \
 	X(MGMT_SET_LOG_MASKS, 238, Mgmt__SetLogMasksReq, Mgmt__SetLogMasksResp)                    \
+	X(MGMT_RELOAD_SECRETS, 297, Mgmt__Empty, Mgmt__DaosResp)                                   \
 	X(MGMT_POOL_QUERY_TARGETS, 240, Mgmt__PoolQueryTargetReq, Mgmt__PoolQueryTargetResp)       \
 	X(MGMT_DEV_SET_FAULTY, 242, Mgmt__SetFaultyReq, Mgmt__DaosResp)                            \
 	X(MGMT_POOL_RANKS, 241, Mgmt__PoolRanksReq, Mgmt__PoolRanksResp)                           \

@@ -431,6 +431,9 @@ parse_guard(struct engine_options *opts)
 	if (level == NA_SECURE_NONE)
 		return 0;
 	rc = na_secrets_load(path, level, &opts->secrets, opts->error, sizeof(opts->error));
+	opts->keyring = NA_KEYRING_INIT;
+	opts->keyring.path = path;
+	opts->guard.keyring = &opts->keyring;
 	opts->guard.secrets = &opts->secrets;
 	opts->attr.fabric.guard = &opts->guard;
 	for (uint32_t i = 0; i < opts->attr.secondary_nr; i++)

@@ -22,6 +22,7 @@ struct engine_options {
 	struct crt_attr     secondary[ENGINE_NET_MAX - 1];
 	char               *lists[ENGINE_FABRIC_LIST_NR]; /**< hold the strings of networks */
 	struct na_secrets    secrets;
+	struct na_keyring     keyring;
 	struct na_secure_attr guard; /**< of all networks, if it has the secrets */
 	char                error[512];
 };

@@ -11,6 +11,7 @@
 #include "mgmt/mgmt_internal.h"
 #include "mgmt/mgmt_probe.h"
 #include "mgmt/mgmt_rpc.h"
+#include "na/auth/na_secure.h"
 
 static_assert(MGMT_NET_NR == ENGINE_NET_MAX, "all networks of an engine");
 
@@ -137,6 +138,28 @@ set_log_masks(struct engine *eng, struct dss_drpc_call *call)
 	D_NOTE("log masks '%s': " DF_RC, masks, DP_RC(resp.status));
 	mgmt__set_log_masks_req__free_unpacked(req, NULL);
 	ds_mgmt_drpc_reply(call, &resp);
+}
+
+static int
+read_key_file(void *arg)
+{
+	const struct na_secure_attr *guard = arg;
+	struct na_secrets            secrets;
+	char                         why[1024];
+	int                          rc = na_secrets_load(guard->keyring->path, guard->secrets->level, &secrets, why, sizeof(why));
+
+	if (rc != 0)
+		D_ERROR("the former secrets stay in use: %s", why);
+	return rc != 0 ? rc : na_keyring_set(guard->keyring, &secrets);
+}
+
+MAY_YIELD static void
+reload_secrets(struct engine *eng, struct dss_drpc_call *call)
+{
+	const struct na_secure_attr *guard = dss_fabric(eng)->guard;
+	bool                         has_file = guard != NULL && guard->keyring != NULL;
+
+	ds_mgmt_drpc_reply_status(call, has_file ? ult_offload(read_key_file, (void *)guard) : -DER_NOTSUPPORTED);
 }
 
 /* ---- the group map ---- */
@@ -472,6 +495,7 @@ const struct ds_mgmt_drpc_method mgmt_drpc_system[] = {
 	{DRPC_METHOD_MGMT_PROBE, probe_rank},
 	{DRPC_METHOD_MGMT_PREP_SHUTDOWN, prep_shutdown},
 	{DRPC_METHOD_MGMT_SET_LOG_MASKS, set_log_masks},
+	{DRPC_METHOD_MGMT_RELOAD_SECRETS, reload_secrets},
 	{DRPC_METHOD_MGMT_GROUP_UPDATE, group_update_drpc},
 	{0, NULL},
 };

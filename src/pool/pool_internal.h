@@ -333,6 +333,8 @@ MAY_YIELD int pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t 
 MAY_YIELD int pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int pool_op_disconnect(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int pool_op_evict(struct pool_svc *svc, crt_rpc_t *rpc);
+/** pool_op_end() for a change of the ACL or the owners. Each handle gets the rights that it would get now, or is evicted. */
+MAY_YIELD int pool_op_end_access_change(struct pool_op *op, int rc) MUST_CHECK;
 MAY_YIELD int pool_op_destroy_prep(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* pool_svc_prop.c */

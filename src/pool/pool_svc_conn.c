@@ -142,21 +142,21 @@ choose_level(struct pool_op *op, const struct sec_ident *ident)
 }
 
 static int
-put_hdl(struct rdb_tx *tx, const struct pool_connect_in *in, uint64_t capas)
+put_hdl(struct rdb_tx *tx, const uuid_t uuid, const struct pool_hdl *hdl)
 {
 	struct rdb_path     path = pool_path(POOL_KVS_HDLS);
-	size_t              bytes = sizeof(struct pool_hdl_df) + in->cred.iov_len;
+	size_t              bytes = sizeof(struct pool_hdl_df) + hdl->cred_bytes;
 	struct pool_hdl_df *df = calloc(1, bytes);
 	d_iov_t             key, value;
 	int                 rc;
 
 	if (df == NULL)
 		return -DER_NOMEM;
-	df->flags = in->flags;
-	df->capas = capas;
-	df->cred_bytes = in->cred.iov_len;
-	memcpy(df + 1, in->cred.iov_buf, in->cred.iov_len);
-	d_iov_set(&key, (void *)in->hdl.b, sizeof(uuid_t));
+	df->flags = hdl->flags;
+	df->capas = hdl->capas;
+	df->cred_bytes = hdl->cred_bytes;
+	memcpy(df + 1, hdl->cred, hdl->cred_bytes);
+	d_iov_set(&key, (void *)uuid, sizeof(uuid_t));
 	d_iov_set(&value, df, bytes);
 	rc = rdb_tx_update(tx, &path, &key, &value);
 	free(df);
@@ -182,7 +182,7 @@ connect_tx(struct pool_op *op, const struct sec_ident *ident, uint64_t *ret_capa
 	if (rc == 0)
 		rc = choose_level(op, ident);
 	if (rc == 0)
-		rc = put_hdl(tx, in, *ret_capas);
+		rc = put_hdl(tx, in->hdl.b, &(struct pool_hdl){in->flags, *ret_capas, in->cred.iov_buf, in->cred.iov_len});
 	return rc;
 }
 
@@ -279,7 +279,7 @@ pool_op_resign(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (rc == 0)
 		rc = pool_tx_end(svc, tx, false, pool_hdl_get(tx, rpc, &hdl));
-	if (rc == 0 && (hdl.flags & DAOS_PC_RO))
+	if (rc == 0 && !(hdl.capas & SEC_POOL_CAPAS_WRITING))
 		rc = -DER_NO_PERM;
 	if (rc == 0)
 		rdb_resign(svc->ps_rsvc.rs_rdb);
@@ -382,4 +382,48 @@ pool_op_destroy_prep(struct pool_svc *svc, crt_rpc_t *rpc)
 	uint32_t nr;
 
 	return evict(svc, rpc, destroy_prep_tx, DS_POOL_TIDY, &nr);
+}
+
+/* ---- changed rights ---- */
+
+/** A user who may only read keeps the connection, unless it is exclusive. Errors: NO_PERM the handle has to be evicted */
+MAY_YIELD static int
+review_hdl(struct rdb_tx *tx, const uuid_t uuid)
+{
+	struct sec_ident *ident;
+	struct pool_hdl   hdl;
+	uint64_t          before;
+	int               rc = pool_hdl_find(tx, uuid, &hdl);
+
+	if (rc == 0)
+		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);
+	if (rc != 0)
+		return rc;
+	before = hdl.capas;
+	rc = decide(tx, ident, hdl.flags, &hdl.capas);
+	if (rc == -DER_NO_PERM && !(hdl.flags & DAOS_PC_EX))
+		rc = decide(tx, ident, DAOS_PC_RO, &hdl.capas);
+	free(ident);
+	return rc != 0 || hdl.capas == before ? rc : put_hdl(tx, uuid, &hdl);
+}
+
+MAY_YIELD int
+pool_op_end_access_change(struct pool_op *op, int rc)
+{
+	struct hdl_list list = {0};
+	uint32_t        evicted_nr = 0;
+
+	if (rc == 0 && !op->found)
+		rc = hdl_list(op->tx, &list);
+	for (uint32_t i = 0; i < list.nr && rc == 0; i++) {
+		rc = review_hdl(op->tx, list.v[i]);
+		if (rc == -DER_NO_PERM) {
+			memmove(list.v[evicted_nr++], list.v[i], sizeof(uuid_t));
+			rc = 0;
+		}
+	}
+	if (rc == 0)
+		rc = drop_hdls(op->svc, op->tx, list.v, evicted_nr, &list.revocation);
+	free(list.v);
+	return revoke_hdls(op->svc, list.revocation, DS_POOL_EVICT, pool_op_end(op, rc));
 }

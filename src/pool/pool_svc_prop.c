@@ -246,6 +246,19 @@ prop_set_tx(struct pool_op *op, void *prop)
 }
 
 MAY_YIELD static int
+set_props(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
+{
+	struct pool_op op;
+	int            rc;
+
+	if (daos_prop_entry_get(prop, DAOS_PROP_PO_ACL) == NULL && daos_prop_entry_get(prop, DAOS_PROP_PO_OWNER) == NULL &&
+	    daos_prop_entry_get(prop, DAOS_PROP_PO_OWNER_GROUP) == NULL)
+		return pool_op_run(svc, rpc, prop_set_tx, prop);
+	rc = pool_op_begin(svc, rpc, &op);
+	return rc != 0 ? rc : pool_op_end_access_change(&op, op.found ? op.rec.rc : prop_set_tx(&op, prop));
+}
+
+MAY_YIELD static int
 limits_tell(struct pool_svc *svc, daos_prop_t *prop)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
@@ -275,7 +288,7 @@ pool_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc == 0)
 		rc = affinity_check(svc, prop);
 	if (rc == 0)
-		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
+		rc = set_props(svc, rpc, prop);
 	if (rc == 0)
 		rc = limits_tell(svc, prop);
 	daos_prop_free(prop);
@@ -394,7 +407,7 @@ pool_op_acl_change(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
 	rc = pool_op_begin(svc, rpc, &op);
-	return rc != 0 ? rc : pool_op_end(&op, acl_change_tx(&op));
+	return rc != 0 ? rc : pool_op_end_access_change(&op, acl_change_tx(&op));
 }
 
 /* ---- attributes ---- */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** What the holder of a handle may do. Decided when the handle is made, kept with it. */
+/** What the holder of a handle may do. It is decided at the open, and again when the ACL or an owner changes. */
 #pragma once
 
 #include <stdint.h>
@@ -12,6 +12,7 @@ enum sec_pool_capa {
 	SEC_POOL_CAPA_GET_PROP    = 1 << 3, /**< properties, attributes */
 	SEC_POOL_CAPA_SET_PROP    = 1 << 4, /**< attributes */
 };
+#define SEC_POOL_CAPAS_WRITING (SEC_POOL_CAPA_CREATE_CONT | SEC_POOL_CAPA_DEL_CONT | SEC_POOL_CAPA_SET_PROP)
 /** Container handles. */
 enum sec_cont_capa {
 	SEC_CONT_CAPA_READ_DATA  = 1 << 0,

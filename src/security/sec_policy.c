@@ -5,7 +5,6 @@
 #include "security/sec_policy.h"
 
 #define CONT_OWNER_PERMS   (DAOS_ACL_PERM_GET_ACL | DAOS_ACL_PERM_SET_ACL)
-#define POOL_CAPAS_WRITING (SEC_POOL_CAPA_CREATE_CONT | SEC_POOL_CAPA_DEL_CONT | SEC_POOL_CAPA_SET_PROP)
 #define CONT_CAPAS_READING                                                                         \
 	(SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_GET_PROP | SEC_CONT_CAPA_GET_ACL)
 #define CONT_CAPAS_WRITING                                                                         \
@@ -106,8 +105,8 @@ sec_pool_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct
 	uint64_t capas = perms_to_capas(pool_map, ARRAY_NR(pool_map), sec_acl_perms(acl, owner, ident));
 
 	if (flags & DAOS_PC_RO)
-		capas &= ~(uint64_t)POOL_CAPAS_WRITING;
-	else if (!(capas & POOL_CAPAS_WRITING))
+		capas &= ~(uint64_t)SEC_POOL_CAPAS_WRITING;
+	else if (!(capas & SEC_POOL_CAPAS_WRITING))
 		return -DER_NO_PERM;
 	if (!(capas & SEC_POOL_CAPA_READ))
 		return -DER_NO_PERM;

@@ -4,6 +4,7 @@ fuzz_targets = {
   'cart_decode': [[], [cart_dep]],
   'cart_rpc': [[], [cart_dep]],
   'na_handshake': [[], [na_dep]],
+  'na_key_file': [[], [na_dep]],
   'na_link': [[], [na_dep]],
   'device_input': [[], [engine_dep]],
   'disk_description': [[], [server_dep]],

@@ -149,6 +149,7 @@ class Installed(Hosts):
             return super().up(format=False)
         self.set_up_storage(0, 'init')
         shutil.copytree(self.server_yml(0).with_name('certs'), self.dir / 'certs')
+        self.run('daos_server', 'cert', 'renew', '-d', self.dir / 'certs', check=True)  # keys of its own, which outlive host 0
         self.configure_dmg()
         for i in range(1, self.engines):
             self.join(i)

@@ -233,6 +233,22 @@ def test_who_may_log_in():
         assert status == 409 and 'wait a few seconds' in answer['error'], answer
 
 
+def test_a_revoked_key_ends_only_its_own_session():
+    with ConsoleCluster(fabric='signed', targets=1).up() as c:
+        c.pool()
+        c.dmg('pool', 'update-acl', 'tank', '-e', 'A::ann@:r', check=True)
+        c.run('cp', '-r', c.dir / 'certs', c.dir / 'laptop', check=True)
+        c.run('daos_server', 'cert', 'renew', '-d', c.dir / 'laptop', check=True)
+        ann, laptop = Visitor(c), Visitor(c, '../laptop/admin')
+        assert ann.login(user='ann', password=PASSWORD)[0] == laptop.login(certificate=True)[0] == 200
+        assert ann.ask('GET', '/api/conts?pool=tank')[0] == 200
+        [key] = wait_until('the key is listed', lambda: [key['id'] for key in c.dmg('-j', 'key', 'list').json['response']['keys']
+                                                         if key['host'] == 'console'])
+        c.dmg('key', 'revoke', key, check=True)
+        assert laptop.ask('GET', '/api/session')[0] == 401 and laptop.login(certificate=True)[0] == 403
+        assert ann.ask('GET', '/api/conts?pool=tank')[0] == 200
+
+
 def test_what_it_needs():
     with ConsoleCluster().up() as c:
         v = Visitor(c)

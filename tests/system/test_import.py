@@ -106,6 +106,18 @@ def test_one_host_returns_with_a_pool_that_it_created_last():
         assert c.import_host(1)['ranks'] == [0]
 
 
+def test_an_import_after_a_removal_accepts_its_new_keys():
+    with Moving(2) as c:
+        c.up().dmg('system', 'remove', '--ranks=1', check=True)
+        c.stop('server1')
+        c.fill()
+        c.destroy(0)
+        c.move_disks(0, 2)
+        c.follow(2, c.import_host(2)['client_token'])
+        c.dmg('key', 'rotate', check=True)
+        c.check_data()
+
+
 def test_a_hand_configured_host_returns_with_its_data_disk_alone():
     with Cluster(targets=1, disk='256MiB') as c:
         c.up()

@@ -145,17 +145,21 @@ def test_without_an_agent_the_mount_serves() -> None:
 
 
 def test_rights_are_the_users_own() -> None:
-    """The mount keeps what it had when it opened the container."""
+    """The program asks an agent in whose user namespace it is nobody, so it has fewer rights than the mount."""
     c = system()
     c.cont('tank', 'guarded')
     mount = c.mount('tank', 'guarded', name='guarded')
     try:
+        c.configure_agent('stranger')
+        c.start('stranger', 'unshare', '--map-user=nobody', '--map-group=nogroup', 'daos_agent', '-o', c.dir / 'stranger.yml')
+        cluster.wait_until('the agent listens', lambda: 'listening on' in c.console('stranger'))
+        c.dmg('pool', 'update-acl', 'tank', '--entry', 'A::nobody@:r', check=True)
         (mount / 'from').write_bytes(b'g' * MIB)
         for rights, read_nr in (('rtaA', 1), ('aA', 0)):
-            (c.dir / 'acl').write_text(f'A::OWNER@:{rights}\n')
-            c.daos('cont', 'overwrite-acl', 'tank', 'guarded', '--acl-file', c.dir / 'acl', check=True)
-            r = run('dd', f'if={mount}/from', f'of={mount}/{rights}', 'bs=1M')
+            c.daos('cont', 'update-acl', 'tank', 'guarded', '--entry', f'A::nobody@:{rights}', check=True)
+            r = run('dd', f'if={mount}/from', f'of={mount}/{rights}', 'bs=1M', DAOS_AGENT_DRPC_DIR=str(c.dir / 'stranger'))
             assert counts(r)[:2] == (read_nr, 0) and 'going through the mount' in r.err, r
             assert (mount / rights).read_bytes() == b'g' * MIB
     finally:
+        c.stop('stranger')
         c.umount(mount)

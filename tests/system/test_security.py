@@ -71,6 +71,16 @@ def test_programs_without_a_valid_pass_are_refused():
         assert 'grant' not in c.run('daos_agent', '-j', '-o', c.dir / 'agent.yml', 'dump-attachinfo', check=True).out
 
 
+def test_a_rotation_ends_the_former_secret():
+    with Cluster(fabric='signed', targets=1) as c:
+        c.up().pool()
+        with OtherAgent(c, ending_at(c, int(time.time()) + 3600)) as env:
+            c.daos('pool', 'query', 'tank', env=env, check=True)
+            c.dmg('key', 'rotate', check=True)
+            assert c.daos('pool', 'query', 'tank', env=env).rc == 1
+        c.daos('pool', 'query', 'tank', check=True)
+
+
 def packets_while(action):
     """All that crosses the loopback interface."""
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)) as tap:

@@ -88,7 +88,7 @@ def follow(c, problem, opening):
             c.stop(f'server{i}')
             c.start_server(i)
         elif program == 'daos_server':
-            c.run(program, *args, '-d', c.dir / 'certs', check=True)
+            c.run('sh', '-c', command, check=True)
         else:  # a command can meet an election, or an exclusion that is not complete
             out = wait_until(command, lambda: (r := getattr(c, program)(*args)).rc == 0 and r, 120).out
     return out
@@ -289,7 +289,9 @@ def test_expiring_certificate():
         c.start_server(0)
         problem = wait_named(c, 'certificate_expires', 'node0', f'{certs}/server.crt')
         assert problem['severity'] == 'warning'
+        assert advice(problem, 'In the directory that has daosCA.key')
         (c.dir / 'safe.key').rename(certs / 'daosCA.key')
+        problem = wait_named(c, 'certificate_expires', 'node0', f'{certs}/server.crt')
         follow(c, problem, 'Run')
         follow(c, problem, 'Then run')
         wait_healthy(c)

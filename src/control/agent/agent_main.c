@@ -192,6 +192,10 @@ attach_info(struct agent *ag, bool with_grant, char *errors, size_t errors_bytes
 	req = json_pack("{s:b}", "grant", with_grant);
 	rc = ask_servers(ag->cfg, ag->http, "attach-info", req, &resp, errors, errors_bytes);
 	json_decref(req);
+	if (rc == -DER_NO_PERM && strstr(errors, CTL_KEY_REVOKED) != NULL) { /* programs would wait for a ticket that works */
+		json_decref(ag->attach);
+		ag->attach = NULL;
+	}
 	if (rc != 0 && ag->attach != NULL) {
 		say("%s; clients receive the last known addresses", errors);
 		ag->silent_ns = plat_now_ns() + SILENT_NS;

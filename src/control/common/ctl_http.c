@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
 #include "control/pki/ctl_cert.h"
+#include "control/pki/ctl_pki.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_ms_cache.h"
 #include "platform/platform.h"
@@ -35,6 +37,8 @@ static uint64_t ending_ns; /* since when this program ends; 0: it does not */
 /* It belongs to the process, so that no caller can leave it out of a request. */
 static pthread_mutex_t system_uuid_lock = PTHREAD_MUTEX_INITIALIZER;
 static char            system_uuid[37];
+static int (*server_check)(void *arg, const char *key_id, char *why);
+static void *server_check_arg;
 
 struct ctl_http {
 	CURL                       *curl;
@@ -49,6 +53,7 @@ struct ctl_http {
 	uint64_t                    begun_ns; /* the present call */
 	bool                        answered; /* a server did, so certificates are in order */
 	char                        curl_error[CURL_ERROR_SIZE];
+	char                        distrust[CTL_WHY_BYTES]; /* why server_check has stopped the present call */
 };
 
 struct body {
@@ -139,6 +144,29 @@ check_files(const struct ctl_transport *t, char *errors, size_t errors_bytes)
 	return 0;
 }
 
+void
+ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, char *why), void *arg)
+{
+	server_check = check;
+	server_check_arg = arg;
+}
+
+/** Runs before each request, also on a connection that is reused. */
+static int
+check_server(void *arg, char *peer_ip, char *own_ip, int peer_port, int own_port)
+{
+	struct ctl_http            *http = arg;
+	struct curl_tlssessioninfo *tls = NULL;
+	char                        id[CTL_KEY_ID_BYTES] = "";
+
+	if (server_check == NULL || http->transport->allow_insecure)
+		return CURL_PREREQFUNC_OK;
+	if (curl_easy_getinfo(http->curl, CURLINFO_TLS_SSL_PTR, &tls) == CURLE_OK && tls->backend == CURLSSLBACKEND_OPENSSL &&
+	    tls->internals != NULL)
+		ctl_pki_key_id(SSL_get0_peer_certificate(tls->internals), id);
+	return server_check(server_check_arg, id, http->distrust) == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+}
+
 static void
 set_tls(CURL *c, const struct ctl_transport *t)
 {
@@ -181,6 +209,8 @@ http_create(const struct ctl_transport *transport, uint32_t timeout_s, struct ct
 	curl_easy_setopt(http->curl, CURLOPT_NOPROGRESS, 0L);
 	curl_easy_setopt(http->curl, CURLOPT_XFERINFOFUNCTION, gives_up);
 	curl_easy_setopt(http->curl, CURLOPT_XFERINFODATA, http);
+	curl_easy_setopt(http->curl, CURLOPT_PREREQFUNCTION, check_server);
+	curl_easy_setopt(http->curl, CURLOPT_PREREQDATA, http);
 	/* A proxy between the nodes of a storage system is a mistake of the environment. */
 	curl_easy_setopt(http->curl, CURLOPT_NOPROXY, "*");
 	*ret_http = http;
@@ -276,6 +306,10 @@ transport_error(struct ctl_http *http, CURLcode code, const char *host, char *er
 	long        err = 0;
 	int         rc = -DER_UNREACH;
 
+	if (http->distrust[0] != '\0') {
+		snprintf(errors, errors_bytes, "%s: nothing was sent to this server: %s", host, http->distrust);
+		return -DER_UNREACH;
+	}
 	if (code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR)
 		curl_easy_getinfo(http->curl, CURLINFO_OS_ERRNO, &err);
 	if (err == ETIMEDOUT || err == EHOSTUNREACH || err == ENETUNREACH) {
@@ -415,7 +449,7 @@ ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, co
 	text = request_text(http, request);
 	if (text == NULL)
 		return -DER_NOMEM;
-	http->curl_error[0] = '\0';
+	http->curl_error[0] = http->distrust[0] = '\0';
 	curl_easy_setopt(http->curl, CURLOPT_WRITEDATA, &body);
 	curl_easy_setopt(http->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(text));
 	curl_easy_setopt(http->curl, CURLOPT_POSTFIELDS, text);

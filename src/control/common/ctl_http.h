@@ -26,6 +26,8 @@ void ctl_http_close(struct ctl_http *http);
 void ctl_http_set_cache(struct ctl_http *http, const char *path);
 /** All later requests of this process name the system @uuid, and servers of another system refuse them. "" ends that. */
 void ctl_http_set_system_uuid(const char *uuid);
+/** This process then sends requests only to servers whose key @check accepts with 0. Call it while no other thread runs. */
+void ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, char *why), void *arg);
 #define CTL_MS_NAMES_MAX 8
 /** Takes ["machine:port"] of the management service. ctl_ms_call() resolves these names if none of its hosts leads. */
 void ctl_http_set_names(struct ctl_http *http, json_t *names);

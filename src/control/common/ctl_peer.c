@@ -28,6 +28,16 @@ explain_bad(gnutls_x509_crt_t cert, unsigned status, struct ctl_peer *peer)
 			 peer->cn);
 }
 
+static void
+read_key_id(const gnutls_datum_t *der, struct ctl_peer *peer)
+{
+	const unsigned char *at = der->data;
+	X509                *cert = d2i_X509(NULL, &at, der->size);
+
+	ctl_pki_key_id(cert, peer->key_id);
+	X509_free(cert);
+}
+
 void
 ctl_peer_read(struct gnutls_session_int *session, struct ctl_peer *ret_peer)
 {
@@ -45,6 +55,8 @@ ctl_peer_read(struct gnutls_session_int *session, struct ctl_peer *ret_peer)
 		ret_peer->why[0] = '\0';
 		if (gnutls_certificate_verify_peers2(session, &status) != 0 || status != 0)
 			explain_bad(cert, status, ret_peer);
+		else
+			read_key_id(&certs[0], ret_peer);
 	}
 	gnutls_x509_crt_deinit(cert);
 }

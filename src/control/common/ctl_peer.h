@@ -4,10 +4,13 @@
 
 #include <stdbool.h>
 
+#include "control/pki/ctl_pki.h"
+
 struct gnutls_session_int;
 
 struct ctl_peer {
 	char cn[128];
+	char key_id[CTL_KEY_ID_BYTES];
 	char why[512]; /**< why it does not count; "": it is good */
 };
 

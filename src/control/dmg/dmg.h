@@ -14,7 +14,7 @@ struct dmg {
 
 extern const struct cli_cmd dmg_storage_cmds[], dmg_network_cmds[], dmg_system_cmds[], dmg_pool_cmds[], dmg_server_cmds[],
 	dmg_container_cmds[], dmg_check_cmds[], dmg_config_cmds[], dmg_support_cmds[], dmg_telemetry_cmds[], dmg_fault_cmds[],
-	dmg_console_cmds[], dmg_token_cmds[];
+	dmg_console_cmds[], dmg_key_cmds[], dmg_token_cmds[];
 
 /* dmg_status.c */
 extern const struct cli_opt dmg_status_opts[];

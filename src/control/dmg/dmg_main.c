@@ -65,6 +65,7 @@ static const struct cli_cmd cmds[] = {
 	{"support", "supp", "Collect logs for troubleshooting", .subs = dmg_support_cmds},
 	{"telemetry", "telem", "Read server metrics and configure Prometheus", .subs = dmg_telemetry_cmds},
 	{"token", NULL, "Create and revoke the tokens with which hosts join", .subs = dmg_token_cmds},
+	{"key", NULL, "List and revoke keys, and rotate the secret of the engines", .subs = dmg_key_cmds},
 	{"console", NULL, "Manage the web console", .subs = dmg_console_cmds},
 	{"faults", NULL, "Inject faults to test the system checker", .subs = dmg_fault_cmds, .hidden = true},
 	{"server-version", NULL, "Print the servers' versions", .run = run_server_version},

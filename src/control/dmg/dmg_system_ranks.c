@@ -170,6 +170,8 @@ dmg_run_system_remove(struct cli *cli)
 	if (rc != CLI_OK || (rc = dmg_json_done(cli, resp)) >= 0)
 		return rc;
 	printf("Removed ranks: %s\n", jstr(resp, "ranks"));
+	if (json_object_get(resp, "keys_pending") != NULL || json_object_get(resp, "keys_exposed") != NULL)
+		puts("Keys of a removed host still work; `dmg status` says why, and what to do.");
 	json_decref(resp);
 	return CLI_OK;
 }

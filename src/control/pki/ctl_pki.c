@@ -151,3 +151,28 @@ ctl_pki_ends_within(const X509 *cert, long days)
 
 	return X509_cmp_time(X509_get0_notAfter(cert), &end) < 0;
 }
+
+char *
+ctl_pki_key_id(const X509 *cert, char id[CTL_KEY_ID_BYTES])
+{
+	unsigned char *der = NULL;
+	char           digest[CTL_DIGEST_CHARS + 1];
+	int            bytes = cert != NULL ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(cert), &der) : 0;
+	bool           ok = bytes > 0 && ctl_pki_digest(der, (size_t)bytes, digest);
+
+	OPENSSL_free(der);
+	snprintf(id, CTL_KEY_ID_BYTES, "%.*s", CTL_KEY_ID_BYTES - 1, ok ? digest : "");
+	return id;
+}
+
+char *
+ctl_pki_text_key_id(const void *pem, size_t bytes, char id[CTL_KEY_ID_BYTES])
+{
+	BIO  *in = pem != NULL && bytes <= INT_MAX ? BIO_new_mem_buf(pem, (int)bytes) : NULL;
+	X509 *cert = in != NULL ? PEM_read_bio_X509(in, NULL, NULL, NO_PASSPHRASE) : NULL;
+
+	ctl_pki_key_id(cert, id);
+	X509_free(cert);
+	BIO_free(in);
+	return id;
+}

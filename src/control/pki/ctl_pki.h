@@ -31,3 +31,11 @@ bool ctl_pki_digest(const void *data, size_t bytes, char hex[CTL_DIGEST_CHARS + 
  */
 bool ctl_pki_pin(X509 *ca, char pin[CTL_DIGEST_CHARS + 1]) MUST_CHECK;
 bool ctl_pki_ends_within(const X509 *cert, long days);
+
+#define CTL_KEY_ID_BYTES 33
+/** A part of each message by which a server refuses a revoked key. */
+#define CTL_KEY_REVOKED "was removed from the system"
+/** Names the public key of @cert, which may be NULL, by half of its SHA-256. Returns @id, which is "" on errors. */
+char *ctl_pki_key_id(const X509 *cert, char id[CTL_KEY_ID_BYTES]);
+/** The same for the first certificate in a text. */
+char *ctl_pki_text_key_id(const void *pem, size_t bytes, char id[CTL_KEY_ID_BYTES]);

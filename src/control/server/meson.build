@@ -7,7 +7,7 @@ server_sources = files(
   'server_methods.c',
   'server_relay.c',
 )
-foreach folder : ['sysdb', 'members', 'pools', 'host', 'setup', 'check', 'status']
+foreach folder : ['sysdb', 'members', 'pools', 'host', 'setup', 'keys', 'check', 'status']
   subdir(folder)
 endforeach
 server_deps = [ctl_common_dep, ctl_cred_dep, ctl_fabric_dep, ctl_peer_dep, drpc_dep, raft_dep, base_dep, platform_dep, security_dep, na_dep,

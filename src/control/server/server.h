@@ -110,6 +110,7 @@ struct server {
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
 	struct server_db_copier *copier;
+	struct server_keys      *keys; /**< keys/server_keys.h; NULL without certificates */
 	struct status_cache     *status;
 	struct drpc_listener   *listener;
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */

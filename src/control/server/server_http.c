@@ -16,8 +16,10 @@
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_admission.h"
 #include "control/common/ctl_peer.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
 #include "control/server/setup/server_tls.h"
+#include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/sysdb/server_own_system.h"
 #include "http/http_server.h"
@@ -34,6 +36,7 @@ struct request {
 	char    *data;
 	size_t   len, len_max;
 	bool     too_large;
+	char     key_id[CTL_KEY_ID_BYTES];
 };
 
 enum after_reply {
@@ -88,13 +91,34 @@ caller_of(const struct server *srv, struct MHD_Connection *conn, struct ctl_peer
 	return ctl_peer_is_admin(peer) ? CALLER_ADMIN : 0;
 }
 
+/** Another host may have a newer list than this one, unless this one leads. BAD_CERT makes callers of all releases try the next. */
+static enum MHD_Result
+refuse_key(struct server *srv, struct MHD_Connection *conn, int rc, const char *why)
+{
+	if (rc == -DER_BAD_CERT && !server_ms_in_office(srv))
+		return reply_error(conn, MHD_HTTP_UNAUTHORIZED, rc, why);
+	return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, why);
+}
+
+static void
+note_key(struct server *srv, struct MHD_Connection *conn, const struct ctl_peer *peer)
+{
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+	char                            ip[INET6_ADDRSTRLEN] = "";
+
+	if (info != NULL)
+		ctl_ip_text((const struct sockaddr_storage *)info->client_addr, ip, sizeof(ip));
+	server_keys_note_use(srv, peer->key_id, ctl_peer_is_admin(peer) ? "admin" : peer->cn, ip);
+}
+
 /** Decides on the headers alone. A reply from here ends the request and its connection. */
 static enum MHD_Result
 admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, const char *method, struct request *r)
 {
 	struct ctl_peer peer = {0};
-	char            text[1024];
+	char            text[CTL_WHY_BYTES];
 	unsigned        allowed;
+	int             rc;
 
 	if (strcmp(method, "POST") != 0)
 		return reply_error(conn, MHD_HTTP_METHOD_NOT_ALLOWED, -DER_INVAL, "methods are called with POST /v1/<method>");
@@ -115,6 +139,11 @@ admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, 
 		snprintf(text, sizeof(text), "a certificate for '%s' may not call %s", peer.cn, url + 4);
 		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, text);
 	}
+	rc = server_keys_check(srv, peer.key_id, text);
+	if (rc != 0)
+		return refuse_key(srv, conn, rc, text);
+	note_key(srv, conn, &peer);
+	memcpy(r->key_id, peer.key_id, sizeof(r->key_id));
 	r->len_max = r->callers == CALLER_AGENT ? AGENT_BODY_MAX : BODY_MAX;
 	ctl_admission_authenticated(conn, r->callers == CALLER_AGENT ? AGENT_IDLE_S : IDLE_S);
 	return MHD_YES;
@@ -132,11 +161,16 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 		return reply_error(conn, MHD_HTTP_CONTENT_TOO_LARGE, -DER_REC2BIG,
 				   r->len_max == BODY_MAX ? "the request is larger than 16 MiB"
 							  : "the request is larger than 64 KiB");
+	rc = r->key_id[0] != '\0' ? server_keys_check(srv, r->key_id, a.error) : 0; /* the body may have taken long */
+	if (rc != 0)
+		return refuse_key(srv, conn, rc, a.error);
 	req = json_loadb(r->data ? r->data : "{}", r->data ? r->len : 2, 0, NULL);
 	if (!json_is_object(req)) {
 		json_decref(req);
 		return reply_error(conn, MHD_HTTP_BAD_REQUEST, -DER_INVAL, "the request body is not a JSON object");
 	}
+	if (r->callers == CALLER_ADMIN)
+		json_object_set_new(req, "caller_key", json_string(r->key_id));
 	ctl_admission_work_begin(conn);
 	rc = server_method_run(srv, name, r->callers, req, &a);
 	ctl_admission_work_end(conn);

@@ -22,6 +22,7 @@
 #include "control/hardware/ctl_fabric.h"
 #include "control/config/ctl_generate.h"
 #include "control/common/ctl_notify.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
 #include "control/server/setup/server_auto.h"
 #include "control/server/setup/server_cert.h"
@@ -102,6 +103,8 @@ start_all(struct server *srv, enum start_mode mode)
 		rc = -DER_NO_PERM;
 	}
 	if (rc == 0)
+		rc = server_keys_open(srv);
+	if (rc == 0)
 		rc = server_db_copy_check(srv);
 	if (rc == 0)
 		rc = server_ms_open(srv, mode != START_BOOT);
@@ -120,6 +123,8 @@ start_all(struct server *srv, enum start_mode mode)
 	if (rc == 0)
 		rc = server_http_start(srv);
 	if (rc == 0)
+		rc = server_keys_start(srv);
+	if (rc == 0)
 		rc = server_mover_start(srv);
 	if (rc == 0)
 		rc = server_metrics_start(srv);
@@ -135,6 +140,7 @@ stop_all(struct server *srv)
 	for (uint32_t i = 0; srv->engines != NULL && i < srv->cfg->engines_count; i++)
 		if (srv->engines[i].thread != NULL)
 			server_engine_settle(&srv->engines[i]);
+	server_keys_stop(srv);
 	server_mover_stop(srv);
 	server_ms_resign(srv);
 	server_engines_stop(srv);
@@ -148,6 +154,7 @@ stop_all(struct server *srv)
 	server_known_stop(srv);
 	server_engines_free(srv);
 	server_ms_close(srv);
+	server_keys_close(srv);
 }
 
 /** A log mask is no reason not to start. */
@@ -484,8 +491,8 @@ run_renew(struct cli *cli)
 		ctl_date_text(end, date, sizeof(date));
 	if (cli->json)
 		return cli_json_out(cli, json_pack("{s:s, s:s, s:b}", "dir", dir, "end", date, "ca_changed", ca_changed), NULL, 0);
-	printf("New certificates are in %s, valid until %s. Copy each host's certificate and key to it%s, then restart daos_server "
-	       "and daos_agent\n"
+	printf("New certificates are in %s, valid until %s. Copy them with their keys to the hosts that have no daosCA.key%s.\n"
+	       "Then restart daos_server and daos_agent "
 	       "on one host at a time. Old and new certificates work together.\n",
 	       dir, date, ca_changed ? ", with the new daosCA.crt" : "");
 	return CLI_OK;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/members/server_catch_up.h"
 #include "control/server/members/server_replace.h"
 #include "control/server/pools/server_pool_room.h"
@@ -234,7 +235,13 @@ join_system(struct server *srv, json_t *req, struct answer *a)
 {
 	int rc = server_import_admit(srv, req, a);
 
-	return rc != 0 ? rc : method_join(srv, req, a);
+	if (rc == 0)
+		rc = method_join(srv, req, a);
+	if (rc == 0) {
+		json_object_set_new(a->response, "keys", server_keys_offer(srv));
+		server_keys_wake(srv);
+	}
+	return rc;
 }
 
 static const struct method {
@@ -348,6 +355,14 @@ static const struct method {
 	{"join/authority", CALLER_ANYONE, false, method_join_authority},
 	{"join/enroll", CALLER_ANYONE, true, method_join_enroll},
 	{"cert/renew", CALLER_ADMIN | CALLER_AGENT, true, method_cert_renew},
+	{"host/keys", CALLER_SERVER, false, method_host_keys},
+	{"key/check", CALLER_ADMIN, false, method_key_check},
+	{"key/list", CALLER_ADMIN, true, method_key_list},
+	{"key/trust", CALLER_ADMIN, true, method_key_trust},
+	{"key/revoke", CALLER_ADMIN, true, method_key_revoke},
+	{"key/rotate", CALLER_ADMIN, true, method_key_rotate},
+	{"key/progress", CALLER_ADMIN, true, method_key_progress},
+	{"key/dismiss", CALLER_ADMIN, true, method_key_dismiss},
 	{"console/users", CALLER_ADMIN, true, method_users},
 	{"console/set-user", CALLER_ADMIN, true, method_user_set},
 	{"console/remove-user", CALLER_ADMIN, true, method_user_remove},

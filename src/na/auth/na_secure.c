@@ -9,8 +9,9 @@
  * Invariants, checked by secure_ep_check_invariants():
  *  1. The endpoint's user receives a message only if the channel's peer protected it, and only if it is the channel's next message.
  *     No message is delivered twice or out of order. A lost message ends the channel.
- *  2. An engine accepts nothing from a client whose ticket has expired.
- *  3. An unprotected message can only end a channel or make a message fail, and only if it contains the channel's random ID.
+ *  2. An engine accepts nothing from a client whose ticket has expired, and no message under a secret that it has dropped.
+ *  3. An unprotected message can only end a channel, make a message fail or have a ticket renewed, and only if it contains
+ *     the channel's random ID.
  *  4. Failed sends and completed RMAs are queued, and reported in na_ep_progress(), when no other operation is half done.
  *
  * The check function asserts the state of the channels behind invariants 1 and 2. tests/unit/na/na_guard_test.c covers the rest
@@ -26,6 +27,36 @@
 #include "platform/platform.h"
 
 static const struct na_class secure_class;
+
+/* ---- changes of the secrets ---- */
+
+void
+secure_keys_sync(struct secure_ep *g)
+{
+	struct secure_na *na = g->na;
+
+	if (g->keys.version == na->keyring->version)
+		return;
+	pthread_mutex_lock(&na->lock);
+	na_keyring_get(na->keyring, &g->keys);
+	na->session = g->keys.session;
+	na->ticket_nr = g->keys.version + 1;
+	pthread_mutex_unlock(&na->lock);
+}
+
+/** A client that renews its ticket before the secret is dropped loses no reply. A client's transfer may finish in any case. */
+static bool
+secret_admits(struct secure_ep *g, struct secure_channel *ch, enum secure_kind kind)
+{
+	enum na_secret_state state = g->na->is_engine ? na_keys_judge(&g->keys, ch->secret_id) : NA_SECRET_CURRENT;
+
+	if (state == NA_SECRET_ACCEPTED && ch->user != 0 && plat_boot_ns() - ch->probed_ns >= NSEC_PER_SEC) {
+		ch->probed_ns = plat_boot_ns();
+		secure_plain_send(g, ch->addr, (struct secure_tail){.to = ch->peer_id, .from = ch->id, .kind = SECURE_REFUSED},
+				  &(int32_t){-DER_AGAIN}, sizeof(int32_t));
+	}
+	return state == NA_SECRET_CURRENT || state == NA_SECRET_ACCEPTED || (ch->user != 0 && kind != SECURE_MESSAGE);
+}
 
 /* ---- callbacks of the inner endpoint ---- */
 
@@ -119,6 +150,8 @@ protected_check(struct secure_ep *g, struct secure_channel *ch, const struct sec
 		return -DER_UNREACH;
 	if (tail->seq != ch->received_nr++ || (ch->user != 0 && ch->end_s <= plat_realtime_ns() / NSEC_PER_SEC))
 		return -DER_UNREACH;
+	if (!secret_admits(g, ch, tail->kind))
+		return -DER_UNREACH;
 	ch->state = SECURE_UP;
 	secure_channel_heard(g, ch);
 	return 0;
@@ -159,6 +192,7 @@ inner_recv(void *arg, struct na_msg *msg)
 		return;
 	}
 	msg->len -= sizeof(tail);
+	secure_keys_sync(g);
 	ch = secure_channel_find(g, tail.to);
 	has_keys = ch != NULL && (ch->state == SECURE_UP || ch->state == SECURE_ACCEPTED);
 	if (is_hello(&tail) || (is_protected(&tail) && !has_keys)) {
@@ -171,6 +205,8 @@ inner_recv(void *arg, struct na_msg *msg)
 	} else if (ch != NULL && tail.kind == SECURE_UNKNOWN && tail.from == ch->peer_id) {
 		gone_recv(g, ch, &tail, msg);
 		return;
+	} else if (ch != NULL && tail.kind == SECURE_REFUSED && tail.from == ch->peer_id && g->na->renew != NULL) {
+		g->na->renew(g->na->arg);
 	}
 	if (rc != 0)
 		secure_channel_end(g, ch, rc);
@@ -258,6 +294,7 @@ secure_ep_close(struct na_ep *ep)
 	secure_ep_stop(ep);
 	na_ep_close(ep->inner);
 	d_hash_fini(&secure_ep_of(ep)->mrs);
+	OPENSSL_cleanse(&secure_ep_of(ep)->keys, sizeof(struct na_keys));
 	free(secure_ep_of(ep));
 }
 
@@ -477,10 +514,15 @@ na_secure_open(struct na *inner, const struct na_secure_attr *attr, struct na **
 				     .renew = attr->renew,
 				     .arg = attr->arg};
 	secure->na.cls = &secure_class;
-	if (secure->is_engine)
-		secure->secrets = *attr->secrets;
+	secure->fixed = NA_KEYRING_INIT;
+	secure->keyring = attr->keyring != NULL ? attr->keyring : &secure->fixed;
 	pthread_mutex_init(&secure->lock, NULL);
 	na_secure_ticket_set(&secure->na, &session);
-	*ret_na = &secure->na;
-	return 0;
+	if (secure->is_engine && secure->keyring->version == 0)
+		rc = na_keyring_set(secure->keyring, attr->secrets);
+	if (rc == 0)
+		*ret_na = &secure->na;
+	else
+		secure_close(&secure->na);
+	return rc;
 }

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "na/na.h"
-#include "na/auth/na_ticket.h"
+#include "na/auth/na_keyring.h"
 
 /** The caller sets either @secrets or @session. na_secure_open() copies it. */
 struct na_secure_attr {
@@ -18,6 +18,8 @@ struct na_secure_attr {
 	 */
 	void (*renew)(void *arg);
 	void *arg;
+	/** An engine's secrets from then on. It outlives the network. NULL if they never change. */
+	struct na_keyring *keyring;
 };
 
 /** Wraps @inner, and takes ownership of it even on failure. na_close() closes both networks. Errors: INVAL | NOMEM */

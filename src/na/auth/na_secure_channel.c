@@ -263,6 +263,7 @@ secure_channel_to(struct secure_ep *g, na_addr_t addr, struct secure_channel **r
 		*ret_ch = secure_channel_find(g, addr & ~SECURE_ACCEPTED_BIT);
 		return *ret_ch != NULL && (*ret_ch)->state == SECURE_UP ? 0 : -DER_UNREACH;
 	}
+	secure_keys_sync(g);
 	now_ns = plat_boot_ns();
 	if (g->na->renew != NULL && now_ns >= g->na->ticket_ns + RENEW_NS)
 		g->na->renew(g->na->arg);

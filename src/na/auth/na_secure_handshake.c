@@ -36,6 +36,13 @@ secure_warn(struct secure_ep *g, const char *text)
 
 /* ---- both ends ---- */
 
+/** After NO_PERM, a client that has just asked its agent gives up. After AGAIN, clients of all releases ask once more. */
+int
+secure_refusal_of(const struct secure_ep *g, const struct na_ticket *ticket, int rc)
+{
+	return rc == -DER_NO_PERM && na_keys_judge(&g->keys, ticket->secret_id) == NA_SECRET_RETIRED ? -DER_AGAIN : rc;
+}
+
 /** Makes this end the TLS client, with the current session ticket. */
 static int
 client_begin(struct secure_na *na, struct secure_channel *ch)
@@ -49,12 +56,14 @@ client_begin(struct secure_na *na, struct secure_channel *ch)
 
 /** Makes this engine the TLS server for the ClientHello in @msg. */
 static int
-server_begin(struct secure_na *na, struct secure_channel *ch, const struct na_msg *msg)
+server_begin(struct secure_ep *g, struct secure_channel *ch, const struct na_msg *msg)
 {
-	D_ASSERT(na->is_engine);
+	D_ASSERT(g->na->is_engine);
 	na_tls_free(ch->tls);
-	ch->tls = na_tls_server_new(na->tls_context, &na->secrets);
-	return ch->tls == NULL ? -DER_NOMEM : na_tls_step(ch->tls, msg->data, msg->len);
+	ch->tls = na_tls_server_new(g->na->tls_context, &g->keys.secrets);
+	if (ch->tls == NULL)
+		return -DER_NOMEM;
+	return secure_refusal_of(g, &ch->tls->session.ticket, na_tls_step(ch->tls, msg->data, msg->len));
 }
 
 static void
@@ -79,6 +88,7 @@ handshake_complete(struct secure_ep *g, struct secure_channel *ch)
 	OPENSSL_cleanse(keys, sizeof(keys));
 	if (rc != 0)
 		return rc;
+	ch->secret_id = ch->tls->session.ticket.secret_id;
 	if (is_server) {
 		ch->user = ch->tls->session.ticket.user;
 		ch->end_s = ch->tls->session.ticket.end_s;
@@ -132,13 +142,15 @@ secure_call(struct secure_ep *g, struct secure_channel *ch)
  * renewed.
  */
 static int
-refusal_reason(struct secure_ep *g, const struct na_msg *msg)
+refusal_reason(struct secure_ep *g, const struct secure_channel *ch, const struct na_msg *msg)
 {
 	int32_t why = 0;
 
 	if (msg->len == sizeof(why))
 		memcpy(&why, msg->data, sizeof(why));
-	if (why == -DER_NOMEM || why == -DER_AGAIN)
+	if (why == -DER_AGAIN && g->na->renew != NULL)
+		g->na->renew(g->na->arg);
+	if (why == -DER_NOMEM || why == -DER_AGAIN || ch->ticket_nr != g->na->ticket_nr)
 		return -DER_UNREACH;
 	if (g->na->is_engine)
 		secure_warn(g, "another engine refused to authenticate this engine: all servers need the same "
@@ -164,7 +176,7 @@ reverse_recv(struct secure_ep *g, struct secure_channel *ch, const struct secure
 		secure_warn(g, "another client answers at the address of an engine; nothing is sent to it");
 		return -DER_NO_PERM;
 	}
-	if (server_begin(g->na, ch, msg) != 0 || ch->tls->session.ticket.user == 0)
+	if (server_begin(g, ch, msg) != 0 || ch->tls->session.ticket.user == 0)
 		return peer_distrust(g);
 	ch->peer_id = tail->from;
 	flight_send(g, ch, SECURE_TLS_FLIGHT);
@@ -187,7 +199,7 @@ secure_handshake_recv(struct secure_ep *g, struct secure_channel *ch, const stru
 {
 	D_ASSERT(ch->state == SECURE_CALLING || ch->state == SECURE_ANSWERING);
 	if (ch->calls && tail->kind == SECURE_REFUSED)
-		return refusal_reason(g, msg);
+		return refusal_reason(g, ch, msg);
 	if (ch->protocol == SECURE_LEGACY)
 		return tail->kind == SECURE_WELCOME ? secure_legacy_welcome_recv(g, ch, msg) : 0;
 	if (tail->kind == SECURE_TLS_FLIGHT)
@@ -235,7 +247,7 @@ tls_hello_recv(struct secure_ep *g, na_addr_t from, const struct secure_tail *ta
 	if (ch == NULL)
 		return -DER_NOMEM;
 	ch->peer_id = tail->from;
-	rc = g->na->is_engine ? server_begin(g->na, ch, msg) : client_begin(g->na, ch);
+	rc = g->na->is_engine ? server_begin(g, ch, msg) : client_begin(g->na, ch);
 	if (rc == 0)
 		flight_send(g, ch, answer);
 	else

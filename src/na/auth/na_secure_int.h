@@ -22,7 +22,7 @@
 enum secure_kind {
 	SECURE_HELLO = 1, /**< Opens a channel with the legacy handshake. The body is struct secure_handshake. */
 	SECURE_WELCOME,   /**< Accepts a HELLO. The body is struct secure_handshake. */
-	SECURE_REFUSED,   /**< Refuses a HELLO or TLS_HELLO. The body is an int32_t error code. */
+	SECURE_REFUSED,   /**< Refuses a hello, with an int32_t error code. On a channel that is up, it asks for a newer ticket. */
 	SECURE_UNKNOWN,   /**< Answers a protected message whose channel does not exist. */
 	SECURE_MESSAGE,   /**< A message of the endpoint's user. The kinds from here to TAKEN are protected. */
 	SECURE_READ,      /**< Requests the bytes that a struct secure_piece names. */
@@ -83,7 +83,8 @@ struct secure_na {
 	bool              is_engine;
 	bool              encrypts;
 	uint64_t          user;    /**< A client's user. */
-	struct na_secrets secrets; /**< An engine's secrets. */
+	struct na_keyring *keyring; /**< An engine's secrets. It may point to @fixed. That of a client is empty. */
+	struct na_keyring  fixed;
 	void (*renew)(void *arg);
 	void                    *arg;
 	pthread_mutex_t          lock; /**< Protects @session. */
@@ -116,6 +117,7 @@ struct secure_channel {
 	uint32_t                 ticket_nr;
 	uint64_t                 user;  /**< The peer's user, or 0 for an engine. */
 	uint64_t                 end_s; /**< The expiry time of the peer's ticket. */
+	uint32_t                 secret_id; /**< Of the ticket from which the channel's keys come. */
 	EVP_CIPHER_CTX          *send_cipher, *recv_cipher;
 	uint64_t                 sent_nr, received_nr;
 	uint64_t                 heard_ns;                 /**< The last sign of life, or the creation, by plat_boot_ns(). */
@@ -132,6 +134,7 @@ struct secure_ep {
 	struct na_ep      ep; /**< ep.inner carries all traffic. */
 	struct secure_na *na;
 	struct na_ep_attr attr;
+	struct na_keys    keys; /**< A copy of the keyring, as of the last secure_keys_sync(). */
 	struct d_hash     by_id, by_addr, mrs;
 	d_list_t          channels;  /**< All channels, the longest idle first. */
 	d_list_t          watched;   /**< The channels that wait for their peer. */
@@ -153,6 +156,10 @@ struct secure_source {
 	const void *src;
 	uint32_t    bytes;
 };
+
+/* na_secure.c */
+/** Catches up with the keyring. The channels that this end has opened are then replaced as they are used. */
+void secure_keys_sync(struct secure_ep *g);
 
 /* na_secure_cipher.c */
 /** Errors: NOMEM */
@@ -216,6 +223,8 @@ void secure_hello_recv(struct secure_ep *g, na_addr_t from, const struct secure_
 /** Handles an unprotected message for a channel that is CALLING or ANSWERING. After an error the caller ends the channel. */
 int secure_handshake_recv(struct secure_ep *g, struct secure_channel *ch, const struct secure_tail *tail,
 		      const struct na_msg *msg) MUST_CHECK;
+/** Returns the reason for REFUSED, after the check of @ticket has ended with @rc. */
+int secure_refusal_of(const struct secure_ep *g, const struct na_ticket *ticket, int rc);
 /** Logs an error, at most once a second, because unauthenticated peers can cause these errors. */
 void secure_warn(struct secure_ep *g, const char *text);
 

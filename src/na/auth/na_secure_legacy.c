@@ -66,10 +66,10 @@ hello_mac(const uint8_t key[NA_KEY_BYTES], const struct secure_handshake *hello,
 }
 
 static int
-ticket_key_derive(const struct secure_na *na, const struct na_ticket *ticket, uint8_t ret_key[NA_KEY_BYTES])
+ticket_key_derive(const struct secure_ep *g, const struct na_ticket *ticket, uint8_t ret_key[NA_KEY_BYTES])
 {
-	D_ASSERT(na->is_engine);
-	return na_ticket_key(&na->secrets, ticket, plat_realtime_ns() / NSEC_PER_SEC, ret_key);
+	D_ASSERT(g->na->is_engine);
+	return secure_refusal_of(g, ticket, na_ticket_key(&g->keys.secrets, ticket, plat_realtime_ns() / NSEC_PER_SEC, ret_key));
 }
 
 /* ---- the caller ---- */
@@ -96,7 +96,7 @@ welcome_check(struct secure_ep *g, struct secure_channel *ch, const struct secur
 	int     rc = 0;
 
 	if (welcome->ticket.user != 0)
-		rc = g->na->is_engine ? ticket_key_derive(g->na, &welcome->ticket, ch->ticket_key) : -DER_NO_PERM;
+		rc = g->na->is_engine ? ticket_key_derive(g, &welcome->ticket, ch->ticket_key) : -DER_NO_PERM;
 	if (rc == 0)
 		rc = keys_derive(ch, ch->ticket_key, ch->hello, welcome, mac);
 	if (rc == 0 && CRYPTO_memcmp(mac, welcome->mac, sizeof(mac)) != 0)
@@ -121,6 +121,7 @@ secure_legacy_welcome_recv(struct secure_ep *g, struct secure_channel *ch, const
 	ch->peer_id = welcome.id;
 	ch->user = welcome.ticket.user;
 	ch->end_s = welcome.ticket.end_s;
+	ch->secret_id = ch->user != 0 ? welcome.ticket.secret_id : ch->hello->ticket.secret_id;
 	return secure_channel_up(g, ch);
 }
 
@@ -131,7 +132,7 @@ static int
 hello_check(struct secure_ep *g, const struct secure_handshake *hello, uint8_t ret_key[NA_KEY_BYTES])
 {
 	uint8_t mac[NA_KEY_BYTES];
-	int     rc = ticket_key_derive(g->na, &hello->ticket, ret_key);
+	int     rc = ticket_key_derive(g, &hello->ticket, ret_key);
 
 	if (rc == 0)
 		rc = hello_mac(ret_key, hello, mac);
@@ -163,6 +164,7 @@ welcome_send(struct secure_ep *g, na_addr_t from, const struct secure_handshake 
 	ch->peer_id = hello->id;
 	ch->user = hello->ticket.user;
 	ch->end_s = hello->ticket.end_s;
+	ch->secret_id = hello->ticket.secret_id;
 	secure_plain_send(g, from, (struct secure_tail){.to = hello->id, .from = ch->id, .kind = SECURE_WELCOME}, &welcome,
 			  sizeof(welcome));
 	return 0;

@@ -9,10 +9,12 @@
 #include <openssl/rand.h>
 #include <openssl/sha.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define FILE_BYTES_MAX 4096
+#define GENERATION     "# generation " /* a comment to earlier releases */
 #define HOW_TO_MAKE    "'openssl rand -hex 32' makes one; all servers need the same"
 
 _Static_assert(sizeof(struct na_ticket) == 24 && sizeof(struct na_session_ticket) == 56, "packed");
@@ -62,14 +64,16 @@ secret_parse(char *line, struct na_secrets *secrets)
 	       key_bytes == NA_KEY_BYTES;
 }
 
-static int
-secrets_parse(char *text, const char *path, struct na_secrets *secrets, char *why, size_t why_bytes)
+int
+na_secrets_parse(char *text, const char *path, struct na_secrets *secrets, char *why, size_t why_bytes)
 {
 	char *line;
 
 	if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
 		text += 3;
 	for (unsigned nr = 1; (line = strsep(&text, "\n")) != NULL; nr++) {
+		if (strncmp(line, GENERATION, strlen(GENERATION)) == 0)
+			secrets->generation = (uint32_t)strtoul(line + strlen(GENERATION), NULL, 10) & INT32_MAX;
 		if (!secret_parse(line, secrets)) {
 			snprintf(why, why_bytes,
 				 "%s, line %u: expected are up to %d secrets of 64 hexadecimal digits; " HOW_TO_MAKE, path, nr,
@@ -104,12 +108,27 @@ na_secrets_load(const char *path, enum na_secure_level level, struct na_secrets 
 			 path);
 		rc = -DER_NO_PERM;
 	} else {
-		rc = secrets_parse(text, path, ret_secrets, why, why_bytes);
+		rc = na_secrets_parse(text, path, ret_secrets, why, why_bytes);
 	}
 	if (file != NULL)
 		(void)fclose(file);
 	OPENSSL_cleanse(text, sizeof(text));
 	return rc;
+}
+
+void
+na_secrets_print(const struct na_secrets *secrets, char ret_text[NA_SECRETS_TEXT_BYTES])
+{
+	char *at = ret_text, *end = ret_text + NA_SECRETS_TEXT_BYTES;
+
+	for (uint32_t i = 0; i < secrets->nr; i++) {
+		for (size_t k = 0; k < NA_KEY_BYTES; k++)
+			at += snprintf(at, (size_t)(end - at), "%02x", secrets->keys[i][k]);
+		*at++ = '\n';
+	}
+	*at = '\0';
+	if (secrets->generation > 0)
+		snprintf(at, (size_t)(end - at), GENERATION "%u\n", secrets->generation);
 }
 
 /* ---- tickets ---- */
@@ -125,8 +144,8 @@ na_user_of(const char *principal)
 	return user | 1;
 }
 
-static int
-secret_id_of(const uint8_t secret[NA_KEY_BYTES], uint32_t *ret_id)
+int
+na_secret_id(const uint8_t secret[NA_KEY_BYTES], uint32_t *ret_id)
 {
 	uint8_t mac[NA_KEY_BYTES] = {0};
 	int     rc = na_hmac(secret, "id", 2, mac);
@@ -142,7 +161,7 @@ na_ticket_issue(const struct na_secrets *secrets, uint32_t end_s, uint32_t seria
 	int               rc;
 
 	*ticket = (struct na_ticket){.level = secrets->level, .end_s = end_s, .serial = serial};
-	rc = secret_id_of(secrets->keys[0], &ticket->secret_id);
+	rc = na_secret_id(secrets->keys[0], &ticket->secret_id);
 	return rc != 0 ? rc : na_hmac(secrets->keys[0], ticket, offsetof(struct na_ticket, user), ret_session->key);
 }
 
@@ -197,7 +216,7 @@ na_ticket_key(const struct na_secrets *secrets, const struct na_ticket *ticket, 
 		return -DER_NO_PERM;
 	for (uint32_t i = 0; i < secrets->nr; i++) {
 		uint32_t id;
-		int      rc = secret_id_of(secrets->keys[i], &id);
+		int      rc = na_secret_id(secrets->keys[i], &id);
 
 		if (rc == 0 && id != ticket->secret_id)
 			continue;

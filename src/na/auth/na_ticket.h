@@ -46,6 +46,7 @@ struct na_secrets {
 	enum na_secure_level level;
 	uint32_t             nr;
 	uint8_t              keys[NA_SECRET_NR_MAX][NA_KEY_BYTES];
+	uint32_t             generation; /**< Counts the changes that the management service has made. */
 };
 
 /**
@@ -55,6 +56,13 @@ struct na_secrets {
  */
 int na_secrets_load(const char *path, enum na_secure_level level, struct na_secrets *ret_secrets, char *why,
 		    size_t why_bytes) MUST_CHECK;
+/** Adds the secrets in the text of a key file, which it overwrites. @why names it @path. Errors: INVAL */
+int na_secrets_parse(char *text, const char *path, struct na_secrets *secrets, char *why, size_t why_bytes) MUST_CHECK;
+#define NA_SECRETS_TEXT_BYTES (NA_SECRET_NR_MAX * (2 * NA_KEY_BYTES + 1) + 32)
+/** Makes the text of a key file. */
+void na_secrets_print(const struct na_secrets *secrets, char ret_text[NA_SECRETS_TEXT_BYTES]);
+/** Computes the number by which tickets name a secret. Errors: NOMEM */
+int na_secret_id(const uint8_t secret[NA_KEY_BYTES], uint32_t *ret_id) MUST_CHECK;
 
 /** Returns the number that stands for a principal such as "alice@". It is never 0. */
 uint64_t na_user_of(const char *principal);

@@ -115,6 +115,49 @@ only_holders_are_told(void)
 	assert_int_equal(holder_nr(1), 0);
 }
 
+/** Handle 1 makes the change. */
+static int
+set_entry(const char *entry)
+{
+	struct cont_acl_change_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(1), .change = POOL_ACL_UPDATE};
+	struct daos_acl          *acl;
+	int                       rc;
+
+	assert_int_equal(daos_acl_from_strs(&entry, 1, &acl), 0);
+	d_iov_set(&in.acl, acl, daos_acl_get_size(acl));
+	rc = sw_rc(SW_CONT(ACL_CHANGE, in));
+	daos_acl_free(acl);
+	return rc;
+}
+
+static void
+changed_rights_reach_a_silent_holder(void)
+{
+	begin_with_two();
+	assert_int_equal(set_entry("A::OWNER@:rwt"), 0);
+	assert_memory_equal(e.told_nr, ((uint32_t[]){0, 0, 0, 0}), sizeof(e.told_nr));
+	e.fails[2] = -DER_TIMEDOUT;
+	assert_int_equal(set_entry("A::OWNER@:rt"), -DER_UNREACH);
+	assert_int_equal(set_entry("A::OWNER@:rt"), -DER_UNREACH);
+	e.fails[2] = 0;
+	assert_int_equal(set_entry("A::OWNER@:rt"), 0);
+	assert_true(holder_nr(0) == 0 && holder_nr(1) == 1);
+	fetch_hdl(2, 0, NULL);
+}
+
+static void
+a_former_owner_is_evicted(void)
+{
+	struct cont_set_owner_in in = {.cont = CONT, .user = "heir@", .group = "heirs@"};
+	struct cont_hdl_find_in  find = {.cont = CONT, .cont_hdl = HDL(0)};
+
+	begin_with_two();
+	sw.from = 0;
+	assert_int_equal(sw_rc(SW_CONT(SET_OWNER, in)), 0);
+	assert_true(holder_nr(0) == 0 && holder_nr(1) == 0);
+	assert_int_equal(sw_rc(SW_CONT(HDL_FIND, find)), -DER_NO_HDL);
+}
+
 static void
 close_waits_for_a_silent_holder(void)
 {
@@ -260,6 +303,8 @@ main(void)
 		CASE(close_waits_for_a_silent_holder),
 		CASE(a_holder_that_seemed_dead_is_told_later),
 		CASE(eviction_insists),
+		CASE(changed_rights_reach_a_silent_holder),
+		CASE(a_former_owner_is_evicted),
 		CASE(a_new_eviction_finishes_a_failed_one),
 		CASE(an_excluded_holder_is_not_awaited),
 		CASE(a_new_leader_tells_all),

@@ -302,6 +302,47 @@ a_secret_is_replaced_host_by_host(void **state)
 }
 
 static void
+count_renewal(void *nr)
+{
+	++*(uint32_t *)nr;
+}
+
+static void
+a_dropped_secret_ends_open_channels(void **state)
+{
+	static struct na_keyring ring;
+	static uint32_t          renewal_nr;
+	struct na_session_ticket pass = pass_of("alice@", 100);
+	struct side *alice = side_open(&(struct na_secure_attr){.session = &pass, .renew = count_renewal, .arg = &renewal_nr});
+	struct side *removed = engine_open(), *engine;
+	na_addr_t    of_alice, of_removed;
+
+	ring = NA_KEYRING_INIT;
+	engine = side_open(&(struct na_secure_attr){.secrets = &net.secrets, .keyring = &ring});
+	of_alice = addr_of(alice, engine);
+	of_removed = addr_of(removed, engine);
+	says(alice, of_alice, engine, "one");
+	says(engine, addr_of(engine, removed), removed, "two");
+	net.secrets = (struct na_secrets){.level = net.secrets.level, .nr = 2, .keys = {"the next", "the secret"}};
+	assert_int_equal(na_keyring_set(&ring, &net.secrets), 0);
+	says(removed, of_removed, engine, "three");
+	says(alice, of_alice, engine, "four");
+	until(&renewal_nr, 1);
+
+	net.secrets.nr = 1;
+	assert_int_equal(na_keyring_set(&ring, &net.secrets), 0);
+	for (int i = 0; i < 2; i++) { /* over the open channel, and with a new handshake */
+		assert_int_equal(fails(removed, of_removed), -DER_UNREACH);
+		assert_int_equal(fails(alice, of_alice), -DER_UNREACH);
+	}
+	assert_int_equal(fails(engine, addr_of(engine, removed)), -DER_UNREACH);
+	assert_int_equal(engine->recv_nr, 3);
+	pass = pass_of("alice@", 100);
+	na_secure_ticket_set(alice->na, &pass);
+	says(alice, of_alice, engine, "five");
+}
+
+static void
 a_client_cannot_stand_in_for_an_engine(void **state)
 {
 	struct side *engine = engine_open(), *eve = client_open(pass_of("eve@", 100)), *alice = client_open(pass_of("alice@", 100));
@@ -794,6 +835,7 @@ main(int argc, char **argv)
 		AT(bad_passes_are_refused, SIGNED),
 		AT(a_pass_ends_and_is_renewed, SIGNED),
 		AT(a_secret_is_replaced_host_by_host, SIGNED),
+		AT(a_dropped_secret_ends_open_channels, SIGNED),
 		AT(a_client_cannot_stand_in_for_an_engine, ENCRYPTED),
 		AT(changed_and_repeated_messages_are_dropped, SIGNED),
 		AT(changed_and_repeated_messages_are_dropped, ENCRYPTED),

@@ -125,17 +125,27 @@ permit(uint32_t perms)
 	sw.from = CRT_NO_RANK;
 }
 
+/** @is_changed: he gets @perms while he is connected. */
 static void
-check(uint32_t perms, bool to_write)
+check(uint32_t perms, bool to_write, bool is_changed)
 {
 	struct pool_disconnect_in in = {.hdl = sw_uuid(2)};
 	bool                      may = (perms & (R | T)) != 0 && (!to_write || (perms & (W | C | D)) != 0);
 
 	permit(perms);
 	assert_int_equal(sw_connect(2, to_write ? DAOS_PC_RW : DAOS_PC_RO, "bob@"), may ? 0 : -DER_NO_PERM);
-	if (!may)
+	if (is_changed) {
+		assert_int_equal(sw_rc(SW_POOL(DISCONNECT, in)), 0);
+		permit(R | C);
+		assert_int_equal(sw_connect(2, to_write ? DAOS_PC_RW : DAOS_PC_RO, "bob@"), 0);
+		permit(perms);
+		to_write &= may;
+		may = (perms & (R | T)) != 0;
+	}
+	if (!may) {
+		assert_int_equal(ask(), -DER_NO_HDL);
 		return;
-	permit(0); /* what he may was decided when he connected */
+	}
 	for (size_t i = 0; i < ARRAY_NR(requests); i++) {
 		int rc = requests[i].ask();
 
@@ -155,8 +165,10 @@ run_rights(void)
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	assert_int_equal(sw_rc(SW_POOL(ATTR_SET, set)), 0);
 	for (uint32_t perms = 0; perms < ALL; perms++) {
-		check(perms, false);
-		check(perms, true);
+		check(perms, false, false);
+		check(perms, true, false);
+		check(perms, false, true);
+		check(perms, true, true);
 	}
 }
 

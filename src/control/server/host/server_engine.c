@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_events.h"
@@ -392,10 +393,14 @@ join_engine(struct server_engine *eng)
 	json_decref(req);
 	if (rc != 0) {
 		snprintf(eng->error, sizeof(eng->error), "cannot join the system: %.400s", a.error);
+		if ((rc == -DER_NO_PERM || rc == -DER_EXCLUDED) && strstr(a.error, CTL_KEY_REVOKED) != NULL)
+			rc = -DER_EXIST; /* the rank or the whole host was removed, so the refusal is as final as that of a copy */
 		if (rc == -DER_EXIST)
 			note_refusal(eng, a.error);
 		return rc;
 	}
+	if (server_keys_take(srv, json_object_get(a.response, "keys"), a.error) != 0)
+		server_say("WARNING: engine %u may lack the present secret: %s", eng->idx, a.error);
 	eng->rank = (uint32_t)json_integer_value(json_object_get(a.response, "rank"));
 	eng->replace = eng->recovered = false;
 	server_own_system_learn(srv, db_str(a.response, "system_uuid"), json_object_get(a.response, "names"));

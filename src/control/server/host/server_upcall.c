@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "control/pki/ctl_cred.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
 #include "control/server/pools/server_arbiter.h"
 #include "control/server/sysdb/server_db.h"
@@ -154,6 +155,14 @@ on_list_pools(struct server *srv, struct drpc_request *req)
 	json_decref(a.response);
 }
 
+static int
+check_signer(struct server *srv, const Auth__Credential *cred)
+{
+	char id[CTL_KEY_ID_BYTES], why[CTL_WHY_BYTES];
+
+	return server_keys_check(srv, ctl_pki_text_key_id(cred->cert_pem.data, cred->cert_pem.len, id), why);
+}
+
 /** A credential is genuine if a certificate of our authority signed it. Unsigned ones pass with allow_insecure. */
 static void
 on_validate(struct server *srv, struct drpc_request *req)
@@ -168,7 +177,7 @@ on_validate(struct server *srv, struct drpc_request *req)
 		return;
 	}
 	if (!srv->cfg->transport_config.allow_insecure)
-		resp.status = ctl_cred_check(msg->cred, server_tls_pem()->ca, geteuid());
+		resp.status = ctl_cred_check(msg->cred, server_tls_pem()->ca, geteuid()) ?: check_signer(srv, msg->cred);
 	if (resp.status == 0 && srv->secrets.level != NA_SECURE_NONE) /* its user may have left a group since */
 		resp.status = ctl_cred_check_age(msg->cred, NA_AGENT_KEY_LIFE_S);
 	if (resp.status == 0)

@@ -407,11 +407,13 @@ ranks_to_ask(struct server *srv)
 int
 method_attach_info(struct server *srv, json_t *req, struct answer *a)
 {
+	struct na_secrets secrets;
+
 	pthread_mutex_lock(&srv->lock);
+	secrets = srv->secrets;
 	a->response = server_attach_info(srv->cfg, srv->db->now);
 	if (server_is_silent(srv, NULL))
 		json_object_set_new(a->response, "ms_ranks", ranks_to_ask(srv));
 	pthread_mutex_unlock(&srv->lock);
-	return json_is_true(json_object_get(req, "grant")) ? server_attach_grant(&srv->secrets, &srv->agent_key_serial, a->response)
-							   : 0;
+	return json_is_true(json_object_get(req, "grant")) ? server_attach_grant(&secrets, &srv->agent_key_serial, a->response) : 0;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/cli_text.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_guard.h"
@@ -23,6 +24,7 @@ struct removal {
 	json_t             *hosts; /**< {address: true} of the hosts that keep no rank */
 	const struct ms_db *db;    /**< when the request began */
 	bool                force;
+	const char         *caller_key;
 	char                waits_for[1024];
 };
 
@@ -227,6 +229,7 @@ delete_ranks(struct server *srv, struct ms_ranks gone, const char *ranks, struct
 	pthread_mutex_lock(&srv->lock);
 	rc = server_change_locked(srv, ms_members_delete, &gone, a);
 	server_known_distribute(srv);
+	server_keys_wake(srv);
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0)
 		server_event(srv, &(struct server_event){"system_ranks_removed", SEVERITY_NOTICE, .state_change = true},
@@ -260,7 +263,8 @@ removal_run(struct removal *rm, const char *ranks, struct answer *a)
 			snprintf(rm->waits_for, sizeof(rm->waits_for), "the system database is moving");
 			return 0;
 		case REMOVAL_DELETE:
-			return delete_ranks(rm->srv, facts.ranks, ranks, a);
+			rc = server_keys_prepare_removal(rm->srv, facts.ranks, rm->caller_key, a);
+			return rc != 0 ? rc : delete_ranks(rm->srv, facts.ranks, ranks, a);
 		}
 	}
 	return rc;
@@ -288,6 +292,7 @@ method_system_remove(struct server *srv, json_t *req, struct answer *a)
 	if (rc != 0)
 		return rc;
 	rm.hosts = json_object();
+	rm.caller_key = db_str(req, "caller_key");
 	pthread_mutex_lock(&srv->lock);
 	if (is_done_already(&rm, &sel))
 		a->response = json_pack("{s:s, s:s}", "ranks", db_str(req, "ranks"), "waits_for", "");
@@ -296,6 +301,8 @@ method_system_remove(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0 && rm.ranks.n > 0)
 		rc = advance_removal(&rm, a);
+	if (rc == 0 && rm.waits_for[0] == '\0')
+		server_keys_tell_progress(srv, a->response);
 	json_decref(rm.hosts);
 	ms_db_release(rm.db);
 	server_selection_free(&sel);

@@ -452,6 +452,8 @@ make_certs(const struct plan *p, char *error, size_t bytes)
 	char certs[PATH_MAX];
 
 	snprintf(certs, sizeof(certs), "%s/certs", p->dir);
+	if (server_certs_are_partial(certs))
+		return server_certs_complete(certs, CTL_SYS_DEFAULT, error, bytes);
 	if (!has_cert_file(p, "server.key"))
 		return server_certs_generate(certs, CTL_SYS_DEFAULT, false, error, bytes);
 	if (has_cert_file(p, "fabric.key") || strcmp(db_str(p->wanted->system, "fabric_security"), "none") == 0)

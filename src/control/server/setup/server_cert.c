@@ -25,6 +25,8 @@
 #include "platform/platform.h"
 #include "na/auth/na_ticket.h"
 
+static const char *const roles[] = {"server", "agent", "admin"};
+
 static int
 add_ext(X509 *cert, X509 *issuer, int nid, const char *value)
 {
@@ -140,9 +142,8 @@ make(const char *dir, const char *file, const char *cn, const char *org, const s
 static int
 make_roles(const char *dir, const char *system, const struct server_identity *ca, char *error, size_t error_bytes)
 {
-	static const char *const roles[] = {"server", "agent", "admin"};
-	size_t                   i;
-	int                      rc = 0;
+	size_t i;
+	int    rc = 0;
 
 	for (i = 0; i < ARRAY_NR(roles) && rc == 0; i++)
 		rc = make(dir, roles[i], roles[i], system, ca, NULL, error, error_bytes);
@@ -168,20 +169,27 @@ server_fabric_key_generate(const char *dir, char *error, size_t error_bytes)
 	return rc != 0 ? rc : ctl_new_file_publish(&f, error, error_bytes);
 }
 
-/** The first of the files of `cert generate` that exists in @dir, or NULL. A link counts even if its target is not mounted. */
+/** A link counts even if its target is not mounted. */
+static bool
+has_file(const char *dir, const char *name, const char *suffix)
+{
+	char        path[4200];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "%s/%s%s", dir, name, suffix);
+	return lstat(path, &st) == 0;
+}
+
+/** The first of the files of `cert generate` that exists in @dir, or NULL. */
 static const char *
 existing_file(const char *dir)
 {
 	static const char *const names[] = {"daosCA.key", "daosCA.crt", "server.key", "server.crt", "agent.key",
 					    "agent.crt",  "admin.key",  "admin.crt",  "fabric.key"};
-	char                     path[4200];
-	struct stat              st;
 
-	for (size_t i = 0; i < ARRAY_NR(names); i++) {
-		snprintf(path, sizeof(path), "%s/%s", dir, names[i]);
-		if (lstat(path, &st) == 0)
+	for (size_t i = 0; i < ARRAY_NR(names); i++)
+		if (has_file(dir, names[i], ""))
 			return names[i];
-	}
 	return NULL;
 }
 
@@ -275,6 +283,80 @@ prolong_ca(const char *dir, struct server_identity *ca, char *error, size_t erro
 	return rc != 0 ? rc : ctl_new_file_publish(&f, error, error_bytes);
 }
 
+/** Writes @file.crt for the key in @file.key, which it creates if that is missing. */
+static int
+certify(const char *dir, const char *file, const char *cn, const char *org, const struct server_identity *ca, char *error,
+	size_t error_bytes)
+{
+	struct server_identity id;
+	struct ctl_new_file    cert;
+	char                   path[4200];
+	BIO                   *in;
+	int                    rc;
+
+	if (!has_file(dir, file, ".key"))
+		return make(dir, file, cn, org, ca, NULL, error, error_bytes);
+	snprintf(path, sizeof(path), "%s/%s.key", dir, file);
+	in = BIO_new_file(path, "re");
+	id = (struct server_identity){.key = in != NULL ? PEM_read_bio_PrivateKey(in, NULL, NULL, (void *)"") : NULL,
+				      .cert = X509_new()};
+	BIO_free(in);
+	rc = id.key != NULL && id.cert != NULL ? fill(&id, ca, cn, org) : -DER_NO_CERT;
+	if (rc == 0)
+		rc = stage_certificate(&cert, id.cert, dir, file, error, error_bytes);
+	else
+		snprintf(error, error_bytes, "cannot read a private key from %s; restore that file, or move it away", path);
+	server_identity_fini(&id);
+	return rc != 0 ? rc : ctl_new_file_publish(&cert, error, error_bytes);
+}
+
+bool
+server_certs_are_partial(const char *dir)
+{
+	bool has_all = has_file(dir, "daosCA", ".crt");
+
+	/* The files appear in this order, and each appears whole. */
+	for (size_t i = 0; i < 2 * ARRAY_NR(roles); i++) {
+		bool exists = has_file(dir, roles[i / 2], i % 2 == 0 ? ".key" : ".crt");
+
+		if (exists && !has_all)
+			return false;
+		has_all = exists;
+	}
+	return !has_all && has_file(dir, "daosCA", ".key") && !has_file(dir, "fabric", ".key");
+}
+
+int
+server_certs_complete(const char *dir, const char *system, char *error, size_t error_bytes)
+{
+	struct server_identity ca = {0};
+	int rc = has_file(dir, "daosCA", ".crt") ? 0 : certify(dir, "daosCA", "DAOS CA", system, NULL, error, error_bytes);
+
+	if (rc == 0)
+		rc = read_ca(dir, &ca, error, error_bytes);
+	for (size_t i = 0; i < ARRAY_NR(roles) && rc == 0; i++)
+		if (!has_file(dir, roles[i], ".crt"))
+			rc = certify(dir, roles[i], roles[i], system, &ca, error, error_bytes);
+	server_identity_fini(&ca);
+	return rc != 0 ? rc : server_fabric_key_generate(dir, error, error_bytes);
+}
+
+/** Each revocation rotates the secret. From then on, the system may refuse keys that it does not know, so the keys stay. */
+static int
+renew_roles(const char *dir, const char *system, const struct server_identity *ca, char *error, size_t error_bytes)
+{
+	struct na_secrets secrets;
+	char              path[4200];
+	int               rc = 0;
+
+	snprintf(path, sizeof(path), "%s/fabric.key", dir);
+	if (na_secrets_load(path, NA_SECURE_SIGNED, &secrets, error, error_bytes) != 0 || secrets.generation == 0)
+		return make_roles(dir, system, ca, error, error_bytes);
+	for (size_t i = 0; i < ARRAY_NR(roles) && rc == 0; i++)
+		rc = certify(dir, roles[i], roles[i], system, ca, error, error_bytes);
+	return rc;
+}
+
 int
 server_certs_renew(const char *dir, bool *ret_ca_changed, char *error, size_t error_bytes)
 {
@@ -291,7 +373,7 @@ server_certs_renew(const char *dir, bool *ret_ca_changed, char *error, size_t er
 		}
 	}
 	if (rc == 0)
-		rc = make_roles(dir, system, &ca, error, error_bytes);
+		rc = renew_roles(dir, system, &ca, error, error_bytes);
 	server_identity_fini(&ca);
 	return rc;
 }

@@ -31,6 +31,10 @@ int server_fabric_key_generate(const char *dir, char *error, size_t error_bytes)
 /** daosCA, server, agent, admin (.crt, .key) and fabric.key in @dir, which is made. EXIST: any of them exists, without @force. */
 int server_certs_generate(const char *dir, const char *system, bool force, char *error, size_t error_bytes)
 	__attribute__((warn_unused_result));
+/** Does @dir look as an interrupted server_certs_generate() leaves it, with a certificate missing? */
+bool server_certs_are_partial(const char *dir);
+/** Adds the files that such a directory lacks, and replaces none. Errors: NO_CERT | NO_PERM | IO */
+int server_certs_complete(const char *dir, const char *system, char *error, size_t error_bytes) MUST_CHECK;
 /**
  * New pairs of server, agent and admin, of the same authority. @ret_ca_changed: daosCA.crt is new, too, since it would have ended
  * before them. Errors: NO_CERT the authority's key is not in @dir | NO_PERM | IO

@@ -15,6 +15,7 @@
 #include "control/common/ctl_join.h"
 #include "control/common/ctl_new_file.h"
 #include "control/common/ctl_service.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/members/server_replace.h"
 #include "control/server/setup/server_auto.h"
 #include "control/server/server_config.h"
@@ -405,6 +406,23 @@ await_spread(struct setup *s)
 	return 0;
 }
 
+/** The keys of the replaced host shall not work when the command returns. An earlier release does not know the method. */
+static void
+await_revocation(struct setup *s)
+{
+	json_t *progress = NULL;
+
+	while (call_server(s, "key/progress", NULL, &progress) == 0 && db_str(progress, "waits_for")[0] != '\0') {
+		json_decref(progress);
+		progress = NULL;
+		usleep(SPREAD_POLL_US);
+	}
+	if (progress == NULL || json_object_get(progress, "keys_pending") != NULL ||
+	    json_object_get(progress, "keys_exposed") != NULL)
+		fprintf(stderr, "WARNING: keys of a former host may still work; see `dmg status`\n");
+	json_decref(progress);
+}
+
 static int
 join_steps(struct setup *s)
 {
@@ -415,11 +433,15 @@ join_steps(struct setup *s)
 		rc = enroll_host(s, &join);
 	if (rc == 0)
 		rc = prepare_config(s);
+	if (rc == 0)
+		rc = server_keys_store(s->cfg, json_object_get(join.reply, "keys"), s->why);
 	ctl_join_free(&join);
 	if (rc == 0 && cli_has(s->cli, "replace"))
 		rc = server_replace_ask(s->cfg, s->replaced_rank, cli_has(s->cli, "force"), s->why);
 	if (rc == 0)
 		rc = enter_service(s);
+	if (rc == 0 && cli_has(s->cli, "replace"))
+		await_revocation(s);
 	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;
 }
 
@@ -537,6 +559,8 @@ configure_from_disks(struct setup *s, const char *token)
 	}
 	if (rc == 0)
 		rc = prepare_config(s);
+	if (rc == 0)
+		rc = server_keys_store(s->cfg, json_object_get(join.reply, "keys"), s->why);
 	json_decref(settings);
 	ctl_join_free(&join);
 	return rc;

@@ -7,6 +7,7 @@
 
 #include "cli/cli_text.h"
 #include "control/pki/ctl_token.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/setup/server_cert.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/sysdb/server_change.h"
@@ -246,7 +247,7 @@ issue_certificates(const struct server_identity *ca, enum ctl_token_role role, c
 
 /** Adds the settings and secrets that all storage hosts share. With the authority's key, the new host can replace this one. */
 static int
-add_storage_settings(const struct server *srv, const struct server_identity *ca, json_t *reply, struct answer *a)
+add_storage_settings(struct server *srv, const struct server_identity *ca, json_t *reply, struct answer *a)
 {
 	const struct server_config *cfg = srv->cfg;
 	json_t *settings = json_pack("{s:b, s:i, s:s, s:s}", "mgmt_svc_spread", cfg->ms_spread, "port", (int)cfg->port, "provider",
@@ -258,6 +259,7 @@ add_storage_settings(const struct server *srv, const struct server_identity *ca,
 	if (srv->secrets.level != NA_SECURE_NONE &&
 	    json_object_set_new(reply, "fabric_key", ctl_pki_file_pem(cfg->fabric_key, true, a->error)) != 0)
 		return -DER_NO_CERT;
+	json_object_set_new(reply, "keys", server_keys_offer(srv));
 	return 0;
 }
 
@@ -284,6 +286,8 @@ method_join_enroll(struct server *srv, json_t *req, struct answer *a)
 	reply = json_pack("{s:o, s:{}, s:{s:s, s:o}}", "ca_cert", ctl_pki_cert_pem(ca.cert), "certs", "system", "name",
 			  srv->cfg->name, "mgmt_svc_replicas", contact_hosts(srv));
 	rc = issue_certificates(&ca, role, json_object_get(req, "public_keys"), json_object_get(reply, "certs"), a);
+	if (rc == 0)
+		rc = server_keys_enroll(srv, json_object_get(reply, "certs"), text_is_label(host) ? host : "unnamed", a);
 	if (rc == 0 && role == CTL_TOKEN_STORAGE)
 		rc = add_storage_settings(srv, &ca, reply, a);
 	server_identity_fini(&ca);

@@ -3,6 +3,7 @@ server_sources += files(
   'status.c',
   'status_calls.c',
   'status_gather.c',
+  'status_keys.c',
   'status_local.c',
   'status_ports.c',
   'status_risk.c',

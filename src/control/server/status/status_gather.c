@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/cli_text.h"
+#include "control/pki/ctl_pki.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/members/server_witness.h"
@@ -186,6 +187,7 @@ read_host(struct status_host *host, const struct status_call *call)
 	host->clock_max_ms = (int64_t)db_int(doc, "received_ms") - call->sent_ms;
 	host->cert = db_str(doc, "cert");
 	host->cert_end_s = (int64_t)db_int(doc, "cert_end");
+	host->ca_dir = json_string_value(json_object_get(doc, "ca_dir"));
 	host->full_dir = json_string_value(json_object_get(doc, "full_dir"));
 }
 
@@ -365,6 +367,19 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 	f->pools[f->pool_nr++] = pool;
 }
 
+static void
+read_keys(struct check *c)
+{
+	struct status_facts *f = &c->facts;
+
+	f->keys = json_object_get(c->roster, "keys");
+	for (size_t i = 0; i < f->host_nr; i++)
+		if (f->hosts[i].reply == STATUS_TLS_FAILED && strstr(f->hosts[i].error, CTL_KEY_REVOKED) != NULL)
+			f->refusal = f->hosts[i].error;
+	if (f->refusal != NULL)
+		f->revoked = find_or_add_host(f, c->srv->addr, "");
+}
+
 static json_t *
 evaluate_responses(struct check *c)
 {
@@ -377,6 +392,7 @@ evaluate_responses(struct check *c)
 	for (i = 0; i < f->host_nr; i++)
 		read_host(&f->hosts[i], &c->calls[i]);
 	make_names_unique(f);
+	read_keys(c);
 	MS_EACH(member, c->db->members)
 		read_member(f, member);
 	for (i = 0; i < f->host_nr; i++)

@@ -8,6 +8,7 @@
 
 #include "base/telemetry.h"
 #include "control/pki/ctl_cert.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/host/server_disk.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
@@ -37,6 +38,8 @@ method_status_roster(struct server *srv, json_t *req, struct answer *a)
 				(json_int_t)db_int(doc, "map_version"), "members", json_object_get(doc, "members"), "pools",
 				json_object_get(doc, "pools"));
 	json_object_set(a->response, "removed", json_object_get(doc, "removed"));
+	if (leads)
+		json_object_set_new(a->response, "keys", server_keys_progress(srv));
 	json_decref(doc);
 	return 0;
 }
@@ -179,6 +182,17 @@ add_certificate(json_t *host, const char *path, const char *pem)
 }
 
 static void
+add_authority_dir(json_t *host, const char *cert)
+{
+	int  len = (int)(strrchr(cert, '/') - cert);
+	char path[4200];
+
+	snprintf(path, sizeof(path), "%.*s/daosCA.key", len, cert);
+	if (access(path, F_OK) == 0)
+		json_object_set_new(host, "ca_dir", json_stringn(cert, (size_t)len));
+}
+
+static void
 add_dir_if_full(json_t *host, const char *dir)
 {
 	struct statvfs fs;
@@ -205,6 +219,7 @@ method_status_host(struct server *srv, json_t *req, struct answer *a)
 	if (!srv->cfg->transport_config.allow_insecure) {
 		add_certificate(host, srv->cfg->transport_config.cert, server_tls_pem()->cert);
 		add_certificate(host, srv->cfg->transport_config.ca_cert, server_tls_pem()->ca);
+		add_authority_dir(host, srv->cfg->transport_config.cert);
 	}
 	json_object_set_new(host, "replied_ms", json_integer(status_now_ms()));
 	a->response = host;

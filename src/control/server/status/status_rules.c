@@ -138,7 +138,13 @@ check_host_files(struct verdict *v, const struct status_host *host)
 	add_problem(v, left_s < DAY_S ? CRITICAL : WARNING, "certificate_expires", json_string(host->name),
 		    "The certificate that %s loaded from %s %s on %s.", host->name, host->cert, left_s > 0 ? "expires" : "expired",
 		    ctl_date_text(host->cert_end_s, date, sizeof(date)));
-	add_advice(v, "Run `daos_server cert renew` on the host that has daosCA.key, and copy the new files to all hosts.");
+	if (host->ca_dir != NULL)
+		add_advice(v, "Run `daos_server cert renew --dir '%s'` on %s.", host->ca_dir, host->name);
+	else
+		add_advice(v,
+			   "In the directory that has daosCA.key, run `daos_server cert renew --dir .`, and copy daosCA.crt, "
+			   "server.crt and server.key to %s.",
+			   host->name);
 	add_advice(v, "Then run `systemctl restart daos_server` on %s.", host->name);
 }
 
@@ -646,6 +652,7 @@ status_evaluate(const struct status_facts *facts)
 		json_array_append_new(pools, pool_json(&facts->pools[i]));
 	}
 	check_completeness(&v);
+	status_check_keys(&v);
 	report = json_pack("{s:s, s:s, s:i, s:I, s:s?, s:o, s:o}", "system", facts->system, "verdict", severity_names[v.worst],
 			   "level", (int)v.worst, "checked_at", (json_int_t)facts->now_s, "leader",
 			   facts->leader != NULL ? facts->leader->name : NULL, "problems", v.problems, "pools", pools);

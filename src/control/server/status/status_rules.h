@@ -32,6 +32,7 @@ struct status_host {
 	const char *cert;       /**< the file of the certificate that expires first */
 	int64_t     cert_end_s; /**< 0: it uses no certificates */
 	const char *full_dir;   /**< a directory of the server without free space, or NULL */
+	const char *ca_dir;     /**< the directory of its certificate if daosCA.key is there too, or NULL */
 };
 
 /** An engine process, as its own server sees it. Servers send these numbers to each other, so add new ones at the end. */
@@ -135,6 +136,10 @@ struct status_facts {
 	size_t                    host_nr, engine_nr, disk_nr, link_nr, pool_nr;
 	struct status_shard      *shards;
 	size_t                    shard_nr;
+
+	const json_t             *keys;    /**< server_keys_progress() of the leader, or NULL */
+	const struct status_host *revoked; /**< the checking host, if the others refuse its key. It then knows nothing else. */
+	const char               *refusal; /**< what they say to it */
 };
 
 /** Returns the response of system/status, as docs/reference/management-api.md describes it. NULL: no memory. */

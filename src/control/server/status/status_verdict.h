@@ -24,6 +24,10 @@ bool engine_serves(const struct status_facts *f, const struct status_engine *eng
 void status_check_corruption(struct verdict *v, const struct status_disk *disk);
 void status_check_scrubbing(struct verdict *v, const struct status_pool *pool);
 
+/* ---- status_keys.c ---- */
+/** Reports keys that should not work, but do. On a removed host, its one problem replaces all others, so call it last. */
+void status_check_keys(struct verdict *v);
+
 /* ---- status_risk.c ---- */
 /** Reports a pool that works, but survives less than it should. */
 void status_check_risk(struct verdict *v, const struct status_pool *pool);

@@ -143,6 +143,42 @@ static const struct field token_fields[] = {
 	{"expires", AT(ms_token, expires), &u64},
 	{0},
 };
+static const char *const  key_states[] = {"trusted", "shared", "revoked", NULL};
+static const struct field key_fields[] = {
+	{"role", AT(ms_key, role), &text},
+	{"host", AT(ms_key, host), &text},
+	{"state", AT(ms_key, state), ENUM(key_states), UNLESS_ZERO},
+	{0},
+};
+static const struct field holder_fields[] = {
+	{"host", AT(ms_holder, host), &text},
+	{"addr", AT(ms_holder, addr), &text},
+	{"server", AT(ms_holder, server), &text},
+	{"admin", AT(ms_holder, admin), &text},
+	{"agent", AT(ms_holder, agent), &text},
+	{"issues", AT(ms_holder, issues), &boolean},
+	{"removed_itself", AT(ms_holder, removed_itself), &boolean, UNLESS_ZERO},
+	{0},
+};
+static const char *const  exposure_causes[] = {"shared", "unknown", "admin", NULL};
+static const struct field exposure_fields[] = {
+	{"host", AT(ms_exposure, host), &text},
+	{"cause", AT(ms_exposure, cause), ENUM(exposure_causes)},
+	{"key", AT(ms_exposure, key), &text},
+	{0},
+};
+static const char *const  rotations[] = {"none", "due", "add", "use", "drop", NULL};
+static const struct field trust_fields[] = {
+	{"authority", AT(ms_trust, authority), &text},
+	{"closed", AT(ms_trust, closed), &boolean},
+	{"learning", AT(ms_trust, learning), &boolean, UNLESS_ZERO},
+	{"rotation", AT(ms_trust, rotation), ENUM(rotations)},
+	{"generation", AT(ms_trust, generation), &u32},
+	{"keys", AT(ms_trust, keys), MAP(RECORD(ms_key, key_fields))},
+	{"holders", AT(ms_trust, holders), MAP(RECORD(ms_holder, holder_fields))},
+	{"exposures", AT(ms_trust, exposures), LIST(RECORD(ms_exposure, exposure_fields))},
+	{0},
+};
 static const struct field user_fields[] = {
 	{"hash", AT(ms_user, hash), &text},
 	{"admin", AT(ms_user, admin), &boolean},
@@ -167,6 +203,7 @@ static const struct field db_fields[] = {
 	{"removed", AT(ms_db, removed), LIST(RECORD(ms_removed, removed_fields)), UNLESS_ZERO},
 	{"tokens", AT(ms_db, tokens), MAP(RECORD(ms_token, token_fields)), UNLESS_ZERO},
 	{"users", AT(ms_db, users), MAP(RECORD(ms_user, user_fields)), UNLESS_ZERO},
+	{"trust", AT(ms_db, trust), RECORD(ms_trust, trust_fields), UNLESS_ZERO},
 	{"props", AT(ms_db, props), &object},
 	{"attrs", AT(ms_db, attrs), &object},
 	{"events", AT(ms_db, events), &array, UNLESS_ZERO},
@@ -178,6 +215,7 @@ static const struct field db_fields[] = {
 static const struct type *const db_type = RECORD(ms_db, db_fields);
 
 _Static_assert(AT(ms_token, id) == AT(keyed, key) && AT(ms_user, name) == AT(keyed, key), "the key follows the stored object");
+_Static_assert(AT(ms_key, id) == AT(keyed, key) && AT(ms_holder, uuid) == AT(keyed, key), "the key follows the stored object");
 _Static_assert(sizeof(enum ms_member_state) == sizeof(uint32_t), "enums are accessed as uint32_t");
 
 const char *

@@ -114,6 +114,44 @@ struct ms_token {
 	uint64_t    expires; /**< in seconds */
 };
 
+/** The public key of a certificate (keys/ms_trust.h). */
+struct ms_key {
+	json_t     *stored;
+	const char *id; /**< ctl_pki_key_id() */
+	const char *role, *host;
+	enum ms_key_state { MS_KEY_TRUSTED, MS_KEY_SHARED /**< trusted, and on several hosts */, MS_KEY_REVOKED } state;
+};
+/** The keys on the host of one member. */
+struct ms_holder {
+	json_t     *stored;
+	const char *uuid; /**< of the member's storage */
+	const char *host, *addr;
+	const char *server, *admin, *agent; /**< IDs. Without the first, the host has not reported yet. */
+	bool        issues;                 /**< it has `ca_key`, as the hosts of `init` and `join` do */
+	bool        removed_itself;         /**< its removal was requested with its own administrator's key */
+};
+/** A host that has left, and has keys that still work. */
+struct ms_exposure {
+	json_t     *stored;
+	const char *host;
+	enum ms_exposure_cause { MS_EXPOSED_SHARED, MS_EXPOSED_UNKNOWN, MS_EXPOSED_ADMIN } cause;
+	const char *key; /**< of MS_EXPOSED_ADMIN */
+};
+/** The last step of a rotation that has begun. */
+enum ms_rotation { MS_ROTATION_NONE, MS_ROTATION_DUE, MS_ROTATION_ADD, MS_ROTATION_USE, MS_ROTATION_DROP };
+struct ms_trust {
+	json_t          *stored;
+	const char      *authority; /**< the ID of the authority's key; NULL if the whole record is absent */
+	bool             closed;    /**< a key that is not in the list is refused */
+	bool             learning;  /**< an earlier release has enrolled clients, which may not have called since */
+	enum ms_rotation rotation;
+	uint32_t         generation; /**< of the key file that all hosts should have */
+
+	MS_LIST(struct ms_key) keys;
+	MS_LIST(struct ms_holder) holders;
+	MS_LIST(struct ms_exposure) exposures;
+};
+
 /** A user of the web console. */
 struct ms_user {
 	json_t     *stored;
@@ -140,6 +178,8 @@ struct ms_db {
 	MS_LIST(struct ms_removed) removed;
 	MS_LIST(struct ms_token) tokens;
 	MS_LIST(struct ms_user) users;
+
+	struct ms_trust trust;
 
 	/* The management API shows these documents as they are. In a state they may be NULL. An edit changes them in place. */
 	json_t *props, *attrs; /**< {name: value} */

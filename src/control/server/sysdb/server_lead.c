@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/common/ctl_http.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_ms_hosts.h"
@@ -89,6 +90,7 @@ on_step_up(void *arg, uint64_t term, json_t *doc)
 	srv->took_over = has_peers;
 	server_known_tell(srv);
 	server_known_joined(srv);
+	server_keys_wake(srv);
 	pthread_mutex_unlock(&srv->lock);
 	if (has_peers)
 		server_say("this host leads the management service");

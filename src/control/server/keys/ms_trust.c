@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/server/keys/ms_trust.h"
+
+#include <string.h>
+
+static bool
+same(const char *a, const char *b)
+{
+	return strcmp(a, b) == 0;
+}
+
+const struct ms_key *
+ms_trust_key(const struct ms_db *db, const char *id)
+{
+	MS_EACH(key, db->trust.keys)
+		if (same(key->id, id))
+			return key;
+	return NULL;
+}
+
+const struct ms_holder *
+ms_trust_holder(const struct ms_db *db, const char *uuid)
+{
+	MS_EACH(holder, db->trust.holders)
+		if (same(holder->uuid, uuid))
+			return holder;
+	return NULL;
+}
+
+const struct ms_holder *
+ms_trust_member_with(const struct ms_db *db, const char *id)
+{
+	MS_EACH(holder, db->trust.holders)
+		if (id[0] != '\0' && (same(holder->server, id) || same(holder->admin, id) || same(holder->agent, id)) &&
+		    ms_db_member_by_uuid(db, holder->uuid) != NULL)
+			return holder;
+	return NULL;
+}
+
+const struct ms_holder *
+ms_trust_departed(const struct ms_db *db)
+{
+	MS_EACH(holder, db->trust.holders)
+		if (ms_db_member_by_uuid(db, holder->uuid) == NULL)
+			return holder;
+	return NULL;
+}
+
+/** Has the host of a member at @addr reported the key @server? NULL stands for any key. */
+static bool
+has_reported(const struct ms_db *db, const char *addr, const char *server)
+{
+	MS_EACH(holder, db->trust.holders)
+		if (holder->server[0] != '\0' && same(holder->addr, addr) && (server == NULL || same(holder->server, server)) &&
+		    ms_db_member_by_uuid(db, holder->uuid) != NULL)
+			return true;
+	return false;
+}
+
+const struct ms_member *
+ms_trust_unreported(const struct ms_db *db)
+{
+	MS_EACH(member, db->members) {
+		const struct ms_holder *holder = ms_trust_holder(db, member->uuid);
+
+		/* A member whose storage was formatted never reports. Its successor at the same address does. */
+		if ((holder == NULL || holder->server[0] == '\0') &&
+		    (ms_member_serves(member) || !has_reported(db, member->addr, NULL)))
+			return member;
+	}
+	return NULL;
+}
+
+bool
+ms_trust_is_in_force(const struct ms_db *db)
+{
+	return db->trust.generation > 0 || db->trust.rotation != MS_ROTATION_NONE;
+}
+
+/* ---- edits ---- */
+
+static void
+expose(struct ms_db *draft, const char *host, enum ms_exposure_cause cause, const char *key)
+{
+	MS_EACH(known, draft->trust.exposures)
+		if (same(known->host, host) && known->cause == cause && same(known->key, key))
+			return;
+	MS_ADD(draft, trust.exposures, .host = host, .cause = cause, .key = key);
+}
+
+void
+ms_trust_bind(struct ms_db *draft, const char *authority)
+{
+	struct ms_trust *trust = &draft->trust;
+
+	trust->learning |= trust->authority == NULL && draft->pools.n > 0;
+	if (trust->authority == NULL && draft->imported.stored == NULL)
+		MS_EACH(removed, draft->removed)
+			expose(draft, ms_db_printf(draft, "rank-%u", removed->rank), MS_EXPOSED_UNKNOWN, "");
+	if (trust->authority != NULL && !same(trust->authority, authority)) {
+		trust->closed = false;
+		trust->exposures.n = 0;
+		for (size_t i = trust->keys.n; i-- > 0;)
+			if (trust->keys.v[i].state != MS_KEY_REVOKED)
+				MS_REMOVE(draft, trust.keys, &trust->keys.v[i]);
+	}
+	trust->authority = authority;
+}
+
+void
+ms_trust_add(struct ms_db *draft, const char *id, const char *role, const char *host)
+{
+	if (id[0] == '\0' || ms_trust_key(draft, id) != NULL)
+		return;
+	for (size_t i = 0; i < draft->trust.keys.n && draft->trust.keys.n >= MS_KEYS_MAX; i++) {
+		const struct ms_key *key = &draft->trust.keys.v[i];
+
+		if (same(key->role, "agent") && key->state == MS_KEY_TRUSTED && ms_trust_member_with(draft, key->id) == NULL)
+			MS_REMOVE(draft, trust.keys, key);
+	}
+	MS_ADD(draft, trust.keys, .id = id, .role = role, .host = host);
+}
+
+static void
+add_reported(struct ms_db *draft, const char *id, const char *role, const char *host)
+{
+	struct ms_key *key = ms_db_edit(draft, ms_trust_key(draft, id));
+
+	if (key != NULL && ms_trust_member_with(draft, id) == NULL) /* at its first use, only an address was known */
+		key->host = host;
+	ms_trust_add(draft, id, role, host);
+}
+
+void
+ms_trust_report(struct ms_db *draft, const struct ms_holder *report)
+{
+	struct ms_holder *holder = ms_db_edit(draft, ms_trust_holder(draft, report->uuid)), updated = *report;
+
+	if (holder == NULL)
+		return;
+	add_reported(draft, report->server, "server", report->host);
+	add_reported(draft, report->admin, "admin", report->host);
+	add_reported(draft, report->agent, "agent", report->host);
+	updated.stored = holder->stored;
+	updated.removed_itself = holder->removed_itself;
+	*holder = updated;
+}
+
+void
+ms_trust_revoke(struct ms_db *draft, const char *id)
+{
+	struct ms_key *key = ms_db_edit(draft, ms_trust_key(draft, id));
+
+	if (key == NULL || key->state == MS_KEY_REVOKED)
+		return;
+	key->state = MS_KEY_REVOKED;
+	draft->trust.closed |= same(key->role, "server"); /* a storage host may have the authority's key */
+	draft->trust.rotation = MS_ROTATION_DUE;
+	for (size_t i = draft->trust.exposures.n; i-- > 0;)
+		if (same(draft->trust.exposures.v[i].key, id))
+			MS_REMOVE(draft, trust.exposures, &draft->trust.exposures.v[i]);
+}
+
+static bool
+a_member_can_administer(const struct ms_db *db)
+{
+	MS_EACH(holder, db->trust.holders)
+		if (holder->admin[0] != '\0' && ms_db_member_by_uuid(db, holder->uuid) != NULL)
+			return true;
+	return false;
+}
+
+static void
+revoke_unless_shared(struct ms_db *draft, const char *id, const char *host)
+{
+	if (ms_trust_member_with(draft, id) != NULL)
+		expose(draft, host, MS_EXPOSED_SHARED, "");
+	else
+		ms_trust_revoke(draft, id);
+}
+
+static void
+retire_holder(struct ms_db *draft, const struct ms_holder *gone)
+{
+	struct ms_key *server = ms_db_edit(draft, ms_trust_key(draft, gone->server));
+
+	if (gone->server[0] == '\0')
+		expose(draft, gone->host, MS_EXPOSED_UNKNOWN, "");
+	if (server == NULL) /* a reported key is missing only if a former authority had certified it */
+		return;
+	if (server->state == MS_KEY_REVOKED || has_reported(draft, gone->addr, gone->server)) /* the host has another rank */
+		return;
+	/* Where a person has copied the server's key, clients probably have copies of the other two. */
+	if (!gone->issues || server->state == MS_KEY_SHARED || ms_trust_member_with(draft, gone->server) != NULL) {
+		server->state = MS_KEY_SHARED;
+		expose(draft, gone->host, MS_EXPOSED_SHARED, "");
+		return;
+	}
+	ms_trust_revoke(draft, gone->server);
+	draft->trust.closed = true;
+	revoke_unless_shared(draft, gone->agent, gone->host);
+	if (gone->admin[0] != '\0' && ms_trust_member_with(draft, gone->admin) == NULL &&
+	    (gone->removed_itself || !a_member_can_administer(draft)))
+		expose(draft, gone->host, MS_EXPOSED_ADMIN, gone->admin);
+	else
+		revoke_unless_shared(draft, gone->admin, gone->host);
+}
+
+void
+ms_trust_add_holders(struct ms_db *draft)
+{
+	MS_EACH(member, draft->members)
+		if (ms_trust_holder(draft, member->uuid) == NULL)
+			MS_ADD(draft, trust.holders, .uuid = member->uuid,
+			       .host = member->host[0] != '\0' ? member->host : member->addr, .addr = member->addr, .server = "",
+			       .admin = "", .agent = "");
+}
+
+void
+ms_trust_settle(struct ms_db *draft)
+{
+	const struct ms_holder *gone;
+
+	while ((gone = ms_trust_departed(draft)) != NULL && ms_trust_unreported(draft) == NULL &&
+	       !(gone->issues && draft->trust.learning)) {
+		retire_holder(draft, gone);
+		MS_REMOVE(draft, trust.holders, gone);
+	}
+}
+
+/* ---- the rotation ---- */
+
+enum ms_rotation
+ms_rotation_next(enum ms_rotation last, struct na_secrets *secrets, const uint8_t fresh[NA_KEY_BYTES])
+{
+	uint8_t added[NA_KEY_BYTES];
+
+	if (secrets->nr == 0 || last == MS_ROTATION_NONE || last == MS_ROTATION_DROP)
+		return MS_ROTATION_NONE;
+	if (last == MS_ROTATION_DUE) { /* only the first secret is in use, so a full file can spare its last one */
+		secrets->nr += secrets->nr < NA_SECRET_NR_MAX;
+		memcpy(secrets->keys[secrets->nr - 1], fresh, NA_KEY_BYTES);
+		return MS_ROTATION_ADD;
+	}
+	if (last == MS_ROTATION_ADD) {
+		memcpy(added, secrets->keys[secrets->nr - 1], NA_KEY_BYTES);
+		memmove(secrets->keys + 1, secrets->keys, (size_t)(secrets->nr - 1) * NA_KEY_BYTES);
+		memcpy(secrets->keys[0], added, NA_KEY_BYTES);
+		return MS_ROTATION_USE;
+	}
+	secrets->nr = 1;
+	return MS_ROTATION_DROP;
+}

@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Rights that end: docs/operate/keys.md, and changed access control lists."""
+import re, shutil, signal
+import pytest
+from cluster import Cluster, wait_until
+from defects import outcome, write_synced
+from installed import Installed
+from life_cycle import under_load
+
+REVOKED = 'was removed from the system'
+
+
+class Site(Installed):
+    def __init__(self, **options):
+        super().__init__(targets=1, **{'disk': '256MiB'} | options)
+
+    def certs(self, i):
+        return self.server_yml(i).with_name('certs')
+
+    def secrets(self, i):
+        return re.findall('[0-9a-f]{64}', (self.certs(i) / 'fabric.key').read_text())
+
+    def dmg_with(self, certs, host, *words):
+        (self.dir / 'other.yml').write_text(f'hostlist: [{self.address_of(host)}]\n{self.transport("admin", certs)}\n')
+        return self.run('dmg', '-o', self.dir / 'other.yml', *words)
+
+    def start_agent_with(self, name, certs):
+        self.configure_agent(name)
+        config = self.dir / f'{name}.yml'
+        config.write_text(config.read_text().replace(str(self.dir / 'client/etc/daos/certs'), str(certs)))
+        self.start_agent(name)
+
+
+def problems(c, *options):
+    return {problem['id']: problem for problem in c.dmg(*options, '-j', 'status').json['response']['problems']}
+
+
+def advised(text):
+    return re.search('`dmg (key [^`]*)`', text)[1].split()
+
+
+def test_a_changed_acl_applies_to_a_mount():
+    with Site(hosts=2) as c:
+        c.up().pool('tank', '200MB')
+        c.cont()
+        file = c.mount('tank', 'home', '--disable-caching') / 'file'
+
+        def allow(permissions):
+            c.daos('cont', 'update-acl', 'tank', 'home', '--entry', f'A::OWNER@:{permissions}', check=True)
+        write_synced(file, b'allowed')
+        allow('rt')
+        assert outcome(write_synced, file, b'refused') in ('EPERM', 'EACCES') and file.read_bytes() == b'allowed'
+        allow('t')
+        assert outcome(file.read_bytes) in ('EPERM', 'EACCES')
+        allow('rwt')
+        c.dmg('pool', 'update-acl', 'tank', '--entry', 'A::OWNER@:r', check=True)
+        write_synced(file, b'again')
+        c.dmg('pool', 'update-acl', 'tank', '--entry', 'A::OWNER@:', check=True)
+        with pytest.raises(OSError):
+            file.read_bytes()
+
+
+def test_nothing_of_a_removed_host_works():
+    with Site(hosts=3, spares=1, disk='2GiB') as c:
+        c.up().pool('tank', '3GB', '--ranks=1,2', '--properties=rd_fac:1')
+        c.cont()
+        c.start_agent_with('former', c.certs(0))
+        c.daos('pool', 'query', 'tank', env=c.agent_env('former'), check=True)
+        idle = c.mount('tank', 'home', '--disable-caching', name='idle')
+        engines = [c.engine_pid(i) for i in (1, 2)]
+        with under_load(c):
+            assert 'still work' not in c.dmg('system', 'remove', '--ranks=0', check=True).out
+        write_synced(idle / 'file', b'data')
+        assert engines == [c.engine_pid(i) for i in (1, 2)]
+        assert len(c.secrets(1)) == 1 and c.secrets(1) == c.secrets(2) and c.secrets(1)[0] not in c.secrets(0)
+        assert not any(c.secrets(1)[0] in path.read_text() for i in (1, 2) for path in c.state_of(i).rglob('*.json'))
+
+        issued = shutil.copytree(c.certs(0), c.dir / 'issued')
+        c.run('daos_server', 'cert', 'renew', '-d', issued, check=True)
+        for host in 1, 2:
+            assert REVOKED in str(c.dmg_with(c.certs(0), host, 'network', 'scan'))
+            assert 'is unknown' in str(c.dmg_with(issued, host, 'network', 'scan'))
+            assert c.dmg_with(c.certs(3 - host), host, 'network', 'scan').rc == 0
+        assert c.daos('pool', 'query', 'tank', env=c.agent_env('former')).rc != 0
+        assert list(problems(c, '-l', c.address_of(0))) == ['rank_removed']
+        with pytest.raises(AssertionError, match=f'the server key of host0 {REVOKED}'):
+            c.set_up([*c.on_host(0), 'daos_server', 'join', c.token('storage')], 'daos_server', lambda: None)
+        c.stop('server0')
+
+        c.dmg(*advised(c.dmg_with(issued, 1, 'system', 'query').err), check=True)
+        assert c.dmg_with(issued, 1, 'system', 'query').rc == 0
+        key = (c.certs(1) / 'server.key').read_text()
+        c.run('daos_server', 'cert', 'renew', '-d', c.certs(1), check=True)
+        assert (c.certs(1) / 'server.key').read_text() == key
+
+        absent = 3 - c.leader()  # it will not know the key of the next leader
+        c.stop(f'server{absent}')
+        c.join(3)
+        c.dmg('system', 'set-replicas', c.address_of(3), check=True)
+        c.start_again(absent)
+        assert c.dmg_with(c.certs(3), 2, 'network', 'scan').rc == 0 and REVOKED in str(c.dmg_with(c.certs(0), 3, 'network', 'scan'))
+        wait_until('all hosts have the list', lambda: not any('revo' in name for name in problems(c)))
+
+
+def test_a_host_and_an_agent_miss_a_replacement():
+    with Site(hosts=4, spares=1) as c:
+        c.up().pool('tank', '100MB', '--ranks=2')
+        for name in 'agent', 'server2', 'server3':
+            c.stop(name)
+        wait_until('two ranks are out', lambda: c.joined() == 2)
+        c.set_up_storage(4, 'join', c.token('storage'), '--replace', '3', '--force')
+        assert c.secrets(4) == c.secrets(0) != c.secrets(2)
+        c.start_again(2)
+        c.start_agent()
+        c.cont()
+        assert c.secrets(2) == c.secrets(0) and REVOKED in str(c.dmg_with(c.certs(3), 2, 'network', 'scan'))
+
+
+@pytest.mark.parametrize('step', ['add', 'use'])
+def test_a_rotation_waits_for_each_host_and_outlives_its_leader(step):
+    with Site() as c:
+        leader = c.up().leader()
+        other, first = (leader + 1) % 3, c.secrets(leader)
+        if step == 'add':
+            file = c.certs(other) / 'fabric.key'
+            file.rename(c.dir / 'saved')
+            file.mkdir()
+            assert 'cannot write' in c.dmg('key', 'rotate').err and 'fabric.key' in problems(c)['revocation_incomplete']['summary']
+            assert c.secrets(leader)[:-1] == first
+        else:
+            c.start('rotate', 'dmg', '-o', c.dir / 'dmg.yml', 'key', 'rotate')
+            wait_until('the new secret is in use', lambda: c.secrets(leader)[:1] != first)
+        c.stop(f'server{leader}', signal.SIGKILL)
+        if step == 'add':
+            file.rmdir()
+            shutil.copy(c.dir / 'saved', file)
+        wait_until('the former secret is gone', lambda: first[0] not in c.secrets(other), 120)
+        c.start_again(leader)
+        wait_until('health', lambda: not problems(c))
+        assert c.secrets(0) == c.secrets(1) == c.secrets(2)
+        c.pool('tank', '300MB')
+
+
+def test_the_key_that_removes_its_own_host_is_spared():
+    with Site(hosts=2) as c:
+        assert 'still work' in c.up().dmg_with(c.certs(1), 0, 'system', 'remove', '--ranks=1').out
+        revoke = advised(problems(c)['admin_key_not_revoked']['advice'][0])
+        assert 'uses the key that it is to revoke' in c.dmg_with(c.certs(1), 0, *revoke).err
+        in_use = next(key['id'] for key in c.dmg('-j', 'key', 'list').json['response']['keys'] if key['host'] == 'host0')
+        for words, message in ((('revoke', in_use), 'host0 uses this key'), (('revoke', 'x'), 'no key has'),
+                               (('trust', 'x'), 'hexadecimal'), (('dismiss', 'x'), 'no warning')):
+            assert message in c.dmg('key', *words).err
+        c.dmg(*revoke, check=True)
+        c.stop('server0')
+        shutil.copy(c.certs(1) / 'fabric.key', c.certs(0))  # as from a backup
+        c.start_again(0)
+        wait_until('the restored secret is replaced', lambda: c.secrets(1)[0] not in c.secrets(0) and not problems(c))
+        assert REVOKED in c.dmg_with(c.certs(1), 0, 'system', 'query').err
+
+
+def test_shared_certificates_are_reported():
+    with Cluster(engines=2, targets=1, disk='256MiB', secure=True, fabric='signed') as c:
+        assert 'still work' in c.up().dmg('system', 'remove', '--rank-hosts=localhost:10002', check=True).out
+        c.dmg(*advised(problems(c)['keys_not_revoked']['advice'][0]), check=True)
+        assert not problems(c)
+
+
+@pytest.mark.parametrize('kept', [1, 3, 6])
+def test_init_completes_half_made_certificates(kept):
+    names = [f'{name}.{kind}' for name in ('daosCA', 'server', 'agent', 'admin') for kind in ('key', 'crt')] + ['fabric.key']
+    with Site(hosts=1) as c:
+        c.run('daos_server', 'cert', 'generate', '-d', c.certs(0), check=True)
+        for name in names[kept:]:
+            (c.certs(0) / name).unlink()
+        before = {path: path.read_text() for path in c.certs(0).iterdir()}
+        c.up()
+        assert {path: path.read_text() for path in before} == before and all((c.certs(0) / name).exists() for name in names)
