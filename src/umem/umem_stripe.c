@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * One page can be the root of all keys of a shard, and no other replica has that page. The heap therefore keeps parity for its
- * pages, in the highest slots of the metadata blob (docs/internals/formats/heap.md). A nearly full heap takes those slots for pages.
+ * pages, in the highest slots of the metadata blob (docs/internals/formats/heap.md). A nearly full heap takes those for pages.
  *
  * Pages are written into one open stripe at a time. Opening a stripe reads and verifies the pages that it still holds, and computes
  * new parity from them. Each written page is added to that parity, which is stored before a commit and when another stripe opens.
