@@ -7,6 +7,7 @@
 #define __DAOS_DAMAGE_H__
 
 #include <daos.h>
+#include <daos_changes.h>
 
 #if defined(__cplusplus)
 extern "C" {
@@ -32,6 +33,21 @@ enum daos_damage {
  */
 int daos_obj_query_damage(daos_handle_t coh, daos_obj_id_t oid, enum daos_damage *damage);
 
+/**
+ * Call @cb for each object whose present state has a block that is corrupt in all replicas in service, as far as reads, rebuilds
+ * and scrubs have found such blocks. An object may be reported more than once.
+ * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | UNINIT
+ */
+int daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg);
+
+/**
+ * From now on, objects that are opened read-only through @coh do not wait for groups that are waiting or lost. Queries of sizes and
+ * lists of dkeys take such groups for empty, and reads of their keys fail. So a file of the kind DFS_DAMAGE_FILE_SIZE can be read,
+ * although it is too short if it was sparse. Files of the kind DFS_DAMAGE_FILE cannot be read.
+ * Errors: NO_HDL | UNINIT
+ */
+int daos_cont_salvage(daos_handle_t coh);
+
 enum dfs_damage_part {
 	DFS_DAMAGE_SUPERBLOCK, /**< the file system cannot be mounted */
 	DFS_DAMAGE_DIRECTORY,  /**< some or all of its names are missing */
@@ -52,6 +68,7 @@ struct dfs_damage {
 	enum dfs_damage_part dd_part;
 	enum daos_damage     dd_damage; /**< DAOS_DAMAGE_NONE: it is unreadable for another reason, such as a corrupt block */
 	daos_size_t          dd_size;   /**< of a file, according to its intact chunks; else DFS_DAMAGE_SIZE_UNKNOWN */
+	bool                 dd_reverted; /**< the loss was accepted, and it can be read, but may have older contents */
 };
 
 /** A result other than 0 ends the list, which then returns that result. */
@@ -60,6 +77,7 @@ typedef int (*dfs_damage_cb_t)(const struct dfs_damage *damage, void *arg);
 /**
  * Walk the tree of a POSIX container, and call @cb for each affected part. The walk sends no request to an affected redundancy
  * group, so it does not wait for excluded ranks. It reads the intact part of a damaged directory, and needs no superblock.
+ * After a loss was accepted, it reports each affected file until that is overwritten, and each directory until it changes.
  * Files whose names are missing are not reported; daos_cont_list_objects() finds their objects.
  * Returns 0 or an errno. EINVAL: the container has no file system
  */

@@ -89,6 +89,7 @@ def disasters(host_nr: int, events: str) -> list[str]:
 
 # Of disasters.
 planted += [(53, disasters(3, 'away,lose')), (54, disasters(3, 'rewind')), (56, disasters(6, 'die')), (57, disasters(3, 'away'))]
+planted += [(74, disasters(3, 'rot'))]
 # Those that take longer.
 planted += [(58, ['--count', 'restarts']),
                 (46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
@@ -197,6 +198,9 @@ for options in ('--seeds 1..8', '--seeds 1..4 --nodes 2 --rf 1'):
     say(code == 0, f'dead and firewalled hosts leave the system, and no others, {options}: {last(out)}', out[-3000:])
 code, out = sim('--disasters', '--seeds', '1..20', '--jobs', jobs)
 say(code == 0, f'hosts die, boot late, lose disks and return with old ones, seeds 1..20: {last(out)}', out[-3000:])
+for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away --ec 2 --seeds 1..4':
+    code, out = sim('--disasters', *options.split(), '--jobs', jobs)
+    say(code == 0, f'blocks rot on all hosts, and each one with a readable copy is read, {options}: {last(out)}', out[-3000:])
 for count, promise in (('scan', 'a target of 100 engines does at most twice the work of one of 10 in a rebuild'),
                        ('restarts', 'a rebuild with a restart every minute ends, and copies at most 1.5 times the bytes'),
                        ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica'),

@@ -248,9 +248,9 @@ pool_props(const char *label)
 	prop->dpp_entries[3].dpe_type = DAOS_PROP_PO_REDUN_FAC;
 	prop->dpp_entries[3].dpe_val = sim.opts.redun_fac;
 	prop->dpp_entries[4].dpe_type = DAOS_PROP_PO_SCRUB_MODE;
-	prop->dpp_entries[4].dpe_val = sim.rots ? DAOS_SCRUB_MODE_LAZY + sim.opts.seed % 2 : DAOS_SCRUB_MODE_OFF;
+	prop->dpp_entries[4].dpe_val = sim.rots ? DAOS_SCRUB_MODE_LAZY + sim.opts.seed % 2 : DAOS_SCRUB_MODE_LAZY;
 	prop->dpp_entries[5].dpe_type = DAOS_PROP_PO_SCRUB_FREQ;
-	prop->dpp_entries[5].dpe_val = 20;
+	prop->dpp_entries[5].dpe_val = sim.rots ? 20 : DAOS_PROP_PO_SCRUB_FREQ_DEFAULT;
 	if (sim.opts.ec_data_nr != 0)
 		prop->dpp_entries[6] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_PO_EC_CELL_SZ, .dpe_val = sim_cell_bytes()};
 	return prop;

@@ -126,6 +126,8 @@ episode_begin(void)
 
 	hosts.tolerance = MIN_OF(sim.opts.redun_fac, spare_nr);
 	hosts.transfer_delay_ns = psim_below(2) == 0 ? 0 : psim_between(10 * SIM_MS, 500 * SIM_MS);
+	if (event_is_enabled(DISASTER_ROT))
+		rot_strike();
 	if (event_is_enabled(DISASTER_REWIND))
 		events_save_images();
 	values_set_load(VALUES_WRITE, CALM_THINK_NS);

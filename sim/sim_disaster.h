@@ -187,6 +187,7 @@ enum disaster_event {
 	DISASTER_LARGE,
 	DISASTER_FULL,
 	DISASTER_CLOCK,
+	DISASTER_ROT,
 	DISASTER_EVENT_NR
 };
 extern const char *const disaster_event_names[DISASTER_EVENT_NR];
@@ -199,6 +200,13 @@ bool events_strike(enum disaster_event event);
 void events_hold(void);
 /** Ends all faults except deaths. The engines boot one after the other. */
 void events_end(void);
+
+/* ---- corrupt blocks (sim_rot.c) ---- */
+
+/** Writes data to a healthy pool, and corrupts some of its blocks on all hosts. */
+void rot_strike(void);
+/** The pool has settled. Checks that data, unless whole groups may be lost, and deletes it. */
+void rot_judge(bool may_have_lost_groups);
 
 /* ---- what must hold afterwards (sim_judge.c) ---- */
 

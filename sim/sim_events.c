@@ -13,9 +13,9 @@
 #define CATCH_UP_NS       (10 * SIM_SEC) /* a replica of the service needs less to catch up with its leader */
 
 const char *const disaster_event_names[DISASTER_EVENT_NR] = {
-	[DISASTER_AWAY] = "away",     [DISASTER_DIE] = "die",   [DISASTER_BLACKOUT] = "blackout", [DISASTER_LOSE] = "lose",
-	[DISASTER_REWIND] = "rewind", [DISASTER_HANG] = "hang", [DISASTER_SLOW] = "slow",         [DISASTER_ONEWAY] = "oneway",
-	[DISASTER_LARGE] = "large",   [DISASTER_FULL] = "full", [DISASTER_CLOCK] = "clock",
+	[DISASTER_ROT] = "rot",       [DISASTER_AWAY] = "away",     [DISASTER_DIE] = "die",   [DISASTER_BLACKOUT] = "blackout",
+	[DISASTER_LOSE] = "lose",     [DISASTER_REWIND] = "rewind", [DISASTER_HANG] = "hang", [DISASTER_SLOW] = "slow",
+	[DISASTER_ONEWAY] = "oneway", [DISASTER_LARGE] = "large",   [DISASTER_FULL] = "full", [DISASTER_CLOCK] = "clock",
 };
 
 static struct bio_ram *images[DISASTER_ENGINE_MAX];
@@ -303,6 +303,8 @@ strike_by_kind(enum disaster_event event)
 		return strike_links(LARGE_BYTES);
 	case DISASTER_FULL:
 		return strike_full();
+	case DISASTER_ROT: /* It strikes when the episode begins. */
+		return 0;
 	default:
 		return strike_clock();
 	}

@@ -362,6 +362,7 @@ judge_health(void)
 {
 	insist_on(check_settled);
 	insist_on(check_health_is_good);
+	rot_judge(hosts.destroyed != 0 && !is_within_tolerance());
 	hosts.destroyed = hosts.missed = hosts.rewound = 0;
 	memset(hosts.outlasted_by, 0, sizeof(hosts.outlasted_by));
 	insist_on(check_reads);

@@ -490,6 +490,23 @@ bio_sim_used_bytes(const struct bio_ram *ram)
 	return ram->used_nr * BIO_BLOCK_BYTES;
 }
 
+static void
+bit_flip(struct bio_ram *ram, uint64_t b, uint64_t bit)
+{
+	ram->now[b][bit / 8] ^= 1u << (bit % 8);
+	if (ram->durable[b] != NULL && ram->durable[b] != ram->now[b])
+		ram->durable[b][bit / 8] ^= 1u << (bit % 8);
+	psim_trace("rot", ram->node, b, bit);
+}
+
+void
+bio_sim_rot_each(struct bio_ram *ram, bool (*hits)(const void *block, void *arg), void *arg)
+{
+	for (uint64_t b = 0; b < ram->bytes / BIO_BLOCK_BYTES; b++)
+		if (ram->now[b] != NULL && (ram->roles[b] & BIO_ROLE_DATA) != 0 && hits(ram->now[b], arg))
+			bit_flip(ram, b, psim_below((uint64_t)BIO_BLOCK_BYTES * 8));
+}
+
 bool
 bio_sim_rot(struct bio_ram *ram, uint32_t roles)
 {
@@ -501,10 +518,7 @@ bio_sim_rot(struct bio_ram *ram, uint32_t roles)
 
 		if (ram->now[b] == NULL || (ram->roles[b] & roles) == 0)
 			continue;
-		ram->now[b][bit / 8] ^= 1u << (bit % 8);
-		if (ram->durable[b] != NULL && ram->durable[b] != ram->now[b])
-			ram->durable[b][bit / 8] ^= 1u << (bit % 8);
-		psim_trace("rot", ram->node, b, bit);
+		bit_flip(ram, b, bit);
 		return true;
 	}
 	return false;

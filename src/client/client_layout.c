@@ -116,6 +116,35 @@ daos_obj_query_damage(daos_handle_t coh, daos_obj_id_t oid, enum daos_damage *da
 }
 
 int
+daos_cont_salvage(daos_handle_t coh)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+
+	if (cont == NULL)
+		return cl == NULL ? -DER_UNINIT : -DER_NO_HDL;
+	cont->dc_salvages = true;
+	dc_cont_put(cont);
+	return 0;
+}
+
+struct client_losses
+client_cont_losses(daos_handle_t coh)
+{
+	struct client       *cl = client_current();
+	struct dc_cont      *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct client_losses losses = {0};
+
+	if (cont == NULL)
+		return losses;
+	losses.accepted = cont->dc_pool->dp_losses;
+	losses.salvages = cont->dc_salvages;
+	losses.map_version = dc_pool_map_version(cont->dc_pool);
+	dc_cont_put(cont);
+	return losses;
+}
+
+int
 daos_obj_layout_get(daos_handle_t coh, daos_obj_id_t oid, struct daos_obj_layout **layout)
 {
 	struct pl_layout *pl;

@@ -13,3 +13,10 @@ enum daos_damage client_group_damage(const struct pl_layout *layout, uint32_t gr
 enum daos_damage client_layout_damage(const struct pl_layout *layout);
 /** pl_first_draw_of() for an object with the redundancy of @cid. Errors: NO_HDL | INVAL unknown class */
 int client_obj_first_draw(daos_handle_t coh, daos_obj_id_t oid, daos_oclass_id_t cid, struct pl_first_draw *ret_draw) MUST_CHECK;
+
+struct client_losses {
+	const struct accepted_loss *accepted; /**< pool/pool_losses.h; valid while the container is open */
+	bool                        salvages; /**< daos_cont_salvage() was called */
+	uint32_t                    map_version;
+};
+struct client_losses client_cont_losses(daos_handle_t coh);

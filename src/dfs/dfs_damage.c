@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * dfs_list_damaged(): the files and directories that lie in redundancy groups without current data.
+ * dfs_list_damaged(): the files and directories that lie in redundancy groups without current data, or that have lost blocks.
  *
  * The state of a group follows from the pool map. The walk looks at it before each request, because a request to a waiting
  * group would block for minutes.
@@ -8,6 +8,7 @@
 #include <endian.h>
 #include "client/client_array.h"
 #include "client/client_layout.h"
+#include "dfs/dfs_loss.h"
 #include "dfs/dfs_tree.h"
 #include "object/obj_client.h"
 
@@ -20,7 +21,35 @@ struct damage_walk {
 	char           *path;     /**< of the directory that is being read; empty for the root */
 	size_t         *path_len; /**< [depth] the length of the path of each ancestor, and of that directory */
 	uint32_t        depth_room;
+	uint64_t        report_nr;
+	daos_obj_id_t  *unreadable; /**< [unreadable_nr] sorted: the objects with lost blocks */
+	size_t          unreadable_nr;
 };
+
+static int
+oid_cmp(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(daos_obj_id_t));
+}
+
+static int
+unreadable_add(daos_obj_id_t oid, void *arg)
+{
+	struct damage_walk *walk = arg;
+	daos_obj_id_t      *more = reallocarray(walk->unreadable, walk->unreadable_nr + 1, sizeof(oid));
+
+	if (more == NULL)
+		return -DER_NOMEM;
+	walk->unreadable = more;
+	more[walk->unreadable_nr++] = oid;
+	return 0;
+}
+
+static bool
+has_lost_blocks(const struct damage_walk *walk, daos_obj_id_t oid)
+{
+	return walk->unreadable_nr > 0 && bsearch(&oid, walk->unreadable, walk->unreadable_nr, sizeof(oid), oid_cmp) != NULL;
+}
 
 static int
 layout_get(const dfs_t *dfs, daos_obj_id_t oid, struct pl_layout **ret_layout)
@@ -46,7 +75,7 @@ group_of_key(const struct pl_layout *layout, daos_obj_id_t oid, const void *key,
 
 /** Reports @name of the directory that is being read, or that directory itself if @name is NULL. */
 static int
-report_damage(const struct damage_walk *walk, const char *name, struct dfs_damage damage)
+report_damage(struct damage_walk *walk, const char *name, struct dfs_damage damage)
 {
 	char *path;
 	int   rc;
@@ -54,6 +83,7 @@ report_damage(const struct damage_walk *walk, const char *name, struct dfs_damag
 	if (asprintf(&path, "%s%s%s", walk->path, name != NULL || walk->path[0] == '\0' ? "/" : "", name != NULL ? name : "") < 0)
 		return ENOMEM;
 	damage.dd_path = path;
+	walk->report_nr++;
 	rc = walk->cb(&damage, walk->arg);
 	free(path);
 	return rc;
@@ -171,7 +201,7 @@ head_end_find(const dfs_t *dfs, daos_obj_id_t head, struct file_end *ret_end)
 }
 
 static int
-report_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name, struct damaged_file *file)
+report_file(struct damage_walk *walk, const dfs_t *dfs, const char *name, struct damaged_file *file)
 {
 	daos_oclass_id_t cid = daos_obj_id2class(file->oid);
 	int              rc = daos_der2errno(dc_obj_coded_oclass(client_current(), dfs->coh, &cid, &file->stripe_bytes));
@@ -187,7 +217,7 @@ report_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name, 
 
 /** Reports a progressive file whose head is damaged. Otherwise finds out whether its tail needs to be examined. */
 static int
-examine_head(const struct damage_walk *walk, const dfs_t *dfs, const char *name, daos_obj_id_t head, bool *ret_is_spread)
+examine_head(struct damage_walk *walk, const dfs_t *dfs, const char *name, daos_obj_id_t head, bool *ret_is_spread)
 {
 	struct file_end   end = {0};
 	struct pl_layout *layout;
@@ -205,7 +235,7 @@ examine_head(const struct damage_walk *walk, const dfs_t *dfs, const char *name,
 }
 
 static int
-examine_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name, const struct dfs_entry *entry)
+examine_file(struct damage_walk *walk, const dfs_t *dfs, const char *name, const struct dfs_entry *entry)
 {
 	struct damaged_file file = {
 		.id = entry->oid,
@@ -213,8 +243,11 @@ examine_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name,
 		.chunk_bytes = entry->chunk_size != 0 ? entry->chunk_size : dfs->attr.da_chunk_size,
 	};
 	bool is_spread = true;
-	int  rc = client_array_is_head(entry->oid) ? examine_head(walk, dfs, name, entry->oid, &is_spread) : 0;
+	int  rc;
 
+	if (has_lost_blocks(walk, file.id) || has_lost_blocks(walk, file.oid))
+		return report_damage(walk, name, damage_of(file.id, DFS_DAMAGE_FILE, DAOS_DAMAGE_NONE));
+	rc = client_array_is_head(entry->oid) ? examine_head(walk, dfs, name, entry->oid, &is_spread) : 0;
 	if (rc != 0 || !is_spread)
 		return rc;
 	rc = layout_get(dfs, file.oid, &file.layout);
@@ -227,11 +260,55 @@ examine_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name,
 }
 
 static int
+refuse_file(const struct dfs_damage *damage, void *arg)
+{
+	return damage->dd_part == DFS_DAMAGE_FILE ? EIO : 0;
+}
+
+int
+dfs_damage_check_file(dfs_obj_t *file)
+{
+	struct dfs_entry entry = dfs_obj_as_entry(file);
+
+	return examine_file(&(struct damage_walk){.cb = refuse_file, .path = (char[]){""}}, file->dfs, "", &entry);
+}
+
+/** All groups of @obj are active. */
+static int
+report_accepted(struct damage_walk *walk, const char *name, dfs_obj_t *obj)
+{
+	struct dfs_damage damage =
+		damage_of(obj->oid, S_ISDIR(obj->mode) ? DFS_DAMAGE_DIRECTORY : DFS_DAMAGE_FILE, DAOS_DAMAGE_LOST);
+	enum dfs_loss loss;
+	int           rc = dfs_loss_find(obj, &loss);
+
+	if (rc == EIO)
+		return report_damage(walk, name, damage_of(obj->oid, damage.dd_part, DAOS_DAMAGE_NONE));
+	damage.dd_reverted = loss == DFS_LOSS_REVERTED;
+	return rc != 0 || loss == DFS_LOSS_NONE ? rc : report_damage(walk, name, damage);
+}
+
+static int
 examine_item(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 {
+	struct damage_walk *walk = arg;
+	uint64_t            report_nr = walk->report_nr;
+	dfs_obj_t          *file;
+	int                 rc;
+
 	if (item->entry == NULL)
 		return report_damage(arg, item->name, damage_of((daos_obj_id_t){0}, DFS_DAMAGE_ENTRY, DAOS_DAMAGE_NONE));
-	return S_ISREG(item->entry->mode) ? examine_file(arg, dfs, item->name, item->entry) : 0;
+	if (!S_ISREG(item->entry->mode))
+		return 0;
+	rc = examine_file(walk, dfs, item->name, item->entry);
+	if (rc != 0 || walk->report_nr != report_nr || client_cont_losses(dfs->coh).accepted == NULL)
+		return rc;
+	rc = dfs_obj_from_entry(dfs, item->dir->oid, item->name, O_RDONLY, (struct dfs_entry[]){*item->entry}, &file);
+	if (rc != 0)
+		return rc;
+	rc = report_accepted(walk, item->name, file);
+	(void)dfs_release(file);
+	return rc;
 }
 
 /* ---- entries and directories ---- */
@@ -357,7 +434,9 @@ list_object(struct damage_walk *walk, dfs_obj_t *dir, daos_obj_id_t oid, struct 
 	}
 	free(layout);
 	*ret_is_intact = damage == DAOS_DAMAGE_NONE && !is_unreadable;
-	return rc != 0 || *ret_is_intact ? rc : report_damage(walk, NULL, damage_of(oid, DFS_DAMAGE_DIRECTORY, damage));
+	if (rc != 0 || (*ret_is_intact && !has_lost_blocks(walk, oid)))
+		return rc;
+	return report_damage(walk, NULL, damage_of(oid, DFS_DAMAGE_DIRECTORY, damage));
 }
 
 /** Without its head, no name of a split directory can be looked up. */
@@ -372,7 +451,7 @@ list_intact_names(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t vi
 		rc = list_object(arg, dir, dir->oid, &relay, &is_intact);
 	if (rc == 0 && is_intact && dc_obj_is_split(client_current(), dir->oh))
 		rc = list_object(arg, dir, obj_split_tail_of(dir->oid), &relay, &is_intact);
-	return rc;
+	return rc == 0 && is_intact && (depth > 0 || daos_handle_is_valid(dfs->super_oh)) ? report_accepted(arg, NULL, dir) : rc;
 }
 
 /* ---- the file system ---- */
@@ -416,8 +495,13 @@ dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void 
 		rc = mount_for_walk(poh, coh, &walk, &dfs);
 	if (rc != 0)
 		return rc;
-	rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, &walk);
+	rc = daos_der2errno(daos_cont_list_unreadable(coh, unreadable_add, &walk));
+	if (walk.unreadable_nr > 0)
+		qsort(walk.unreadable, walk.unreadable_nr, sizeof(*walk.unreadable), oid_cmp);
+	if (rc == 0)
+		rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, &walk);
 	(void)dfs_umount(dfs);
+	free(walk.unreadable);
 	free(walk.path);
 	free(walk.path_len);
 	return rc;

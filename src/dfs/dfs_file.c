@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Data of files: reads and writes of the file's array, sizes, holes. */
+#include "dfs/dfs_loss.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -97,6 +98,32 @@ io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_li
 	return daos_der2errno(rc);
 }
 
+static int
+losses_check(dfs_obj_t *obj, const daos_range_t *ranges, daos_size_t nr)
+{
+	int rc = dfs_loss_check_end(obj);
+
+	for (daos_size_t i = 0; i < nr && ranges != NULL && rc == 0; i++)
+		rc = dfs_loss_check_holes(obj, ranges[i]);
+	return rc;
+}
+
+/** A read that waits looks for lost data afterwards, when it knows whether it has met a hole, and has the newest pool map. */
+static int
+read_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, daos_size_t *ret_bytes,
+	 daos_event_t *ev)
+{
+	const daos_range_t *ranges = range != NULL ? range : iod->arr_rgs;
+	uint64_t            hole_read_nr;
+	int                 rc;
+
+	if (ev != NULL)
+		return losses_check(obj, ranges, iod->arr_nr) ?: io_run(obj, iod, range, sgl, false, ret_bytes, ev);
+	hole_read_nr = dfs_file_hole_read_nr(obj);
+	rc = io_run(obj, iod, range, sgl, false, ret_bytes, NULL);
+	return rc != 0 ? rc : losses_check(obj, ranges, dfs_file_hole_read_nr(obj) != hole_read_nr ? iod->arr_nr : 0);
+}
+
 int
 dfs_read(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size_t *read_size,
 	 daos_event_t *ev)
@@ -114,7 +141,7 @@ dfs_read(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size
 	range = (daos_range_t){.rg_idx = off, .rg_len = sgl_bytes(sgl)};
 	if (range.rg_len == 0)
 		iod.arr_nr = 0;
-	return io_run(obj, &iod, &range, sgl, false, read_size, ev);
+	return read_run(obj, &iod, &range, sgl, read_size, ev);
 }
 
 int
@@ -130,7 +157,7 @@ dfs_readx(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_siz
 	if (rc != 0)
 		return rc;
 	aiod = (daos_array_iod_t){.arr_nr = iod->iod_nr, .arr_rgs = iod->iod_rgs};
-	return io_run(obj, &aiod, NULL, sgl, false, read_size, ev);
+	return read_run(obj, &aiod, NULL, sgl, read_size, ev);
 }
 
 /** Sizes are signed for who asks with stat(). */
@@ -368,6 +395,8 @@ dfs_seek(dfs_t *dfs, dfs_obj_t *obj, daos_off_t from, bool data, daos_off_t *ret
 	if (rc != 0)
 		return rc;
 	rc = client_array_seek(obj->oh, from, data, ret_off);
+	if (rc == 0 && data && *ret_off > from) /* A program that skips lost data would copy it as zeros. */
+		return losses_check(obj, &(daos_range_t){.rg_idx = from, .rg_len = *ret_off - from}, 1);
 	return rc == -DER_NONEXIST ? ENXIO : daos_der2errno(rc);
 }
 

@@ -166,6 +166,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->read_only = true;
 	} else if (is_word(opt, len, "soft") || is_word(opt, len, "hard")) {
 		a->soft_choice = *opt == 's' ? DFUSE_CHOICE_ON : DFUSE_CHOICE_OFF;
+	} else if (is_word(opt, len, "salvage")) {
+		a->salvages = a->read_only = true;
 	} else if (is_word(opt, len, "bg")) {
 		a->early = true;
 	} else if (is_word(opt, len, "multi_user")) {
@@ -477,6 +479,7 @@ dfuse_args_usage(const char *program)
 	       "                             dirsync makes each change of a name durable without an fsync\n"
 	       "                             no_read_leases caches for fixed times, and not until the engines recall\n"
 	       "                             private_snapshots closes .snapshots to the other users of the mount\n"
+	       "                             salvage reads the intact files after more failures than rd_fac allows\n"
 	       "                             bg mounts at once, and lets programs wait until the engines are up\n"
 	       "                             soft fails calls after 180 s without the engines, instead of waiting\n"
 	       "  -v, --version              print the version\n"

@@ -24,6 +24,7 @@ struct dfuse_args {
 	bool              foreground, caching, multi_user, read_only, allow_other;
 	bool              wb_cache;            /**< the kernel holds written pages back */
 	bool              write_behind;        /**< dfuse holds writes back instead, because the mount has read leases */
+	bool              salvages;            /**< daos_cont_salvage() */
 	bool              private_snaps;       /**< only root and the user of dfuse may enter .snapshots */
 	bool        devices;             /**< device nodes can be opened */
 	bool              suid;                /**< set-user-ID bits and file capabilities take effect */

@@ -2,6 +2,7 @@
 /** The pools and containers of a mount: opened when they are first needed, kept until it ends. */
 #include "dfuse/dfuse.h"
 
+#include <daos_damage.h>
 #include "dfs/dfs_feature.h"
 #include "dfuse/restart/restart.h"
 
@@ -122,6 +123,8 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	int rc;
 
 	cont->pool = pool;
+	if (d->args.salvages && daos_cont_salvage(cont->coh) != 0)
+		return EBADF;
 	rc = dfs_mount(pool->poh, cont->coh, (cont->read_only ? O_RDONLY : O_RDWR) | DFS_BALANCED, &cont->dfs);
 	if (rc != 0)
 		return rc == ENOENT ? EINVAL : rc; /* the container is there, its file system is not */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Requests about open files. A write is answered when it is durable, cached under a lease, or in a write-behind buffer. */
+#include "dfs/dfs_loss.h"
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
@@ -56,8 +57,11 @@ truncate_open(struct dfuse_inode *inode)
 static MAY_YIELD int
 open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_file_info *fi)
 {
-	int rc = 0;
+	/* The kernel sends no read for a file that seems empty. */
+	int rc = (fi->flags & O_TRUNC) || (fi->flags & O_ACCMODE) == O_WRONLY ? 0 : dfs_loss_check_end(inode->obj);
 
+	if (rc != 0)
+		return rc;
 	open_flags(d, inode, fi);
 	inode->lacks_caps = false; /* another client may have set them */
 	if (!fi->direct_io && (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY)

@@ -19,6 +19,7 @@
 
 struct change_list {
 	daos_handle_t      oh;
+	bool               of_damage; /**< It lists the akeys with damaged blocks instead. */
 	struct dc_cont    *cont;
 	daos_epoch_range_t epochs;
 	daos_change_cb_t   cb;
@@ -98,11 +99,15 @@ answer_page(struct obj_op *op, struct obj_part *part, void *reply, int rc)
 
 static const struct obj_op_kind page_kind = {
 	.opc = OBJ_OPC_CHANGES, .prepare = prepare_page, .fill = fill_page, .answer = answer_page};
+static const struct obj_op_kind damage_kind = {
+	.opc = OBJ_OPC_DAMAGE, .prepare = prepare_page, .fill = fill_page, .answer = answer_page};
 
 static int
 page_task(tse_task_t *task)
 {
-	return obj_op_run(task, &page_kind, list_of(dc_task_get_args(task))->oh, DAOS_TX_NONE, 0);
+	const struct change_list *list = list_of(dc_task_get_args(task));
+
+	return obj_op_run(task, list->of_damage ? &damage_kind : &page_kind, list->oh, DAOS_TX_NONE, 0);
 }
 
 static void
@@ -136,7 +141,7 @@ task_run(tse_task_func_t func, struct change_list *list)
 static int
 check_served(struct change_list *list, uint32_t failure_nr)
 {
-	if (failure_nr >= list->served_from)
+	if (failure_nr >= list->served_from || list->of_damage)
 		return 0;
 	list->served_from = failure_nr;
 	if (pool_map_verdict(list->map, failure_nr) == POOL_DATA_SERVED)
@@ -165,6 +170,10 @@ list_target(struct change_list *list)
 	do {
 		rc = task_run(page_task, list);
 		list->is_outdated = rc != 0 && dc_pool_map_version(list->cont->dc_pool) != pool_map_version(list->map);
+		if (rc == -DER_UNREG && list->of_damage) { /* An engine of an earlier release keeps no such list. */
+			rc = 0;
+			break;
+		}
 		if (rc == -DER_UNREG)
 			rc = -DER_NOTSUPPORTED;
 		if (rc == 0)
@@ -191,11 +200,10 @@ list_targets(struct change_list *list)
 	return rc;
 }
 
-int
-dc_obj_list_changes(struct client *cl, daos_handle_t oh, daos_epoch_range_t epochs, daos_change_cb_t cb, void *arg)
+static int
+list_run(struct client *cl, struct change_list list)
 {
-	struct change_list list = {.oh = oh, .epochs = epochs, .cb = cb, .cb_arg = arg};
-	struct dc_obj     *obj = dc_hdl2obj(cl, oh);
+	struct dc_obj     *obj = dc_hdl2obj(cl, list.oh);
 	int                rc;
 
 	if (obj == NULL)
@@ -209,4 +217,16 @@ dc_obj_list_changes(struct client *cl, daos_handle_t oh, daos_epoch_range_t epoc
 		rc = list_targets(&list);
 	dc_obj_put(obj);
 	return list.is_outdated ? -DER_TIMEDOUT : rc;
+}
+
+int
+dc_obj_list_changes(struct client *cl, daos_handle_t oh, daos_epoch_range_t epochs, daos_change_cb_t cb, void *arg)
+{
+	return list_run(cl, (struct change_list){.oh = oh, .epochs = epochs, .cb = cb, .cb_arg = arg});
+}
+
+int
+dc_obj_list_damage(struct client *cl, daos_handle_t oh, daos_change_cb_t cb, void *arg)
+{
+	return list_run(cl, (struct change_list){.oh = oh, .of_damage = true, .cb = cb, .cb_arg = arg});
 }

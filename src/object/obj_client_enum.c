@@ -179,6 +179,11 @@ finish_list_dkey(struct obj_op *op, int rc)
 static int
 finish_list_dkey_all(struct obj_op *op, int rc)
 {
+	if ((rc == -DER_RF || rc == -DER_DATA_LOSS) && obj_grp_is_skipped(op->obj, op->part1.grp)) {
+		((daos_obj_list_t *)op->args)->anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
+		op->found_nr = 0;
+		return finish_list_dkey(op, 0);
+	}
 	return op->part1.sent ? finish_list_dkey(op, rc) : finish_keys(op, rc);
 }
 

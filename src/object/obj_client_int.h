@@ -203,6 +203,8 @@ void obj_anchor_take(daos_anchor_t *anchor, const daos_anchor_t *shard_anchor);
 
 /** Parts for all groups. */
 int  obj_op_set_all_grps(struct obj_op *op) MUST_CHECK;
+/** Does the group count as empty, because it has no leader, and daos_cont_salvage() was called? */
+bool obj_grp_is_skipped(struct dc_obj *obj, uint32_t grp);
 
 /* ---- erasure code (ec_client.c); nothing happens to other objects ---- */
 

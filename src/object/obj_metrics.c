@@ -113,9 +113,9 @@ op_of(const struct obj_call *call)
 		return call->in->flags & OBJ_RF_CELLS ? DS_POOL_OP_FETCH : DS_POOL_OP_MIGRATE;
 	if (opc == OBJ_OPC_SURVEY) /* it is a pipeline with more in its answer */
 		return (enum ds_pool_op)OBJ_OPC_PIPE;
-	if (opc == OBJ_OPC_CHANGES)
+	if (opc == OBJ_OPC_CHANGES || opc == OBJ_OPC_DAMAGE)
 		return (enum ds_pool_op)OBJ_OPC_ENUM;
-	if (call->copies)
+	if (call->copies || opc == OBJ_OPC_FRAGMENT)
 		return DS_POOL_OP_MIGRATE;
 	if (!call->member)
 		return opc;

@@ -205,8 +205,10 @@ obj_op_set_all_grps(struct obj_op *op)
 	rc = obj_grp_nr(op->obj, &nr);
 	if (rc == 0)
 		rc = obj_op_set_parts(op, nr);
-	for (uint32_t i = 0; rc == 0 && i < nr; i++)
+	for (uint32_t i = 0; rc == 0 && i < nr; i++) {
 		op->parts[i].grp = i;
+		op->parts[i].done = obj_grp_is_skipped(op->obj, i);
+	}
 	return rc;
 }
 

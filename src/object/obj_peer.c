@@ -122,6 +122,64 @@ read_from(const struct obj_peer *peer, const struct vos_wanted *wanted, void *bu
 	return rc;
 }
 
+MAY_YIELD int
+obj_peer_fragment(const struct obj_peer *peer, const struct vos_wanted *w, uint64_t off, bool repairs, char *buf,
+		  struct vos_fragment *ret_fragment)
+{
+	daos_iod_t               iod = w->iod;
+	struct obj_fragment_out *out;
+	struct obj_fragment_in  *in;
+	crt_rpc_t               *rpc;
+	int rc = obj_peer_request(peer, OBJ_OPC_FRAGMENT, w->exact ? OBJ_RF_KEPT : 0, w->cont, w->oid, w->epoch, &rpc);
+
+	if (rc != 0)
+		return rc;
+	in = rpc->cr_input;
+	in->dkey = w->dkey;
+	in->iods = (struct obj_iods){.nr = 1, .v = &iod};
+	in->off = off;
+	in->repairs = repairs;
+	rc = obj_peer_send(rpc);
+	out = rpc->cr_output;
+	if (rc == 0 && (out->bytes == 0 || out->bytes > MIN_OF(obj_wanted_bytes(w) - off, VOS_FRAGMENT_BYTES_MAX) ||
+			(out->data.iov_len != 0 && out->data.iov_len != out->bytes)))
+		rc = -DER_PROTO;
+	if (rc == 0)
+		*ret_fragment = (struct vos_fragment){.bytes = out->bytes, .is_intact = out->data.iov_len > 0, .csum = out->csum};
+	if (rc == 0 && ret_fragment->is_intact && buf != NULL)
+		memcpy(buf, out->data.iov_buf, out->bytes);
+	crt_req_decref(rpc);
+	return rc == -DER_UNREG ? -DER_NONEXIST : rc;
+}
+
+/**
+ * Takes each fragment from the first full member that has it intact. @rc says why no member could read all of the value.
+ * The result is CSUM if the members have nothing worse than bad blocks, even unreadable ones.
+ */
+MAY_YIELD static int
+read_fragments(struct obj_peer peer, const struct dtx_group *group, const struct vos_wanted *w, char *buf, int rc)
+{
+	uint64_t            end = w->need_bytes != 0 ? w->need_off + w->need_bytes : obj_wanted_bytes(w);
+	struct vos_fragment fragment;
+
+	for (uint64_t at = w->need_off; at < end; at += fragment.bytes) {
+		int worst = -DER_NONEXIST;
+
+		fragment.is_intact = false;
+		for (uint32_t i = 0; i < group->full_nr && !fragment.is_intact; i++) {
+			int one;
+
+			peer.who = group->others[i];
+			one = obj_peer_fragment(&peer, w, at, false, buf + at, &fragment) ?: -DER_CSUM;
+			if (one != -DER_NONEXIST && (worst == -DER_NONEXIST || worst == -DER_CSUM))
+				worst = one;
+		}
+		if (!fragment.is_intact)
+			return worst == -DER_NONEXIST ? rc : worst;
+	}
+	return 0;
+}
+
 /** An exact read relies on both members seeing the same version at its epoch. The target remembers rollbacks that it has learnt. */
 MAY_YIELD static bool
 learn_rollbacks(struct ds_pool_child *child, const uuid_t cont)
@@ -158,7 +216,7 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 		if (one == 0 || rc == -DER_CSUM)
 			rc = one == -DER_NONEXIST ? -DER_DATA_LOSS : one; /* that one lacks it, which does not make it gone */
 	}
-	return rc;
+	return rc == -DER_CSUM || rc == -DER_IO ? read_fragments(peer, &group, wanted, buf, rc) : rc;
 }
 
 /** Cells are known by their own epoch, so they are always exact. */

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "object/obj_server.h"
-#include "vos/vos_mend.h"
+#include "vos/vos_salvage.h"
 
 /** Who asks whom. */
 struct obj_peer {
@@ -20,8 +20,15 @@ MAY_YIELD int obj_peer_send(crt_rpc_t *rpc) MUST_CHECK;
 
 uint64_t obj_wanted_bytes(const struct vos_wanted *wanted);
 /** All its bytes; from the other full members of its group, if @peer cannot read what it stores. CSUM: all of them say so.
+ *  The value is put together from the fragments of several members if necessary.
  *  Cells come from whoever has them, as with obj_cells_read(). */
 MAY_YIELD int obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf) MUST_CHECK;
+/**
+ * vos_fragment_read() at @peer. With @repairs, the peer first repairs the value from the other members. @buf may be NULL.
+ * Errors: NONEXIST it has no such fragment, or runs an earlier release
+ */
+MAY_YIELD int obj_peer_fragment(const struct obj_peer *peer, const struct vos_wanted *wanted, uint64_t off, bool repairs, char *buf,
+				struct vos_fragment *ret_fragment) MUST_CHECK;
 /** Does a reader at its epoch see anything of it there? */
 MAY_YIELD int obj_peer_shows(const struct obj_peer *peer, const struct vos_wanted *wanted, bool *ret_shows) MUST_CHECK;
 /** ds_pool_obj_ops.read_copy */

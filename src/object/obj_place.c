@@ -123,6 +123,12 @@ member_for(const struct dc_obj *obj, uint32_t grp, uint32_t turn)
 	return turn == OBJ_LEADER || obj->layout->grp_size == 1 ? pl_group_leader(obj->layout, grp) : reader_member(obj, grp, turn);
 }
 
+static bool
+obj_salvages(const struct dc_obj *obj)
+{
+	return UNLIKELY(obj->cont->dc_salvages) && obj->read_only;
+}
+
 int
 obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where *ret_where)
 {
@@ -139,7 +145,7 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 	    pl_group_leader(obj->layout, grp) == NULL)
 		rc = -DER_DATA_LOSS;
 	else if (rc == 0 && member == NULL && (turn == OBJ_LEADER || !(turn & OBJ_MEMBER)) && !daos_obj_id_is_nil(obj->oid) &&
-		 grp_returns(obj, grp))
+		 !obj_salvages(obj) && grp_returns(obj, grp))
 		rc = -DER_AGAIN;
 	else if (rc == 0 && member == NULL)
 		rc = -DER_RF; /* waiting is no use: all members are out of service until somebody reintegrates one */
@@ -148,6 +154,19 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 			.rank = member->rank, .tgt_idx = member->tgt_idx, .map_version = obj->layout->map_version};
 	pthread_mutex_unlock(&obj->lock);
 	return rc;
+}
+
+bool
+obj_grp_is_skipped(struct dc_obj *obj, uint32_t grp)
+{
+	bool is_skipped;
+
+	if (!obj_salvages(obj))
+		return false;
+	pthread_mutex_lock(&obj->lock);
+	is_skipped = layout_follow(obj) == 0 && grp < obj->layout->grp_nr && pl_group_leader(obj->layout, grp) == NULL;
+	pthread_mutex_unlock(&obj->lock);
+	return is_skipped;
 }
 
 bool

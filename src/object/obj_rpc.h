@@ -52,7 +52,9 @@
 	X(LEASE, "lease", obj_lease_format, ds_obj_lease_hdlr)                                     \
 	X(SURVEY, "survey", obj_survey_format, ds_obj_survey_hdlr)                                 \
 	X(READ_LEASE, "read lease", obj_read_lease_format, ds_obj_read_lease_hdlr)                 \
-	X(CHANGES, "list of changes", obj_changes_format, ds_obj_changes_hdlr)
+	X(CHANGES, "list of changes", obj_changes_format, ds_obj_changes_hdlr) \
+	X(DAMAGE, "list of damaged keys", obj_changes_format, ds_obj_damage_hdlr)                  \
+	X(FRAGMENT, "read of a fragment", obj_fragment_format, ds_obj_fragment_hdlr)
 
 enum obj_opc {
 #define OBJ_OPC_ENUMERATOR(id, name, format, hdlr) OBJ_OPC_##id,
@@ -278,7 +280,13 @@ CRT_RPC_DECLARE(obj_read_lease, OBJ_READ_LEASE_IN, OBJ_READ_LEASE_OUT)
 /** The fields of struct vos_changes_anchor. The stage is 0 in the first request and in the last reply. */
 #define OBJ_CHANGES_ANCHOR(F) \
 	F(uint32_t, stage) F(uint32_t, source) F(uint64_t, epoch) F(uint32_t, seq) F(obj_uoid, oid) F(iov, dkey) F(iov, akey)
-/** A target's changes between @from and hdr.epoch. obj_changes.h describes @changes. */
+/** A target's changes between @from and hdr.epoch. obj_changes.h describes @changes. OBJ_OPC_DAMAGE lists akeys in that form. */
 #define OBJ_CHANGES_IN(F)  F(obj_hdr, hdr) F(uint64_t, from) OBJ_CHANGES_ANCHOR(F)
 #define OBJ_CHANGES_OUT(F) F(obj_rhdr, hdr) OBJ_CHANGES_ANCHOR(F) F(iov, changes)
 CRT_RPC_DECLARE(obj_changes, OBJ_CHANGES_IN, OBJ_CHANGES_OUT)
+
+/** Between members: vos_fragment_read() of the one value in @iods. With @repairs, the member first tries to repair that value. */
+#define OBJ_FRAGMENT_IN(F) F(obj_hdr, hdr) F(iov, dkey) F(obj_iods, iods) F(uint64_t, off) F(bool, repairs)
+/** @data is empty if the fragment is damaged. */
+#define OBJ_FRAGMENT_OUT(F) F(obj_rhdr, hdr) F(uint32_t, bytes) F(uint32_t, csum) F(iov, data)
+CRT_RPC_DECLARE(obj_fragment, OBJ_FRAGMENT_IN, OBJ_FRAGMENT_OUT)

@@ -179,6 +179,14 @@ MAY_YIELD void ds_obj_map_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_pipe_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_survey_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_changes_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_damage_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_fragment_hdlr(crt_rpc_t *rpc);
+/**
+ * A user's read of @iods has failed with @rc. Repairs them if the client has no other replica to try (obj_server_repair.c).
+ * Returns OBJ_CALL_REPEAT if the read may now succeed, and otherwise the error for the client. *@try_nr is 0 before the first call.
+ */
+MAY_YIELD int obj_call_repair(struct obj_call *call, const daos_key_t *dkey, const struct obj_iods *iods, uint32_t *try_nr,
+			      int rc) MUST_CHECK;
 MAY_YIELD void ds_obj_tx_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_cells_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_lease_hdlr(crt_rpc_t *rpc);

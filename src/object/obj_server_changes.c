@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "object/obj_changes.h"
 #include "object/obj_metrics.h"
+#include "pool/pool_scrub.h"
 #include "vos/vos_changes.h"
 
 #define REPLY_BYTES   (256u << 10) /**< A reply ends with the change that exceeds this size. */
@@ -138,4 +139,39 @@ ds_obj_changes_hdlr(crt_rpc_t *rpc)
 	if (rc == 0)
 		rc = changes_list(&call, rpc->cr_input, rpc->cr_output);
 	obj_call_end(&call, rc);
+}
+
+/* ---- the akeys that have damaged blocks on this target ---- */
+
+/** The anchor is a position in one list. If a repair has replaced that list, the listing starts again. */
+static int
+damage_list(struct obj_call *call, const struct obj_changes_in *in, struct obj_changes_out *out)
+{
+	const struct pool_bad_keys *keys;
+	struct changes_reply        reply = {.call = call};
+	int                         rc = pool_scrub_bad_keys(call->hdl->sch_pool, &keys);
+
+	for (out->seq = in->epoch == keys->epoch ? in->seq : 0; rc == 0 && out->seq < keys->nr; out->seq++) {
+		const struct pool_bad_key *key = &keys->v[out->seq];
+		struct vos_difference      entry = {
+			     .oid.id_pub = key->oid, .scope = DAOS_CHANGE_AKEY, .dkey = key->dkey, .akey = key->akey};
+
+		if (uuid_compare(key->cont, in->hdr.cont.b) == 0)
+			rc = reply_add(&entry, &reply);
+	}
+	out->stage = out->seq < keys->nr;
+	out->epoch = keys->epoch;
+	if (rc >= 0)
+		rc = copy_to_reply(call->rpc, reply.pack.buf, reply.pack.bytes, &out->changes);
+	free(reply.pack.buf);
+	return rc;
+}
+
+MAY_YIELD void
+ds_obj_damage_hdlr(crt_rpc_t *rpc)
+{
+	struct obj_call call;
+	int             rc = obj_call_begin(&call, rpc, OBJ_READS);
+
+	obj_call_end(&call, rc != 0 ? rc : damage_list(&call, rpc->cr_input, rpc->cr_output));
 }

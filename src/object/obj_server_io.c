@@ -471,6 +471,19 @@ fetch_with_newest(struct obj_call *call, const void *vin)
 	return 0; /* without an epoch, the client asks with a query */
 }
 
+static MAY_YIELD int
+fetch_or_repair(struct obj_call *call, const void *vin)
+{
+	const struct obj_rw_in *in = vin;
+	uint32_t                try_nr = 0;
+	int                     rc;
+
+	do
+		rc = in->hdr.flags & OBJ_RF_NEWEST ? fetch_with_newest(call, in) : do_fetch(call, in);
+	while (UNLIKELY(rc < 0) && (rc = obj_call_repair(call, &in->dkey, &in->iods, &try_nr, rc)) == OBJ_CALL_REPEAT);
+	return rc;
+}
+
 MAY_YIELD void
 ds_obj_fetch_hdlr(crt_rpc_t *rpc)
 {
@@ -479,6 +492,6 @@ ds_obj_fetch_hdlr(crt_rpc_t *rpc)
 
 	rc = obj_call_begin(&call, rpc, OBJ_READS);
 	if (rc == 0)
-		rc = obj_call_look(&call, call.in->flags & OBJ_RF_NEWEST ? fetch_with_newest : do_fetch);
+		rc = obj_call_look(&call, fetch_or_repair);
 	obj_call_end(&call, rc);
 }

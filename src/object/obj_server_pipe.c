@@ -23,6 +23,7 @@
 
 struct pipe_run {
 	const struct obj_pipe_in *in;
+	struct obj_call          *call;
 	struct ds_cont_hdl       *hdl;
 	struct vos_cont          *vos;
 	uint64_t                  epoch;
@@ -204,8 +205,13 @@ run_sums(const struct pipe_run *run)
 MAY_YIELD static int
 row_take(struct pipe_run *run)
 {
-	int rc = row_fetch(run);
+	uint32_t try_nr = 0;
+	int      rc;
 
+	do
+		rc = row_fetch(run);
+	while (UNLIKELY(rc < 0) &&
+	       (rc = obj_call_repair(run->call, &run->row.dkey, &run->in->iods, &try_nr, rc)) == OBJ_CALL_REPEAT);
 	if (rc != 0)
 		return rc;
 	run->scanned++;
@@ -338,7 +344,7 @@ check_pipe(const struct obj_pipe_in *in)
 MAY_YIELD int
 obj_pipe_run(struct obj_call *call, const struct obj_pipe_in *in, struct obj_pipe_out *out)
 {
-	struct pipe_run run = {.in = in, .hdl = call->hdl, .vos = obj_call_vos(call), .epoch = call->epoch};
+	struct pipe_run run = {.in = in, .call = call, .hdl = call->hdl, .vos = obj_call_vos(call), .epoch = call->epoch};
 	int             rc = check_pipe(in);
 
 	if (rc == 0)

@@ -19,6 +19,7 @@
 #include "placement/pool_history.h"
 #include "platform/platform.h"
 #include "pool/pool_client_int.h"
+#include "pool/pool_losses.h"
 
 /* ---- handles ---- */
 
@@ -31,6 +32,7 @@ pool_free(struct d_hlink *hlink)
 		pool_map_decref(pool->dp_map);
 	if (pool->dp_svc.ds_ranks != NULL)
 		dc_svc_fini(&pool->dp_svc);
+	pool_losses_free(pool->dp_losses);
 	pthread_mutex_destroy(&pool->dp_lock);
 	free(pool);
 }
@@ -190,10 +192,15 @@ learn_map(struct dc_pool *pool, const d_iov_t *iov)
 }
 
 static int
-learn(struct dc_pool *pool, const d_iov_t *map, const d_rank_list_t *svc_ranks)
+learn(struct dc_pool *pool, const d_iov_t *map, const d_iov_t *losses, const d_rank_list_t *svc_ranks)
 {
-	int rc = learn_map(pool, map);
+	int rc;
 
+	pthread_mutex_lock(&pool->dp_lock); /* They come first, because the new map lets lost groups be read. */
+	rc = pool_losses_learn(&pool->dp_losses, losses->iov_buf, losses->iov_len);
+	pthread_mutex_unlock(&pool->dp_lock);
+	if (rc == 0)
+		rc = learn_map(pool, map);
 	if (rc == 0 && svc_ranks != NULL && svc_ranks->rl_nr > 0)
 		rc = dc_svc_set_ranks(&pool->dp_svc, svc_ranks);
 	return rc;
@@ -297,7 +304,7 @@ connect_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 		struct pool_connect_out *out = rpc->cr_output;
 
 		pool->dp_capas = out->capas;
-		rc = learn(pool, &out->map, out->svc_ranks);
+		rc = learn(pool, &out->map, &out->losses, out->svc_ranks);
 		if (rc == 0 && args->info != NULL)
 			info_fill(pool, out->leader, &out->space, &out->status, args->info);
 		if (rc == 0)
@@ -445,7 +452,7 @@ query_take(struct query *query, const struct pool_query_out *out)
 {
 	uint64_t     bits = query->info == NULL ? 0 : query->info->pi_bits;
 	daos_prop_t *got = NULL;
-	int          rc = learn(query->pool, &out->map, out->svc_ranks);
+	int          rc = learn(query->pool, &out->map, &out->losses, out->svc_ranks);
 
 	if (rc == 0 && query->prop != NULL) {
 		rc = prop_list_decode(out->props.iov_buf, out->props.iov_len, &got);

@@ -27,6 +27,7 @@ struct dc_pool {
 	pthread_mutex_t  dp_lock;    /**< guards the members below */
 	struct pool_map *dp_map;     /**< NULL until connected */
 	_Atomic uint32_t dp_map_version; /**< That of dp_map. It is read without the lock. */
+	struct accepted_loss *_Atomic dp_losses;      /**< See pool_losses.h. It is read without the lock. */
 	uint32_t         dp_cont_nr; /**< open container handles: disconnect is refused while there are any */
 	bool             dp_closing;
 	bool             dp_shared; /**< the connection of another process: disconnecting ends only this handle */

@@ -16,6 +16,7 @@
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "pool/pool_client_int.h"
+#include "pool/pool_losses.h"
 
 #define POOL_DESC_MAGIC     0xda05b0017a000001ULL
 #define POOL_DESC_SVC_MAX   64u
@@ -34,8 +35,9 @@ _Static_assert(sizeof(struct pool_desc) == 88 && POOL_DESC_SYS_BYTES > DAOS_SYS_
 static int
 desc_make(struct dc_pool *pool, const d_rank_list_t *svc, const struct pool_map *map, struct pool_desc **ret_desc)
 {
+	struct accepted_loss *losses = pool->dp_losses; /* They follow the map. */
 	size_t            map_bytes = pool_map_packed_bytes(map);
-	size_t            bytes = sizeof(struct pool_desc) + svc->rl_nr * sizeof(uint32_t) + map_bytes;
+	size_t bytes = sizeof(struct pool_desc) + svc->rl_nr * sizeof(uint32_t) + map_bytes + pool_losses_pack(losses, NULL);
 	struct pool_desc *desc = calloc(1, bytes);
 	uint32_t         *ranks = (uint32_t *)(desc + 1);
 
@@ -53,6 +55,7 @@ desc_make(struct dc_pool *pool, const d_rank_list_t *svc, const struct pool_map 
 	for (uint32_t i = 0; i < svc->rl_nr; i++)
 		ranks[i] = htole32(svc->rl_ranks[i]);
 	pool_map_pack(map, ranks + svc->rl_nr);
+	(void)pool_losses_pack(losses, (char *)(ranks + svc->rl_nr) + map_bytes);
 	*ret_desc = desc;
 	return 0;
 }
@@ -95,7 +98,7 @@ desc_read(const d_iov_t *glob, struct pool_desc *desc)
 	desc->map_bytes = le32toh(desc->map_bytes);
 	bytes = sizeof(*desc) + (uint64_t)desc->svc_nr * sizeof(uint32_t) + desc->map_bytes;
 	if (le64toh(desc->magic) != POOL_DESC_MAGIC || desc->svc_nr == 0 || desc->svc_nr > POOL_DESC_SVC_MAX ||
-	    le64toh(desc->bytes) != bytes || bytes > glob->iov_len || desc->sys[sizeof(desc->sys) - 1] != '\0')
+	    le64toh(desc->bytes) < bytes || le64toh(desc->bytes) > glob->iov_len || desc->sys[sizeof(desc->sys) - 1] != '\0')
 		return -DER_INVAL;
 	return 0;
 }
@@ -125,6 +128,7 @@ dc_pool_shared_open(struct client *cl, const d_iov_t *glob, daos_handle_t *ret_p
 	struct pool_desc desc;
 	struct dc_pool  *pool;
 	const char      *ranks;
+	size_t           losses_at;
 	int              rc = desc_read(glob, &desc);
 
 	if (rc == 0 && strcmp(desc.sys, client_sys_name(cl)) != 0)
@@ -143,6 +147,9 @@ dc_pool_shared_open(struct client *cl, const d_iov_t *glob, daos_handle_t *ret_p
 	rc = svc_ranks_set(pool, ranks, desc.svc_nr);
 	if (rc == 0)
 		rc = pool_map_unpack(ranks + desc.svc_nr * sizeof(uint32_t), desc.map_bytes, &pool->dp_map);
+	losses_at = sizeof(desc) + desc.svc_nr * sizeof(uint32_t) + desc.map_bytes;
+	if (rc == 0)
+		rc = pool_losses_learn(&pool->dp_losses, (const char *)glob->iov_buf + losses_at, le64toh(desc.bytes) - losses_at);
 	if (rc == -DER_DF_INVAL || rc == -DER_DF_INCOMPT)
 		rc = -DER_INVAL;
 	if (rc == 0) {

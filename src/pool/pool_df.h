@@ -7,6 +7,7 @@
  *                      "map"     the pool map, packed (placement/pool_map.h)
  *                      "epoch"   uint32_t: the last epoch whose recovery is complete (pool_svc_recover.c); absent: 0
  *                      "rebuild" struct pool_record_df; absent in pools that earlier releases left
+ *                      "losses"  the accepted losses (pool_losses.h); absent: none
  *   props   by number  property number -> value (base/prop_table.h)
  *   attrs   by name    attribute -> value
  *   hdls    by UUID    handle -> struct pool_hdl_df, followed by the credential it was made with
@@ -58,5 +59,6 @@ _Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df
 #define POOL_KVS_ATTRS  "attrs"
 #define POOL_KVS_HDLS   "hdls"
 #define POOL_KEY_LAYOUT "layout"
+#define POOL_KEY_LOSSES  "losses"
 #define POOL_KEY_MAP    "map"
 #define POOL_KEY_EPOCH   "epoch"

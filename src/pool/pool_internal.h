@@ -156,6 +156,10 @@ MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;
 const char *pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt);
 /* pool_tgt_health.c */
 extern const struct ds_mgmt_drpc_method pool_health_methods[];
+/* pool_svc_losses.c */
+/** Records that the groups which are lost under @map continue from now on. */
+MAY_YIELD int pool_losses_add(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;
+MAY_YIELD int pool_losses_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_losses) MUST_CHECK;
 /* pool_drpc_scrub.c */
 extern const struct ds_mgmt_drpc_method pool_scrub_methods[];
 /* pool_tgt_worn.c */

@@ -115,10 +115,10 @@ CRT_RPC_DECLARE(pool_svc_stop, POOL_SVC_STOP_IN, POOL_SVC_STOP_OUT)
 	F(bool, fenced) F(u32s, copies) F(iov, map)
 CRT_RPC_DECLARE(pool_svc_state, POOL_SVC_STATE_IN, POOL_SVC_STATE_OUT)
 
-/** @map: sent when newer than the version the caller has. */
+/** @map: sent when newer than the version the caller has. So are the @losses (pool_losses.h) of the replies below. */
 #define POOL_INFO_OUT(F) F(uint32_t, map_version) F(iov, map) F(ranks, svc_ranks) F(uint32_t, leader) F(pool_space, space)
 #define POOL_CONNECT_IN(F)  POOL_IN_HEAD(F) F(uint64_t, flags) F(uint64_t, bits) F(iov, cred)
-#define POOL_CONNECT_OUT(F) POOL_OUT_HEAD(F) F(uint64_t, capas) POOL_INFO_OUT(F) F(pool_status, status)
+#define POOL_CONNECT_OUT(F) POOL_OUT_HEAD(F) F(uint64_t, capas) POOL_INFO_OUT(F) F(pool_status, status) F(iov, losses)
 CRT_RPC_DECLARE(pool_connect, POOL_CONNECT_IN, POOL_CONNECT_OUT)
 
 #define POOL_DISCONNECT_IN(F)  POOL_IN_HEAD(F)
@@ -135,7 +135,7 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 	POOL_IN_HEAD(F) F(uint64_t, bits) F(uint32_t, map_version) F(bool, prop_all) F(u32s, prop_types)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
 	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide) \
-	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max)
+	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max) F(iov, losses)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */

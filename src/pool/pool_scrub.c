@@ -30,6 +30,7 @@
 #define STEP_BLK_NR  64u
 #define MARK_NS      (60 * NSEC_PER_SEC) /**< so much of a pass is repeated after a restart */
 #define BUSY_NS      NSEC_PER_SEC
+#define RECORD_NS    (5 * NSEC_PER_SEC) /**< while blocks are damaged: readers repair some, and aggregation frees others */
 #define FAILED_NS    (60 * NSEC_PER_SEC)
 #define RETRY_NS_MIN NSEC_PER_SEC
 #define RETRY_NS_MAX (3600 * NSEC_PER_SEC)
@@ -65,6 +66,9 @@ struct pool_scrub {
 	/* mending */
 	uint64_t               mended_ns, retry_ns; /**< when the last walk ended; how long after it the next one is due */
 	uint32_t               failed_nr;           /**< in this walk */
+	struct pool_bad_keys   bad_keys, walk_keys; /**< of the last walk, and of the present one */
+	uint64_t               noted_nr, listed_nr; /**< reports of damage: all, and those before the last walk */
+	uint64_t               recorded_ns, recorded_version;
 	struct vos_damage_stat said;                /**< by the last event */
 	uint64_t               worn_nr;             /**< blocks that were found when it asked to be drained last */
 	bool                   lost, lost_told;     /**< a page of the metadata */
@@ -102,6 +106,7 @@ mend_failed(void *arg, const struct vos_wanted *wanted)
 {
 	struct pool_scrub *s = arg;
 
+	pool_bad_keys_add(&s->walk_keys, wanted);
 	if (s->failed_nr++ < NAMED_MAX && !s->stopping)
 		D_ERROR("pool " DF_UUID " container " DF_UUID " object " DF_UOID ": a block on target %u is damaged, and is not "
 			"repaired yet; if no replica is intact, restore the object from a backup",
@@ -159,24 +164,53 @@ mend_due_ns(const struct pool_scrub *s)
 	return stat.left_nr == 0 ? NEVER : s->mended_ns + s->retry_ns;
 }
 
+static uint64_t
+record_due_ns(const struct pool_scrub *s)
+{
+	struct vos_damage_stat stat;
+
+	vos_pool_damage(s->child->spc_vos, &stat);
+	return stat.left_nr == 0 && stat.version == s->recorded_version ? NEVER : s->recorded_ns + RECORD_NS;
+}
+
+/** Stores the damage and reports it. If storing fails, it is repeated while blocks are damaged. */
+MAY_YIELD static void
+record(struct pool_scrub *s)
+{
+	struct vos_damage_stat stat;
+
+	vos_pool_damage(s->child->spc_vos, &stat);
+	s->recorded_version = stat.version;
+	(void)!vos_pool_damage_save(s->child->spc_vos);
+	s->recorded_ns = plat_now_ns();
+	if (mend_stop(s))
+		return;
+	say_damage(s);
+	drain_if_worn(s);
+}
+
 MAY_YIELD static void
 mend(struct pool_scrub *s)
 {
 	struct vos_mender mender = {.read = mend_read, .failed = mend_failed, .now = mend_now, .stop = mend_stop, .arg = s};
+	uint64_t          noted_nr = s->noted_nr;
 	int               rc;
 
 	D_ASSERT(s->retry_ns >= RETRY_NS_MIN);
 	s->failed_nr = 0;
 	s->retry_ns = MIN_OF(2 * s->retry_ns, RETRY_NS_MAX);
+	(void)!vos_pool_damage_save(s->child->spc_vos); /* The walk can take long. */
 	rc = vos_pool_mend(s->child->spc_vos, &mender);
+	pool_bad_keys_fini(&s->bad_keys);
+	s->bad_keys = s->walk_keys;
+	s->bad_keys.epoch = mend_now(s);
+	s->walk_keys = (struct pool_bad_keys){0};
+	s->listed_nr = noted_nr;
 	s->mended_ns = plat_now_ns();
 	if (rc != 0)
 		D_WARN("pool " DF_UUID ": target %u postpones its repairs: " DF_RC, DP_UUID(s->child->spc_pool->sp_uuid),
 		       s->child->spc_tgt_idx, DP_RC(rc));
-	if (mend_stop(s))
-		return;
-	say_damage(s);
-	drain_if_worn(s);
+	record(s);
 }
 
 /* ---- scrubbing ---- */
@@ -347,14 +381,17 @@ scrub_main(void *arg)
 	while (!s->stopping) {
 		uint64_t now = plat_now_ns(), mend_ns = mend_due_ns(s),
 			 step_ns = s->mode == DAOS_SCRUB_MODE_OFF && !is_verifying(s) ? NEVER : s->step_due_ns;
-		uint64_t due = MIN_OF(mend_ns, step_ns);
+		uint64_t record_ns = record_due_ns(s), damage_ns = MIN_OF(mend_ns, record_ns), due = MIN_OF(damage_ns, step_ns);
 		int      value;
 
 		if (s->lost && !s->lost_told) {
 			s->lost = false;
 			s->lost_told = pool_shard_lost_page(s->child) == 0; /* else the next loss does */
-		} else if (mend_ns <= now) {
-			mend(s);
+		} else if (damage_ns <= now) {
+			if (mend_ns <= now)
+				mend(s);
+			else
+				record(s);
 			alert_disk(s);
 		} else if (step_ns <= now) {
 			s->step_due_ns = NEVER;
@@ -390,6 +427,15 @@ wake(void *arg)
 }
 
 static void
+damage_noted(void *arg)
+{
+	struct pool_scrub *s = arg;
+
+	s->noted_nr++;
+	wake(s);
+}
+
+static void
 page_lost(void *arg)
 {
 	struct pool_scrub *s = arg;
@@ -398,7 +444,7 @@ page_lost(void *arg)
 	wake(s);
 }
 
-int
+MAY_YIELD int
 pool_scrub_open(struct ds_pool_child *child)
 {
 	struct vos_scrub_mark mark = vos_pool_scrub_mark(child->spc_vos);
@@ -412,7 +458,12 @@ pool_scrub_open(struct ds_pool_child *child)
 	s->retry_ns = RETRY_NS_MIN;
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
-	vos_pool_set_damage_fn(child->spc_vos, wake, s);
+	s->noted_nr = 1; /* the stored damage, whose repair begins with the first map */
+	if (vos_pool_damage_load(child->spc_vos) != 0)
+		D_ERROR("pool " DF_UUID
+			": target %u cannot read its list of damaged blocks; run `dmg pool scrub` to find them again",
+			DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx);
+	vos_pool_set_damage_fn(child->spc_vos, damage_noted, s);
 	vos_pool_set_lost_fn(child->spc_vos, page_lost, s);
 	return 0;
 }
@@ -427,6 +478,8 @@ pool_scrub_stop(struct ds_pool_child *child)
 	wake(s);
 	if (s->ult != NULL)
 		ult_join(s->ult);
+	record(s);
+	pool_bad_keys_fini(&s->bad_keys);
 }
 
 void
@@ -476,9 +529,21 @@ pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SC
 	ret_counts[POOL_SCRUB_BYTES] = s->read_nr * BIO_BLOCK_BYTES;
 	ret_counts[POOL_SCRUB_FOUND] = stat.found_nr;
 	ret_counts[POOL_SCRUB_MENDED] = stat.mended_nr;
-	ret_counts[POOL_SCRUB_LEFT] = stat.left_nr;
+	/* Nothing repairs or frees the blocks of a target whose data has moved away. */
+	ret_counts[POOL_SCRUB_LEFT] = child->spc_pool->sp_tgt_status[child->spc_tgt_idx] == PO_COMP_ST_DOWNOUT ? 0 : stat.left_nr;
 	ret_counts[POOL_SCRUB_RUNNING] = running;
 	ret_counts[POOL_SCRUB_ASKED] = is_verifying(s);
 	ret_counts[POOL_SCRUB_TODO] = running ? used_bytes(s, false) : 0;
 	ret_counts[POOL_SCRUB_DONE] = MIN_OF(s->at.checked_nr * BIO_BLOCK_BYTES, ret_counts[POOL_SCRUB_TODO]);
+}
+
+int
+pool_scrub_bad_keys(const struct ds_pool_child *child, const struct pool_bad_keys **ret_keys)
+{
+	static const struct pool_bad_keys none;
+	const struct pool_scrub          *s = scrub_of(child);
+	bool                              has_damage = mend_due_ns(s) != NEVER;
+
+	*ret_keys = has_damage ? &s->bad_keys : &none;
+	return mend_stop((void *)s) || (has_damage && s->listed_nr != s->noted_nr) ? -DER_AGAIN : (*ret_keys)->rc;
 }

@@ -2,6 +2,7 @@
 /** The scrubber of a pool's shard. All of it on the shard's xstream. */
 #pragma once
 
+#include "pool/pool_bad_keys.h"
 #include "pool/pool_server.h"
 
 /** What a shard says of it, and the sum of several. Travels between engines as an array: new ones go to the end. */
@@ -27,10 +28,12 @@ enum pool_verified {
 };
 
 /** Sets pool_child.scrub, which is free()d when VOS is closed. */
-int  pool_scrub_open(struct ds_pool_child *child) MUST_CHECK;
+MAY_YIELD int pool_scrub_open(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD void pool_scrub_stop(struct ds_pool_child *child);
 /** The service has told the pool's properties, and its map. */
 void pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop);
 void pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR]);
 /** Returns the result of a pass that began after the epoch @since. It starts such a pass if needed, whatever the properties say. */
 enum pool_verified pool_scrub_verify(struct ds_pool_child *child, uint64_t since);
+/** The keys whose blocks the last repair has left damaged; valid until a yield. Errors: AGAIN newer damage has not been examined */
+int pool_scrub_bad_keys(const struct ds_pool_child *child, const struct pool_bad_keys **ret_keys) MUST_CHECK;

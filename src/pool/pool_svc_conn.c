@@ -223,8 +223,10 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 		return rc;
 	}
 	rc = pool_op_begin(svc, rpc, &op);
-	if (rc == 0)
-		rc = pool_op_end(&op, op.found ? connect_again(&op, &out->capas) : connect_tx(&op, ident, &out->capas));
+	if (rc == 0) {
+		rc = op.found ? connect_again(&op, &out->capas) : connect_tx(&op, ident, &out->capas);
+		rc = pool_op_end(&op, rc != 0 ? rc : pool_losses_reply(op.tx, rpc, &out->losses));
+	}
 	if (rc == 0)
 		D_INFO("pool " DF_UUID ": " DF_UUID " connected, user %s on %s, flags %lx, capas %lx", DP_UUID(in->pool.b),
 		       DP_UUID(in->hdl.b), ident->user, ident->machine, (unsigned long)in->flags,

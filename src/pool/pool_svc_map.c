@@ -220,6 +220,22 @@ extend_tx(struct pool_op *op)
 	return map_take(op, map, 0);
 }
 
+/** Remembers which groups are lost once @ids are given up. The caller then stores the real next map in place of this one. */
+MAY_YIELD static int
+loss_remember(struct pool_op *op, const struct pool_tgt_ids *ids)
+{
+	struct pool_map *map;
+	int rc = pool_map_exclude(op->svc->ps_map, ids->v, ids->nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
+
+	if (rc != 0)
+		return rc;
+	rc = pool_svc_map_put(op->svc, op->tx, map, POOL_STEP_PLAIN);
+	if (rc == 0 && pool_map_verdict(map, 0) == POOL_DATA_LOST)
+		rc = pool_losses_add(op->svc, op->tx, map);
+	pool_map_decref(map);
+	return rc;
+}
+
 /** Only ranks that are out of service can be given up. Errors: BUSY one is in service | NONEXIST */
 MAY_YIELD static int
 accept_tx(struct pool_op *op)
@@ -241,6 +257,8 @@ accept_tx(struct pool_op *op)
 	}
 	if (rc == 0 && (ids.nr > 0 || pool_map_has_history(before)))
 		rc = pool_map_exclude(before, ids.v, ids.nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
+	if (map != NULL && rc == 0)
+		rc = loss_remember(op, &ids);
 	free(ids.v);
 	return map == NULL ? rc : map_take(op, map, rc);
 }

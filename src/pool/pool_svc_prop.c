@@ -93,8 +93,10 @@ query_tx(const struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 		return rc;
 	if (!(hdl.capas & SEC_POOL_CAPA_READ))
 		return -DER_NO_PERM;
-	if (!in->prop_all && in->prop_types.nr == 0)
-		return 0;
+	if (in->map_version < pool_map_version(svc->ps_map) && !uuid_is_null(in->hdl.b))
+		rc = pool_losses_reply(tx, rpc, &out->losses);
+	if (rc != 0 || (!in->prop_all && in->prop_types.nr == 0))
+		return rc;
 	if (!(hdl.capas & SEC_POOL_CAPA_GET_PROP))
 		return -DER_NO_PERM;
 	rc = pool_props_get(tx, &path, false, in->prop_types.v, in->prop_all ? 0 : in->prop_types.nr, &prop);

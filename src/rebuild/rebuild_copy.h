@@ -59,7 +59,12 @@ int rebuild_keys_note(struct rebuild_array *marks, const struct rebuild_key *key
 MAY_YIELD int rebuild_keys_prune(struct rebuild_copy *copy, const daos_key_t *dkey, struct rebuild_array *marks) MUST_CHECK;
 MAY_YIELD int rebuild_discard(struct rebuild_round *round, struct vos_cont *vos, const struct vos_surplus *surplus) MUST_CHECK;
 
+/* rebuild_content.c */
+/** The local array lacks the source's version @missing. Do both give every reader the same bytes? An error counts as no. */
+MAY_YIELD bool rebuild_akey_compare(struct rebuild_copy *copy, const struct vos_wanted *missing);
+
 /* rebuild_offer.c */
+uint32_t rebuild_member_id(const struct rebuild_round *round, const struct dtx_member *member);
 /** Offers the local records @own to all full members of the group, unless they are damaged here too. */
 MAY_YIELD int rebuild_offer(struct rebuild_copy *copy, const struct vos_wanted *own, bool *ret_readable) MUST_CHECK;
 

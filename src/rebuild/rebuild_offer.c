@@ -12,8 +12,8 @@
 #include "rebuild/rebuild_copy.h"
 #include "vos/vos_offer.h"
 
-static uint32_t
-id_of(const struct rebuild_round *round, const struct dtx_member *member)
+uint32_t
+rebuild_member_id(const struct rebuild_round *round, const struct dtx_member *member)
 {
 	uint32_t id = 0;
 
@@ -29,7 +29,7 @@ offer_send(struct rebuild_copy *copy, const struct dtx_member *to, const struct 
 {
 	struct rebuild_offer_in *in;
 	crt_rpc_t               *rpc;
-	int                      rc = rebuild_request(copy->round, id_of(copy->round, to), REBUILD_OFFER, &rpc);
+	int                      rc = rebuild_request(copy->round, rebuild_member_id(copy->round, to), REBUILD_OFFER, &rpc);
 
 	if (rc != 0)
 		return rc;

@@ -7,7 +7,7 @@
 #include "cart/crt_proc.h"
 
 #define REBUILD_PROTO_VERSION 1
-enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_RPC_NR };
+enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_RPC_NR };
 #define REBUILD_OPC(idx) CRT_OPC(CRT_MOD_REBUILD, REBUILD_PROTO_VERSION, idx)
 
 /** A shard that a target has to copy. */
@@ -51,3 +51,7 @@ CRT_RPC_DECLARE(rebuild_digest, REBUILD_DIGEST_IN, REBUILD_DIGEST_OUT)
 	REBUILD_DIGEST_IN(F) F(iov, dkey) F(iov, akey) F(uint64_t, idx) F(uint64_t, rsize) F(iov, bytes)
 #define REBUILD_OFFER_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(rebuild_offer, REBUILD_OFFER_IN, REBUILD_OFFER_OUT)
+
+/** The digest of an array's content, in which epochs up to @floor count only as far as readers can tell them apart. */
+#define REBUILD_CONTENT_IN(F) REBUILD_DIGEST_IN(F) F(iov, dkey) F(iov, akey) F(uint64_t, floor)
+CRT_RPC_DECLARE(rebuild_content, REBUILD_CONTENT_IN, REBUILD_DIGEST_OUT)

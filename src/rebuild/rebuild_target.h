@@ -94,6 +94,9 @@ int rebuild_shard_judge(const struct rebuild_round *round, const struct pl_layou
 			const uint64_t *punches, uint32_t to, struct rebuild_list *list) MUST_CHECK;
 MAY_YIELD void rebuild_list_handler(crt_rpc_t *rpc);
 
+/* rebuild_content.c */
+MAY_YIELD void rebuild_content_handler(crt_rpc_t *rpc);
+
 /* rebuild_digest.c */
 /** A checksum of the keys, punches and versions below the object, up to @epoch, without the values. 0: the shard is too large. */
 MAY_YIELD int  rebuild_digest(struct vos_cont *vos, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t *ret_digest) MUST_CHECK;

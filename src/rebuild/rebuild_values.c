@@ -8,10 +8,12 @@
  * The converse does not hold: aggregation gives merged extents their newest epoch, so the same bytes can have different epochs on
  * two replicas. Records that no member can read are therefore stored as lost only after the members have refused the local bytes
  * of that range (rebuild_offer.c). prune_check_losses() asserts this.
+ * A lost block keeps the checksum of the right bytes, so that a target can still offer them later.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
 #include <stdlib.h>
+#include "base/errno_map.h"
 #include "base/log.h"
 #include "base/planted.h"
 #include "rebuild/rebuild_copy.h"
@@ -40,6 +42,7 @@ struct akey_copy {
 	struct rebuild_array   lost;    /**< Of daos_recx_t: the records that this copy has stored as lost. */
 	struct rebuild_array   refused; /**< Of struct version: local records that are damaged, or that repaired no member. */
 	bool                   prunes;
+	enum { CONTENT_UNKNOWN, CONTENT_DIFFERS, CONTENT_EQUAL } content; /**< rebuild_akey_compare() */
 };
 
 static int
@@ -142,10 +145,26 @@ cells_leave(const struct rebuild_copy *copy, const struct vos_wanted *w)
 }
 
 MAY_YIELD static int
+stand_in_make(struct rebuild_copy *copy, const struct vos_wanted *w, char *buf)
+{
+	struct vos_fragment fragment;
+	int                 rc = 0;
+
+	for (uint64_t off = 0; off < obj_wanted_bytes(w) && rc == 0; off += VOS_FRAGMENT_BYTES_MAX) {
+		rc = obj_peer_fragment(&copy->source, w, off, false, NULL, &fragment);
+		if (rc == 0)
+			vos_fragment_stand_in(&fragment, buf + off);
+	}
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+MAY_YIELD static int
 lost_store(struct akey_copy *akey, const struct vos_wanted *w, void *zeroes)
 {
 	int rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
 
+	if (rc == 0 && w->iod.iod_recxs != NULL && !uoid_has_cells(w->oid.id_shard))
+		rc = stand_in_make(akey->copy, w, zeroes);
 	return rc != 0 ? rc : value_store(akey->copy, w, VOS_UPDATE_LOST, zeroes);
 }
 
@@ -258,6 +277,24 @@ damaged_copy(struct akey_copy *akey, struct vos_wanted w)
 	return rc;
 }
 
+/**
+ * Ends @piece, the records of @w, with the source's block, so that a bad block takes no other bytes with it. The source first tries
+ * a repair, because it can also use a member that has these bytes at another epoch, or that has the rest of an encoded chunk.
+ */
+MAY_YIELD static int
+piece_fit(struct akey_copy *akey, const struct vos_wanted *w, daos_recx_t *piece)
+{
+	struct vos_fragment fragment;
+	int                 rc;
+
+	if (uoid_has_cells(w->oid.id_shard) || w->iod.iod_size == 0)
+		return 0;
+	rc = obj_peer_fragment(&akey->copy->source, w, 0, true, NULL, &fragment);
+	if (rc == 0)
+		piece->rx_nr = MAX_OF(fragment.bytes / w->iod.iod_size, 1ull);
+	return rc == -DER_NONEXIST || daos_rc_is_damage(rc) ? 0 : rc;
+}
+
 /** One value or extent, in pieces. A piece that is damaged is asked for again a block at a time. */
 MAY_YIELD static int
 pieces_copy(struct akey_copy *akey, struct vos_wanted w)
@@ -273,7 +310,7 @@ pieces_copy(struct akey_copy *akey, struct vos_wanted w)
 		bool least = piece.rx_idx < damaged_end;
 
 		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(w.iod.iod_size));
-		rc = least ? damaged_copy(akey, w) : piece_copy(akey, &w, false);
+		rc = least ? (piece_fit(akey, &w, &piece) ?: damaged_copy(akey, w)) : piece_copy(akey, &w, false);
 		if (rc == -DER_CSUM && !least) {
 			damaged_end = piece.rx_idx + piece.rx_nr;
 			rc = 0;
@@ -415,6 +452,11 @@ entry_copy(struct akey_copy *akey, const struct obj_enum_out *out, uint32_t idx,
 
 	if (!D_PLANTED(D_PLANTED_COPIED_AGAIN) && gap_find(&akey->own, &version, version.recx.rx_idx).rx_nr == 0)
 		return 0;
+	if (akey->prunes && akey->content == CONTENT_UNKNOWN && may_be_merged(akey, &version)) {
+		akey->content = rebuild_akey_compare(akey->copy, &wanted) ? CONTENT_EQUAL : CONTENT_DIFFERS;
+		if (akey->content == CONTENT_EQUAL)
+			return 0;
+	}
 	if (has_parcels(akey->copy, akey->copy->to) && wanted.iod.iod_recxs != NULL &&
 	    !is_punched_at(&akey->punches, version.epoch))
 		nr = parcels_adjoining(out, idx);
@@ -430,7 +472,7 @@ page_copy(struct akey_copy *akey, const struct obj_enum_out *out)
 	uint32_t copied_end = 0;
 	int      rc = out->epochs.nr == out->recxs.nr ? 0 : -DER_PROTO;
 
-	for (uint32_t i = 0; i < out->recxs.nr && rc == 0; i++) {
+	for (uint32_t i = 0; i < out->recxs.nr && rc == 0 && akey->content != CONTENT_EQUAL; i++) {
 		struct version version = version_in(out, i);
 
 		if (i >= copied_end)
@@ -606,7 +648,7 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	akey.prunes = copy->mode == REBUILD_COMPARE && akey.own.nr > 0;
 	if (rc == 0)
 		rc = rebuild_punches_copy(copy, key, dkey, &key->key);
-	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF && akey.content != CONTENT_EQUAL) {
 		crt_rpc_t *rpc;
 
 		rc = rebuild_list_next(copy, key->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM,
@@ -616,7 +658,7 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 			crt_req_decref(rpc);
 		}
 	}
-	if (rc == 0 && akey.prunes)
+	if (rc == 0 && akey.prunes && akey.content != CONTENT_EQUAL)
 		rc = versions_prune(&akey);
 	free(akey.own.v);
 	free(akey.theirs.v);

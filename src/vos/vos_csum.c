@@ -43,6 +43,12 @@ vos_csum_bytes(uint64_t blk_nr)
 	return blk_nr * sizeof(uint32_t);
 }
 
+static bool
+blk_used(const struct vos_pool *pool, uint64_t blk)
+{
+	return (pool->bitmap[blk / 64] & (1ULL << (blk % 64))) != 0;
+}
+
 int
 vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uint32_t *crcs, uint64_t blk_nr, bool lost)
 {
@@ -60,8 +66,16 @@ vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uin
 		csums[i] = (crcs != NULL ? crcs[i] : d_crc32c(0, at, BIO_BLOCK_BYTES)) ^ (lost ? UINT32_MAX : 0);
 		if (UNLIKELY(lost))
 			vos_damage_note(pool, blk_off + i, false);
+		else if (UNLIKELY(pool->damage.stat.left_nr > 0) && !blk_used(pool, blk_off + i)) /* It gets a new owner. */
+			vos_damage_clear(pool, blk_off + i);
 	}
 	return rc;
+}
+
+uint32_t
+vos_csum_get(const struct vos_pool *pool, uint64_t blk)
+{
+	return *csums_of(pool, blk, 1);
 }
 
 bool
@@ -141,12 +155,6 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 
 /* ---- scrubbing ---- */
 
-static bool
-blk_used(const struct vos_pool *pool, uint64_t blk)
-{
-	return (pool->bitmap[blk / 64] & (1ULL << (blk % 64))) != 0;
-}
-
 /** The first stretch of used blocks from *at on; false: none. */
 static bool
 stretch_find(const struct vos_pool *pool, uint64_t *at, uint32_t *ret_nr)
@@ -172,6 +180,19 @@ block_read(struct vos_pool *pool, uint64_t blk, char *buf)
 		return rc;
 	vos_damage_note(pool, blk, true);
 	return -DER_CSUM;
+}
+
+MAY_YIELD int
+vos_block_read(struct vos_pool *pool, uint64_t blk, char *buf)
+{
+	bool filled;
+	int  rc;
+
+	(void)umem_data_recall(pool->umem, blk * BIO_BLOCK_BYTES, buf, BIO_BLOCK_BYTES, &filled);
+	rc = filled ? 0 : block_read(pool, blk, buf);
+	if (rc != 0)
+		return rc == -DER_CSUM ? -DER_IO : rc;
+	return vos_csum_verify(pool, blk, buf, 1);
 }
 
 /** Check each block by itself, so that all that are bad are told. @unread: the stretch could not be read at once. */

@@ -301,9 +301,16 @@ _Static_assert(sizeof(struct vos_gc_df) == 32, "durable layout");
 struct vos_root_df {
 	struct vos_pool_df  pool;
 	struct vos_btree_df change_indexes; /**< offset of a vos_cont_df -> vos_change_index_ent_df */
-	uint64_t            reserved[6];
+	uint64_t            reserved[4];
+	struct vos_btree_df damaged_blocks; /**< block / 64 -> vos_damaged_df */
 };
 _Static_assert(sizeof(struct vos_root_df) == 256, "durable layout");
+
+/** Bit i stands for block 64 * @word + i (vos_damage.c). */
+struct vos_damaged_df {
+	uint64_t word;
+	uint64_t bits;
+};
 
 struct vos_change_index_ent_df {
 	umem_off_t cont;

@@ -458,10 +458,25 @@ runs_verify(struct vos_io *io)
 	uint32_t i;
 	int	 rc = 0;
 
-	for (i = 0; i < io->run_nr && rc == 0; i++)
-		rc = vos_csum_verify(io->cont->pool, io->runs[i].blk_off,
-				     (char *)io->dma + io->runs[i].buf_off, io->runs[i].blk_nr);
+	/* It goes on after a bad block, so that one repair covers them all. */
+	for (i = 0; i < io->run_nr && (rc == 0 || rc == -DER_CSUM); i++) {
+		const struct vos_run *run = &io->runs[i];
+
+		rc = vos_csum_verify(io->cont->pool, run->blk_off, (char *)io->dma + run->buf_off, run->blk_nr) ?: rc;
+	}
 	return rc;
+}
+
+/** Notes the first block that the device cannot read. Each further failure would count towards the limit of the device. */
+MAY_YIELD static void
+runs_blame(struct vos_io *io)
+{
+	struct vos_pool *pool = io->cont->pool;
+
+	for (const struct vos_run *run = io->runs; run < io->runs + io->run_nr; run++)
+		for (uint64_t blk = run->blk_off; blk < run->blk_off + run->blk_nr; blk++)
+			if (vos_damage_has(pool, blk) || vos_block_read(pool, blk, io->dma) != 0)
+				return;
 }
 
 /** Are the values of the kind that the reader can take? */
@@ -513,6 +528,8 @@ runs_get(struct vos_io *io)
 	}
 	vos_read_get(pool, &io->reader);
 	rc = runs_read(io);
+	if (UNLIKELY(rc == -DER_IO) && pool->df->csums != UMEM_NULL)
+		runs_blame(io);
 	if (rc == 0 && (few || io->has_packed || !(io->cond.flags & VOS_FETCH_UNCHECKED))) /* only what is checked is kept */
 		rc = runs_verify(io);
 	for (run = io->runs; rc == 0 && few && run < end; run++)
@@ -581,6 +598,31 @@ vos_fetch_is_from(struct vos_cont *cont, const struct vos_cond *cond, uint64_t a
 	}
 	vos_io_free(io);
 	return is;
+}
+
+int
+vos_fetch_locate(struct vos_cont *cont, const struct vos_cond *cond, uint64_t off, struct vos_piece *ret_piece)
+{
+	struct vos_io *io;
+	uint64_t       dram, dma;
+	int            rc = fetch_new(cont, cond, &io);
+
+	if (rc != 0)
+		return rc;
+	*ret_piece = (struct vos_piece){.media = VOS_MEDIA_HOLE};
+	rc = vos_sighted(cont->pool, plan_make(io, &dram, &dma));
+	for (uint32_t i = 0; rc == 0 && i < io->piece_nr && io->rsizes[0] == cond->iods->iod_size; i++) {
+		const struct vos_piece *piece = &io->pieces[i];
+		uint64_t                bytes = piece->rec_nr * io->rsizes[0];
+
+		if (off < bytes) {
+			*ret_piece = (struct vos_piece){.media = piece->media, .addr = piece->addr + off, .rec_nr = bytes - off};
+			break;
+		}
+		off -= bytes;
+	}
+	vos_io_free(io);
+	return rc;
 }
 
 MAY_YIELD int

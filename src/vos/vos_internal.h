@@ -44,6 +44,9 @@ struct vos_prepare {
 struct vos_damage {
 	uint64_t              *bits; /**< NULL: none was found yet */
 	struct vos_damage_stat stat;
+	uint64_t               saved_version; /**< of @stat */
+	struct vos_claim      *claims;        /**< the blocks that are being repaired (vos_mend.c) */
+	struct ult_cond        claim_ended;
 	void (*fn)(void *arg);
 	void *arg;
 };
@@ -399,6 +402,10 @@ bool vos_damage_has(const struct vos_pool *pool, uint64_t blk);
 void vos_damage_left(struct vos_pool *pool, uint64_t addr, uint64_t bytes);
 /** Forget those that were freed. */
 MAY_YIELD void vos_damage_prune(struct vos_pool *pool);
+int vos_damage_check(struct vos_pool *pool) MUST_CHECK;
+uint32_t vos_csum_get(const struct vos_pool *pool, uint64_t blk);
+/** Reads one block for a registered reader, and notes it if it is damaged (vos_csum.c). Errors: CSUM | IO it is unreadable */
+MAY_YIELD int vos_block_read(struct vos_pool *pool, uint64_t blk, char *buf) MUST_CHECK;
 
 /* ---- all versions of an akey (vos_iter_all.c) ---- */
 

@@ -132,6 +132,8 @@ MAY_YIELD int vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *
 
 /** Would a fetch of one value or extent read all of it from the data blob, from @addr on? */
 bool vos_fetch_is_from(struct vos_cont *cont, const struct vos_cond *cond, uint64_t addr);
+/** Finds the piece of such a fetch that holds its byte @off. The result begins at that byte, and its rec_nr counts bytes. */
+int vos_fetch_locate(struct vos_cont *cont, const struct vos_cond *cond, uint64_t off, struct vos_piece *ret_piece) MUST_CHECK;
 /** May the update happen, as things stand? */
 int vos_update_check(const struct vos_io *io) MUST_CHECK;
 /** Write what must be on the data blob; the commit of the transaction that places it flushes. @carried, as umem_may_carry()

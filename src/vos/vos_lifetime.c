@@ -84,3 +84,20 @@ vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint3
 	vos_tx_begin(cont->pool);
 	return vos_tx_end(cont->pool, cont->df, evt_discard_part(&evt, &part, code));
 }
+
+daos_epoch_t
+vos_cont_floor(const struct vos_cont *cont)
+{
+	return cont->df->floor;
+}
+
+daos_epoch_t
+vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoch_t floor)
+{
+	daos_epoch_t first = MIN_OF(floor, vos_moments_first(&cont->timeline.kept, epoch));
+
+	for (uint32_t i = 0; i < cont->snap_nr; i++)
+		if (cont->snaps[i] >= epoch)
+			first = MIN_OF(first, cont->snaps[i]);
+	return cont->timeline.rollbacks.nr > 0 ? epoch : first;
+}

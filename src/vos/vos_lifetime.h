@@ -14,3 +14,8 @@ MAY_YIELD int vos_extent_find_alive(struct vos_cont *cont, const struct vos_want
 MAY_YIELD int vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *extent) MUST_CHECK;
 /** Removes @extent, which may be a part of a stored one, and so uncovers what is below it. @code: as in struct vos_stretch. */
 MAY_YIELD int vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint32_t code) MUST_CHECK;
+
+/** Aggregation may have merged extents up to this epoch. Below it, only snapshots and moments can be read. */
+daos_epoch_t vos_cont_floor(const struct vos_cont *cont);
+/** Returns the first snapshot or moment from @epoch on, but at most @floor. After a rollback it returns @epoch itself. */
+daos_epoch_t vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoch_t floor);

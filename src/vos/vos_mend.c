@@ -15,6 +15,7 @@
  *  2. From the search for a block's pieces until the block is written, the repair is registered as a reader. So the block is not
  *     reallocated meanwhile.
  *  3. A new checksum is committed after its block is durable. A crash in between leaves the block as damaged as it was.
+ *  4. One repair at a time has the claim of a block. Readers repair the blocks that they need, beside the walk.
  * tests/unit/vos/test_vos_mend.c repairs a damaged store from a second one.
  */
 #define D_LOGFAC LOG_FAC_VOS
@@ -34,6 +35,11 @@
 #include "vos/vos_sealed.h"
 
 #define SLICE_NR 128u /**< keys and pieces that are looked at between two yields */
+
+struct vos_claim {
+	uint64_t          blk;
+	struct vos_claim *next;
+};
 
 struct mend {
 	struct vos_pool         *pool;
@@ -208,6 +214,8 @@ part_get(struct mend *m, const struct vos_ext *x, uint64_t blk)
 	D_ASSERT(lo < hi);
 	if (buf == NULL)
 		return false;
+	w.need_off = lo - x->addr;
+	w.need_bytes = hi - lo;
 	if (exact_read(m, &w, x, buf) || mender->read(mender->arg, &w, buf) == 0) {
 		memcpy(m->patched + (lo - start), buf + (lo - x->addr), hi - lo);
 		memcpy(m->fresh + (lo - start), buf + (lo - x->addr), hi - lo);
@@ -273,6 +281,7 @@ mend_check_invariants(const struct mend *m, const struct vos_reader *reader)
 {
 	const struct vos_reader *oldest = d_list_first(&m->pool->readers, struct vos_reader, link);
 
+	D_ASSERT(m->pool->damage.claims != NULL);
 	D_ASSERT(oldest != NULL && !d_list_empty(&reader->link));
 	D_ASSERT(oldest->gen <= reader->gen && reader->gen <= m->pool->committed_gen);
 }
@@ -343,19 +352,14 @@ packed_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 	return rc == -DER_DATA_LOSS ? 0 : rc;
 }
 
-/** If one of its blocks is damaged. @x was found since the last yield. */
+/** @x was found since the last yield. */
 MAY_YIELD static int
 parcel_mend(struct mend *m, const struct vos_ext *x)
 {
-	struct vos_parcel parcel = vos_parcel_at(m->pool->umem, x->addr);
 	daos_recx_t       recx;
 	struct vos_wanted w = wanted_of(m, x, &recx);
-	uint64_t          i = 0;
-	int               rc;
+	int               rc = vos_sealed_mend(m->pool, m->mender, &w);
 
-	while (i < parcel.blk_nr && !vos_damage_has(m->pool, parcel.blk_off + i))
-		i++;
-	rc = i == parcel.blk_nr ? 0 : vos_sealed_mend(m->pool, m->mender, &w);
 	if (rc != 0)
 		m->mender->failed(m->mender->arg, &w);
 	return rc == -DER_DATA_LOSS ? 0 : rc;
@@ -480,21 +484,78 @@ step(struct mend *m)
 }
 
 static bool
-is_in_scope(const struct mend *m, const struct vos_ext *x, uint64_t blk)
+is_in_scope(const struct mend *m, struct vos_ext part)
 {
-	struct vos_ext part = part_in(x, blk);
-
 	return m->only == NULL || (part.hi > m->only->rx_idx && part.lo < m->only->rx_idx + m->only->rx_nr);
+}
+
+/** The first block of a parcel stands for all of them. */
+static bool
+parcel_is_damaged(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
+{
+	struct vos_parcel parcel = vos_parcel_at(m->pool->umem, x->addr);
+	uint64_t          i = 0;
+
+	if (*blk > parcel.blk_off || !is_in_scope(m, *x))
+		return false;
+	*blk = parcel.blk_off;
+	while (i < parcel.blk_nr && !vos_damage_has(m->pool, parcel.blk_off + i))
+		i++;
+	return i < parcel.blk_nr;
 }
 
 /** The first damaged block of @x from *@blk on; false: none. */
 static bool
 damaged_next(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
 {
+	if (vos_media_is(x->flags, VOS_MEDIA_PARCEL))
+		return parcel_is_damaged(m, x, blk);
 	for (*blk = MAX_OF(*blk, x->addr / BIO_BLOCK_BYTES); has_bytes_in(x, *blk); (*blk)++)
-		if (vos_damage_has(m->pool, *blk) && is_in_scope(m, x, *blk))
+		if (vos_damage_has(m->pool, *blk) && is_in_scope(m, part_in(x, *blk)))
 			return true;
 	return false;
+}
+
+/** Returns the link to the claim of @blk, or the end of the list. */
+static struct vos_claim **
+claim_find(struct vos_pool *pool, uint64_t blk)
+{
+	struct vos_claim **link = &pool->damage.claims;
+
+	while (*link != NULL && (*link)->blk != blk)
+		link = &(*link)->next;
+	return link;
+}
+
+MAY_YIELD static void
+claim_await(struct vos_pool *pool, uint64_t blk)
+{
+	ult_mutex_lock(&pool->lock);
+	if (*claim_find(pool, blk) != NULL)
+		ult_cond_wait(&pool->damage.claim_ended, &pool->lock);
+	ult_mutex_unlock(&pool->lock);
+}
+
+MAY_YIELD static int
+claim_and_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
+{
+	struct vos_claim *claim = calloc(1, sizeof(*claim));
+	int               rc;
+
+	if (claim == NULL)
+		return -DER_NOMEM;
+	claim->blk = blk;
+	*claim_find(m->pool, blk) = claim;
+	if (vos_media_is(x->flags, VOS_MEDIA_PARCEL))
+		rc = parcel_mend(m, x);
+	else
+		rc = x->flags & VOS_EXT_PACKED ? packed_mend(m, x, blk) : block_mend(m, x, blk);
+	ult_mutex_lock(&m->pool->lock);
+	*claim_find(m->pool, blk) = claim->next;
+	ult_cond_broadcast(&m->pool->damage.claim_ended);
+	ult_mutex_unlock(&m->pool->lock);
+	free(claim);
+	return rc;
 }
 
 /** What is missed since pieces moved meanwhile stays for the next walk. */
@@ -513,15 +574,13 @@ akey_walk(struct mend *m)
 		if (akey == NULL || !vos_piece_next(m->pool, akey, &next, &x))
 			break;
 		m->is_array = akey->type == VOS_AKEY_ARRAY;
-		if (vos_media_is(x.flags, VOS_MEDIA_PARCEL)) {
-			pos = next;
-			rc = parcel_mend(m, &x);
-		} else if (damaged_next(m, &x, &blk)) {
-			rc = x.flags & VOS_EXT_PACKED ? packed_mend(m, &x, blk) : block_mend(m, &x, blk);
-			blk++;
-		} else {
+		if (!damaged_next(m, &x, &blk)) {
 			pos = next;
 			blk = 0;
+		} else if (*claim_find(m->pool, blk) != NULL) {
+			claim_await(m->pool, blk);
+		} else {
+			rc = claim_and_mend(m, &x, blk++);
 		}
 	}
 	return rc;
@@ -600,6 +659,44 @@ vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 	return rc == -DER_CANCELED ? 0 : rc;
 }
 
+static daos_recx_t
+span_of(const daos_iod_t *iod)
+{
+	uint64_t lo = UINT64_MAX, hi = 0;
+
+	if (iod->iod_type != DAOS_IOD_ARRAY)
+		return (daos_recx_t){0, 1};
+	for (uint32_t i = 0; i < iod->iod_nr; i++) {
+		lo = MIN_OF(lo, iod->iod_recxs[i].rx_idx);
+		hi = MAX_OF(hi, iod->iod_recxs[i].rx_idx + iod->iod_recxs[i].rx_nr);
+	}
+	return (daos_recx_t){lo, hi - MIN_OF(lo, hi)};
+}
+
+MAY_YIELD int
+vos_value_mend(struct vos_cont *cont, const struct vos_wanted *wanted, const struct vos_mender *mender)
+{
+	daos_recx_t span = span_of(&wanted->iod);
+	struct mend m = {.pool = cont->pool, .mender = mender, .oid = wanted->oid, .only = &span};
+	int         rc = vos_key_probe_init(&m.dkey.probe, vos_dkey_kind(m.oid), &wanted->dkey);
+
+	if (rc == 0)
+		rc = vos_key_probe_init(&m.akey.probe, vos_akey_kind(m.oid), &wanted->iod.iod_name);
+	if (rc == 0)
+		rc = vos_aim_warm(cont, &(struct vos_aim){m.oid, &wanted->dkey, 1, &wanted->iod});
+	if (rc != 0)
+		return rc;
+	uuid_copy(m.cont, wanted->cont);
+	m.dkey.set = m.akey.set = true;
+	m.patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES);
+	if (m.patched == NULL)
+		return -DER_NOMEM;
+	m.fresh = m.patched + BIO_BLOCK_BYTES;
+	rc = akey_walk(&m);
+	free(m.patched);
+	return rc == -DER_CANCELED ? 0 : rc;
+}
+
 /* ---- bytes that a target offers ---- */
 
 struct offer {
@@ -645,22 +742,6 @@ vos_extent_offer(struct vos_cont *cont, const struct vos_wanted *offered, const 
 {
 	struct offer      offer = {offered, bytes};
 	struct vos_mender mender = {offer_read, offer_failed, offer_now, offer_stop, &offer};
-	struct mend       m = {.pool = cont->pool, .mender = &mender, .oid = offered->oid, .only = offered->iod.iod_recxs};
-	int               rc = vos_key_probe_init(&m.dkey.probe, vos_dkey_kind(m.oid), &offered->dkey);
 
-	if (rc == 0)
-		rc = vos_key_probe_init(&m.akey.probe, vos_akey_kind(m.oid), &offered->iod.iod_name);
-	if (rc == 0)
-		rc = vos_aim_warm(cont, &(struct vos_aim){m.oid, &offered->dkey, 1, &offered->iod});
-	if (rc != 0)
-		return rc;
-	uuid_copy(m.cont, offered->cont);
-	m.dkey.set = m.akey.set = true;
-	m.patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES);
-	if (m.patched == NULL)
-		return -DER_NOMEM;
-	m.fresh = m.patched + BIO_BLOCK_BYTES;
-	rc = akey_walk(&m);
-	free(m.patched);
-	return rc == -DER_CANCELED ? 0 : rc;
+	return vos_value_mend(cont, offered, &mender);
 }

@@ -9,8 +9,13 @@ struct vos_damage_stat {
 	uint64_t found_nr; /**< that the device returned wrong, or not at all */
 	uint64_t mended_nr;
 	uint64_t left_nr; /**< damaged at present; also those that were copied as lost */
+	uint64_t version; /**< rises whenever a block becomes damaged or stops being so */
 };
 void vos_pool_damage(const struct vos_pool *pool, struct vos_damage_stat *ret_stat);
+/** Notes the blocks that were damaged at the last vos_pool_damage_save(). Errors: IO */
+MAY_YIELD int vos_pool_damage_load(struct vos_pool *pool) MUST_CHECK;
+/** Forgets the damaged blocks that were freed, and stores the rest. One call at a time. Errors: NOSPACE | NOMEM | IO */
+MAY_YIELD int vos_pool_damage_save(struct vos_pool *pool) MUST_CHECK;
 /** Called when a block is found damaged that was not known to be. Must not yield. */
 void vos_pool_set_damage_fn(struct vos_pool *pool, void (*fn)(void *arg), void *arg);
 
@@ -29,6 +34,8 @@ struct vos_wanted {
 	 *  is, also if damaged, and from the other full member with this number. NONEXIST: there are fewer. */
 	uint64_t parcel_bytes;
 	uint32_t member;
+	/** If @need_bytes is not 0, only these bytes of the value matter. Damage in its other bytes is no reason to fail. */
+	uint64_t need_off, need_bytes;
 };
 #define VOS_MEND_MEMBER_MAX 16u
 struct vos_mender {
@@ -40,8 +47,10 @@ struct vos_mender {
 	bool (*stop)(void *arg);
 	void *arg;
 };
-/** Find out whose the damaged blocks are, and mend those that can be; in slices that yield. One call at a time. NOMEM, IO */
+/** Find out whose the damaged blocks are, and mend those that can be; in slices that yield. NOMEM, IO */
 MAY_YIELD int vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender) MUST_CHECK;
+/** The same for the akey of @wanted, from its lowest record to its highest. Epochs play no part. Errors: also INVAL, KEY2BIG */
+MAY_YIELD int vos_value_mend(struct vos_cont *cont, const struct vos_wanted *wanted, const struct vos_mender *mender) MUST_CHECK;
 
 /**
  * An extent of bytes that was written at @wanted's epoch should be @bytes, though its blocks may be as they were written. What

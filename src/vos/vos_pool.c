@@ -203,6 +203,7 @@ pool_new(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
 	ult_mutex_init(&pool->lock);
 	ult_cond_init(&pool->reader_gone);
 	ult_cond_init(&pool->cont_closed);
+	ult_cond_init(&pool->damage.claim_ended);
 	pool->reserve_pct = VOS_RESERVE_PCT_DEFAULT;
 	pool->data_thresh = VOS_DATA_THRESH_DEFAULT;
 	if (!store_is_volatile(store)) {

@@ -105,6 +105,9 @@ vos_sealed_copy(struct vos_cont *cont, const struct vos_wanted *wanted, const d_
 {
 	struct vos_cond cond = copy_cond(wanted, seals);
 
+	/* The mark of a lost chunk gets a lost block, so that it is reported like any other. */
+	if (((const struct seal *)seals->iov_buf)->csum == DAOS_PROP_CO_CSUM_OFF && cont->pool->df->csums != UMEM_NULL)
+		cond.flags |= VOS_UPDATE_LOST;
 	return vos_obj_update_cond(cont, &cond, payloads);
 }
 

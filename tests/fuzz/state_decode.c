@@ -20,6 +20,7 @@
 #include "placement/pl_class.h"
 #include "placement/placement.h"
 #include "placement/pool_history.h"
+#include "pool/pool_losses.h"
 #include "rdb/rdb_entry.h"
 #include "rsvc/rsvc_ops.h"
 #include "security/sec_policy.h"
@@ -300,8 +301,12 @@ fuzz_pool_map_of(uint32_t format, const uint8_t *data, size_t bytes)
 static void
 fuzz_pool_map(const uint8_t *data, size_t bytes)
 {
+	struct accepted_loss *_Atomic losses = NULL;
+
 	for (uint32_t format = 1; format <= 5; format++)
 		fuzz_pool_map_of(format, data, bytes);
+	must(pool_losses_learn(&losses, data, bytes) != 0 || bytes % 8 == 0);
+	pool_losses_free(losses);
 }
 
 /* ---- properties and lists of access ---- */

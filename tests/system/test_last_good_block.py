@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A rank returns with the only readable copy of some blocks. The other replica has merged its extents meanwhile."""
-import errno, os, random
+import errno, mmap, os, random
 from concurrent.futures import ThreadPoolExecutor
 import pytest
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import outcome
 from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
@@ -106,7 +106,6 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
             reintegration.result()
 
 
-@pytest.mark.known_defect('lost-mark-replaces-good-block')
 def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost():
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
     def state(rank):
@@ -154,5 +153,31 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost():
         exclude(corrupt)
         reintegrate(intact)
         reintegrate(corrupt)
-        lost = unreadable()
-        expect_right(not lost, f'the returning rank has dropped the last intact copy of the blocks {lost}')
+        assert unreadable() == []
+
+
+def test_replicas_that_have_merged_differently_are_not_copied():
+    def query():
+        return c.dmg('-j', 'pool', 'query', 'tank').json['response']
+
+    with Cluster(engines=2, targets=1, disk='384MiB') as c:
+        c.up()
+        c.pool('tank', '200MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--file-oclass=RP_2G1')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        files = {mnt / str(n): append_in_pieces(mnt / str(n), 100 * n) for n in range(8)}
+        away = 1 - query()['svc_reps'][0]
+        c.dmg('system', 'stop', f'--ranks={away}', check=True)
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
+        files[mnt / '0'] = append_in_pieces(mnt / '0', 900)
+        aggregate_now(mnt)
+        wait_until('the space of the filler is free', lambda: outcome(write_at, mnt / 'probe', 0, bytes(4 << 20)) != 'ENOSPC')
+        disk = next(c.dir / f'disk{i}' for i in range(2) if f'joined as rank {away}' in c.console(f'server{i}'))
+        c.dmg('system', 'start', f'--ranks={away}', check=True)
+        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}').rc == 0)
+        wait_until('it has caught up', lambda: query()['state'] == 'Ready')
+        # A copy leaves the old blocks behind in free space. Only the overwritten file may have two sets.
+        with open(disk, 'rb') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as image:
+            assert sum(image[at:at + len(MARK)] == MARK for at in range(0, len(image), BLOCK)) <= 9 * FILE_BLOCKS
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={1 - away}', check=True)
+        assert all(path.read_bytes() == data for path, data in files.items())

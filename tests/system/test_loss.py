@@ -144,7 +144,8 @@ def test_a_loss_is_reported_listed_and_accepted():
         wait_for_event(c, 'pool_loss_accepted')
         wait_for_pool(c, 'available', [])
         wait_until('the redundancy is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out)
-        assert status(c) == 'HEALTHY' and damaged(c) == []
+        kept = damaged(c)
+        assert status(c) == 'HEALTHY' and affected_files(kept) == lost and {row['state'] for row in kept} == {'reverted'}, kept
         c.daos('cont', 'set-prop', 'tank', 'home', 'status:healthy', check=True)
         reverted = {row['path'][1:] for row in rows if row['type'] == 'file'}
         found = read_all(c)
@@ -189,7 +190,7 @@ def test_ranks_that_never_return_are_given_up():
         wait_until('the redundancy is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 240)
         assert status(c) == 'HEALTHY'
         found = read_all(c)
-        assert lost and all(found[name] in (b'', 'ENOENT') if name in lost else found[name] == 1 for name in FILES), found
+        assert lost and all(found[name] in ('EIO', 'ENOENT') if name in lost else found[name] == 1 for name in FILES), found
 
         c.wait_closed('tank', 'home')
         c.daos('fs', 'check', 'tank', 'home', '--flags=relink', check=True)

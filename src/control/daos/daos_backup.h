@@ -48,6 +48,7 @@ struct backup_args {
 	struct store *store;
 	daos_epoch_t  epoch;      /**< of a snapshot; 0: the present state */
 	bool          is_full;    /**< do not build on earlier backups */
+	bool          salvages;   /**< leave out the damaged files of the present state; needs @is_full */
 	bool          keeps_base; /**< leave a snapshot for the next backup */
 	uint32_t      worker_nr;
 };

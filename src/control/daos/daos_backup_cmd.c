@@ -70,6 +70,8 @@ backup_once(struct cli *cli)
 		args.poh = s->poh;
 		args.coh = s->coh;
 		args.keeps_base = !cli_has(cli, "no-base") && !d_compat_3480b63();
+		args.salvages = cli_has(cli, "salvage");
+		args.is_full |= args.salvages;
 		err = backup_write(&args, &stats, why);
 		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats);
 	}
@@ -81,7 +83,7 @@ backup_once(struct cli *cli)
 int
 cont_run_backup(struct cli *cli)
 {
-	static const char *const once_opts[] = {"snap", "epc", "endpoint", "no-base", NULL};
+	static const char *const once_opts[] = {"snap", "epc", "endpoint", "no-base", "salvage", NULL};
 	static const char *const follow_opts[] = {"via", "interval", "timeout", "metrics", NULL};
 	bool                     follows = cli_has(cli, "follow");
 
@@ -89,6 +91,8 @@ cont_run_backup(struct cli *cli)
 		if (cli_has(cli, *opt))
 			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s %s --follow", *opt,
 					follows ? "cannot be used with" : "needs");
+	if (cli_has(cli, "salvage") && (cli_has(cli, "snap") || cli_has(cli, "epc")))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--salvage backs up the present state; leave out --snap and --epc");
 	if (!follows && strncmp(cli_get(cli, "to"), "daos://", 7) == 0)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--to=%s needs --follow; `daos container clone` makes a single copy",
 				cli_get(cli, "to"));

@@ -8,6 +8,7 @@
 #include "control/daos/daos_backup.h"
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_series.h"
 #include "control/daos/daos_settings.h"
 #include "control/daos/daos_table.h"
@@ -312,7 +313,7 @@ write_all_times(struct writing *w)
 	int               rc = open_stream(w, "times", &out);
 
 	if (rc == 0 && w->has_files)
-		rc = file_times_read(w->args->poh, w->args->coh, w->epoch, &times);
+		rc = (w->args->salvages ? file_times_salvage : file_times_read)(w->args->poh, w->args->coh, w->epoch, &times);
 	if (rc == 0)
 		rc = stream_out_add(&out, times.v, times.nr * sizeof(*times.v)) ? end_stream(w, "times", &out) : -DER_IO;
 	stream_out_close(&out);
@@ -348,6 +349,30 @@ write_changes(struct writing *w, struct export_args *export, struct export_count
 	return export_run(export, ret_counts);
 }
 
+/** A further failure would make more groups count as empty, in files that the backup includes. */
+static int
+write_salvaged(struct writing *w, struct export_args export, struct export_counts *ret_counts, bool *is_incomplete)
+{
+	struct oid_list  omitted = {0};
+	daos_pool_info_t before = {0}, after = {0};
+	int              rc;
+
+	if (!w->has_files) {
+		snprintf(w->why, BACKUP_WHY, "--salvage needs a container of the type POSIX");
+		return -DER_INVAL;
+	}
+	export.omitted = &omitted;
+	rc = daos_pool_query(export.poh, NULL, &before, NULL, NULL) ?: salvage_begin(export.poh, export.coh, &omitted);
+	if (rc == 0)
+		rc = write_full(w, &export, ret_counts) ?: daos_pool_query(export.poh, NULL, &after, NULL, NULL);
+	*is_incomplete |= omitted.nr > 0;
+	free(omitted.v);
+	if (rc != 0 || after.pi_map_ver == before.pi_map_ver)
+		return rc;
+	snprintf(w->why, BACKUP_WHY, "the pool map has changed meanwhile; repeat the command when no rebuild runs");
+	return -DER_AGAIN;
+}
+
 static int
 describe_backup(struct writing *w, bool is_incomplete)
 {
@@ -376,7 +401,9 @@ write_snapshot(struct writing *w)
 		rc = find_changes(w);
 	if (rc == 0)
 		rc = open_stream(w, "data", &w->data);
-	if (rc == 0)
+	if (rc == 0 && args->salvages)
+		rc = write_salvaged(w, export, &counts, &is_incomplete);
+	else if (rc == 0)
 		rc = w->stats->since == 0 ? write_full(w, &export, &counts) : write_changes(w, &export, &counts);
 	if (rc == 0)
 		rc = end_stream(w, "data", &w->data);
@@ -405,6 +432,9 @@ backup_write(const struct backup_args *args, struct backup_stats *stats, char wh
 		rc = args->epoch == 0 ? take_snapshot(&w) : snapshot_check(args->coh, args->epoch);
 	if (rc == 0)
 		rc = write_snapshot(&w);
+	if ((rc == -DER_CSUM || rc == -DER_DATA_LOSS || rc == -DER_RF || rc == -DER_IO) && why[0] == '\0' && w.has_files)
+		snprintf(why, BACKUP_WHY, DF_RC ". If `daos container list-damaged` names files, --salvage backs up the others",
+			 DP_RC(rc));
 	if (rc == 0)
 		keep_base(&w);
 	else if (w.epoch != args->epoch)

@@ -736,6 +736,7 @@ static const struct cli_opt backup_opts[] = {
 	{"full", 0, CLI_FLAG, NULL, "write a full backup instead of an incremental one"},
 	{"snap", 's', CLI_VALUE, "NAME", "back up this snapshot instead of the current state"},
 	{"epc", 'e', CLI_VALUE, "EPOCH", "epoch of the snapshot, as shown by list-snaps"},
+	{"salvage", 0, CLI_FLAG, NULL, "write a full backup without the files that are damaged", .whole = true},
 	{"no-base", 0, CLI_FLAG, NULL, "leave no snapshot in the container; the next backup is then a full one"},
 	{"workers", 0, CLI_VALUE, "N", "number of parallel requests (default: 8)"},
 	{"follow", 0, CLI_FLAG, NULL, "keep running, and keep the copy --to daos://POOL/LABEL current", .whole = true},

@@ -41,7 +41,7 @@ static int
 row_add(struct damage_list *list, const char *type, const struct dfs_damage *damage)
 {
 	bool        has_size = damage->dd_size != DFS_DAMAGE_SIZE_UNKNOWN;
-	const char *state = state_names[damage->dd_damage];
+	const char *state = damage->dd_reverted ? "reverted" : state_names[damage->dd_damage];
 	char        oid[48], size[24] = "-", *path;
 
 	snprintf(oid, sizeof(oid), "%" PRIu64 ".%" PRIu64, damage->dd_oid.hi, damage->dd_oid.lo);
@@ -98,6 +98,8 @@ unnamed_objects_add(struct damage_list *list)
 {
 	int rc = daos_cont_list_objects(list->coh, DAOS_TX_NONE, known_object_add, list);
 
+	if (rc == 0)
+		rc = daos_cont_list_unreadable(list->coh, oid_list_add, &list->known);
 	oid_list_sort(&list->named);
 	oid_list_sort(&list->known);
 	for (size_t i = 0; i < list->known.nr && rc == 0; i++) {
@@ -106,7 +108,7 @@ unnamed_objects_add(struct damage_list *list)
 		if (oid_list_has(&list->named, damage.dd_oid))
 			continue;
 		rc = daos_obj_query_damage(list->coh, damage.dd_oid, &damage.dd_damage);
-		if (rc == 0 && damage.dd_damage != DAOS_DAMAGE_NONE && row_add(list, "object", &damage) != 0)
+		if (rc == 0 && row_add(list, "object", &damage) != 0)
 			rc = -DER_NOMEM;
 	}
 	return rc;
@@ -139,7 +141,7 @@ summary_print(const struct damage_list *list, bool is_posix, bool is_unclean)
 	       list->row_nr[DAOS_DAMAGE_WAITING], list->row_nr[DAOS_DAMAGE_NONE]);
 	if (list->omitted_nr > 0)
 		printf("%" PRIu64 " more files have all their known bytes, but may not open because their size is in doubt. "
-		       "--all lists them\n",
+		       "--all lists them, and `dfuse -o salvage` reads them\n",
 		       list->omitted_nr);
 	if (is_unclean && !is_posix)
 		printf("Objects that were stored only on failed ranks are missing from this list\n");

@@ -15,6 +15,7 @@
 
 #include "base/errno_map.h"
 #include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_table.h"
 #include "control/daos/daos_times.h"
 #include "control/daos/daos_workers.h"
@@ -55,7 +56,7 @@ struct job {
 	size_t                    change_nr;
 	struct obj_reader         reader;
 	struct record_buf         records;
-	bool                      has_inode;
+	bool                      has_inode, is_omitted;
 	daos_key_t                dkey;
 	char                      dkey_bytes[]; /**< with a NUL behind them */
 };
@@ -73,7 +74,7 @@ job_flush(struct job *job)
 		pthread_cond_wait(&ex->turn_of[job->number % ex->args->worker_nr], &ex->lock);
 	rc = ex->rc;
 	pthread_mutex_unlock(&ex->lock);
-	if (rc == 0)
+	if (rc == 0 && !job->is_omitted)
 		rc = record_each(job->records.v, job->records.bytes, ex->args->sink, ex->args->sink_arg);
 	job->records.bytes = 0;
 	return rc;
@@ -114,6 +115,7 @@ emit_value(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t byte
 	}
 	if (akey->iov_len == strlen(DFS_INODE_AKEY) && memcmp(akey->iov_buf, DFS_INODE_AKEY, akey->iov_len) == 0)
 		job->has_inode = true;
+	job->is_omitted |= job->ex->args->omitted != NULL && salvage_omits_entry(job->ex->args->omitted, iod, data, bytes);
 	return emit_record(job, head, dkey, akey, data);
 }
 
@@ -346,10 +348,12 @@ submit_all(struct exporter *ex)
 
 	for (size_t i = 0; rc == 0 && i < oids.nr; i++) {
 		ex->oid = oids.v[i];
+		if (ex->args->omitted != NULL && salvage_omits_object(ex->args->omitted, ex->oid))
+			continue;
+		ex->visited_nr++;
 		rc = submit_object(ex);
 	}
-	ex->visited_nr = oids.nr;
-	ex->added_nr = (int64_t)oids.nr;
+	ex->added_nr = (int64_t)ex->visited_nr;
 	free(oids.v);
 	return rc;
 }

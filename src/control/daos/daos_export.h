@@ -11,6 +11,7 @@ struct export_args {
 	daos_epoch_t        base;       /**< with @delta: the snapshot that the receiver of the records has */
 	const struct delta *delta;      /**< NULL: the receiver is empty, and gets all objects */
 	bool                with_times; /**< the container is a file system, and the records include modification times */
+	const struct oid_list *omitted;    /**< NULL, or without @delta the result of salvage_begin() */
 	uint32_t            worker_nr;
 	record_cb_t         sink; /**< is called by one thread at a time */
 	void               *sink_arg;

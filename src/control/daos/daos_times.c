@@ -52,8 +52,39 @@ read_below(dfs_t *dfs, dfs_obj_t *dir, struct file_times *times)
 	return rc;
 }
 
-int
-file_times_read(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct file_times *times)
+/** It looks up each name by itself, so that a damaged one costs no others. */
+static int
+salvage_below(dfs_t *dfs, dfs_obj_t *dir, struct file_times *times)
+{
+	struct dirent *entries = calloc(ENTRIES_AT_ONCE, sizeof(*entries));
+	daos_anchor_t  anchor = {0};
+	int            rc = entries == NULL ? ENOMEM : 0;
+
+	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
+		uint32_t nr = ENTRIES_AT_ONCE;
+
+		rc = dfs_readdir(dfs, dir, &anchor, &nr, entries);
+		for (uint32_t i = 0; rc == 0 && i < nr; i++) {
+			struct stat st;
+			dfs_obj_t  *obj;
+
+			rc = dfs_lookup_rel(dfs, dir, entries[i].d_name, O_RDONLY | O_NOFOLLOW, &obj, NULL, &st);
+			if (rc != 0) {
+				rc = rc == EIO || rc == ENOENT ? 0 : rc;
+				continue;
+			}
+			rc = note_time(times, &st);
+			if (rc == 0 && S_ISDIR(st.st_mode))
+				rc = salvage_below(dfs, obj, times);
+			(void)dfs_release(obj);
+		}
+	}
+	free(entries);
+	return rc == EIO ? 0 : rc;
+}
+
+static int
+read_snapshot(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, bool salvages, struct file_times *times)
 {
 	struct stat st;
 	dfs_obj_t  *root;
@@ -66,11 +97,23 @@ file_times_read(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct
 	if (rc == 0) {
 		rc = note_time(times, &st);
 		if (rc == 0)
-			rc = read_below(dfs, root, times);
+			rc = (salvages ? salvage_below : read_below)(dfs, root, times);
 		(void)dfs_release(root);
 	}
 	(void)dfs_umount(dfs);
 	return daos_errno2der(rc);
+}
+
+int
+file_times_read(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct file_times *times)
+{
+	return read_snapshot(poh, coh, epoch, false, times);
+}
+
+int
+file_times_salvage(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct file_times *times)
+{
+	return read_snapshot(poh, coh, epoch, true, times);
 }
 
 /* ---- writing ---- */

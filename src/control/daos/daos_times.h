@@ -26,3 +26,5 @@ struct file_times {
 int file_times_read(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct file_times *times) MUST_CHECK;
 /** Set them in a container with the same objects. It sorts @times. */
 int file_times_write(daos_handle_t poh, daos_handle_t coh, struct file_times *times) MUST_CHECK;
+/** As file_times_read(), but it leaves out what cannot be read. */
+int file_times_salvage(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct file_times *times) MUST_CHECK;

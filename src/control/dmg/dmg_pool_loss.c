@@ -22,8 +22,8 @@ consequences_print(const char *pool, const char *data_state, const char *ranks)
 	else
 		printf("No container of pool %s has lost data, or waits for excluded ranks.\n", pool);
 	printf("Accepting a loss cannot be undone:\n"
-	       "- Lost data is replaced by the newest older copy that remains. Without such a copy it reads as zeros, and\n"
-	       "  directories lose their names. Reads then succeed, and nothing marks the affected files any more.\n");
+	       "- Lost data is replaced by the newest older copy that remains. Without such a copy, files give errors\n"
+	       "  until they are overwritten, directories lose their names, and other objects lose their keys.\n");
 	if (ranks != NULL)
 		printf("- The pool stops waiting for ranks %s. Data that only they have is lost, even if they return.\n", ranks);
 	else

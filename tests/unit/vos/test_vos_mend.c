@@ -2,6 +2,8 @@
 /** Two stores get the same writes, and reclaim at different times. Bits turn in the first, which mends itself from the second. */
 #include "vos_test_util.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_offer.h"
+#include "vos/vos_salvage.h"
 
 #define ARRAY_BYTES 120000u
 #define RSIZE       3u /**< records lie across blocks */
@@ -254,6 +256,60 @@ an_epoch_is_not_kept_while_it_is_reclaimed(void **state)
 	assert_true(vos_cont_epoch_kept(p->own.cont, p->now));
 }
 
+static uint64_t
+left_after_a_restart(struct pair *p)
+{
+	struct vos_damage_stat stat;
+
+	assert_int_equal(vos_pool_damage_save(p->own.pool), 0);
+	rig_reopen(&p->own);
+	assert_int_equal(vos_pool_damage_load(p->own.pool), 0);
+	vos_pool_damage(p->own.pool, &stat);
+	return stat.left_nr;
+}
+
+static void
+damage_is_stored_until_it_is_repaired(void **state)
+{
+	struct pair *p = *state;
+	uint64_t     nr;
+
+	for (int i = 0; i < 8; i++)
+		write_both(p, 0, ARRAY_BYTES / RSIZE, 0);
+	nr = rot(p);
+	p->away = true;
+	assert_int_equal(scrub_and_mend(p).left_nr, nr);
+	assert_int_equal(left_after_a_restart(p), nr);
+	p->away = false;
+	assert_int_equal(scrub_and_mend(p).left_nr, 0);
+	assert_int_equal(left_after_a_restart(p), 0);
+}
+
+/** The fragment lies in the middle of its block, and its copy at the start of another one. */
+static void
+a_lost_copy_accepts_only_the_right_bytes(void **state)
+{
+	struct pair        *p = *state;
+	daos_recx_t         recx = {100, 700};
+	struct vos_wanted   w = {.cont = p->own.cont->df->uuid, .oid = test_oid(DAOS_OT_MULTI_HASHED, 1), .epoch = 1};
+	struct vos_fragment fragment;
+	char                right[VOS_FRAGMENT_BYTES_MAX], buf[VOS_FRAGMENT_BYTES_MAX];
+
+	w.iod = (daos_iod_t){.iod_type = DAOS_IOD_ARRAY, .iod_size = RSIZE, .iod_nr = 1, .iod_recxs = &recx};
+	d_iov_set(&w.dkey, "d", 1);
+	d_iov_set(&w.iod.iod_name, "a", 1);
+	write_both(p, 0, 5000, 0);
+	assert_int_equal(vos_fragment_read(p->own.cont, &w, 0, right, &fragment), 0);
+	assert_int_equal(fragment.bytes, recx.rx_nr * RSIZE);
+	vos_fragment_stand_in(&fragment, buf);
+	assert_int_equal(io(p->own.cont, true, ++p->now, VOS_UPDATE_COPY | VOS_UPDATE_LOST, recx, buf), 0);
+	for (int flip_nr = 1; flip_nr <= 2; flip_nr++) {
+		right[17] ^= 1;
+		assert_int_equal(vos_extent_offer(p->own.cont, &w, right), 0);
+		assert_int_equal(compare(p, p->now), flip_nr == 1 ? -DER_CSUM : 0);
+	}
+}
+
 static int
 group(void)
 {
@@ -261,6 +317,8 @@ group(void)
 		cmocka_unit_test_setup_teardown(all_that_can_be_read_is_mended, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(without_another_copy_it_stays_damaged, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(what_was_lost_gets_its_own_bytes_or_none, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(damage_is_stored_until_it_is_repaired, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(a_lost_copy_accepts_only_the_right_bytes, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(an_epoch_is_not_kept_while_it_is_reclaimed, pair_init, pair_fini),
 	};
 

@@ -357,7 +357,8 @@ check_engine(struct verdict *v, const struct status_engine *eng)
 	add_problem(v, CRITICAL, "blocks_corrupt", json_string(name), "Corrupt blocks of %s are not repaired: %llu in all.", name,
 		    (unsigned long long)eng->damaged_nr);
 	add_advice(v, "Start all ranks, so that their replicas can repair the blocks.");
-	add_advice(v, "If the blocks remain, follow \"If a block cannot be repaired\" in the manual.");
+	add_advice(v, "If the blocks remain, `daos container list-damaged POOL CONTAINER` names the files to restore or delete.");
+	add_advice(v, "\"If a block cannot be repaired\" in the manual has the details.");
 }
 
 static void

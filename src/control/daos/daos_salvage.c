@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/daos/daos_salvage.h"
+
+#include <daos/dfs_mtime.h>
+#include <daos_damage.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/errno_map.h"
+#include "control/daos/daos_path_text.h"
+#include "dfs/dfs_format.h"
+
+struct salvage {
+	daos_handle_t    coh;
+	struct oid_list *omitted;
+	struct oid_list  kept; /**< files with affected groups that hold none of their bytes */
+};
+
+/** The head and the tail of a file have one inode number. */
+static daos_obj_id_t
+key_of(daos_obj_id_t oid)
+{
+	return (daos_obj_id_t){.lo = dfs_oid_to_ino(oid)};
+}
+
+static int
+named_add(const struct dfs_damage *damage, void *arg)
+{
+	struct salvage *s = arg;
+	char           *path;
+
+	if (damage->dd_reverted)
+		return 0;
+	if (damage->dd_part == DFS_DAMAGE_FILE_SIZE)
+		return daos_der2errno(oid_list_add(key_of(damage->dd_oid), &s->kept));
+	if (damage->dd_part == DFS_DAMAGE_SUPERBLOCK)
+		return EIO;
+	path = path_escape(damage->dd_path, false);
+	if (path == NULL)
+		return ENOMEM;
+	fprintf(stderr, "Left out: %s%s\n", damage->dd_part == DFS_DAMAGE_DIRECTORY ? "the damaged names in " : "", path);
+	free(path);
+	if (damage->dd_part == DFS_DAMAGE_DIRECTORY || daos_obj_id_is_nil(damage->dd_oid))
+		return 0;
+	return daos_der2errno(oid_list_add(key_of(damage->dd_oid), s->omitted));
+}
+
+static int
+unreadable_add(daos_obj_id_t oid, void *arg)
+{
+	return daos_is_array(oid) ? oid_list_add(key_of(oid), ((struct salvage *)arg)->omitted) : 0;
+}
+
+/** An affected file without a name would be restored with holes. */
+static int
+affected_add(daos_obj_id_t oid, void *arg)
+{
+	struct salvage  *s = arg;
+	enum daos_damage damage;
+	int              rc = daos_obj_query_damage(s->coh, oid, &damage);
+
+	return rc != 0 || damage == DAOS_DAMAGE_NONE || oid_list_has(&s->kept, key_of(oid)) ? rc : unreadable_add(oid, s);
+}
+
+int
+salvage_begin(daos_handle_t poh, daos_handle_t coh, struct oid_list *omitted)
+{
+	struct salvage s = {.coh = coh, .omitted = omitted};
+	int            rc = daos_cont_salvage(coh) ?: daos_errno2der(dfs_list_damaged(poh, coh, named_add, &s));
+
+	oid_list_sort(&s.kept);
+	if (rc == 0)
+		rc = daos_cont_list_objects(coh, DAOS_TX_NONE, affected_add, &s)
+			     ?: daos_cont_list_unreadable(coh, unreadable_add, &s);
+	oid_list_sort(omitted);
+	free(s.kept.v);
+	return rc;
+}
+
+bool
+salvage_omits_object(const struct oid_list *omitted, daos_obj_id_t oid)
+{
+	return daos_is_array(oid) && oid_list_has(omitted, key_of(oid));
+}
+
+static bool
+has_name(const daos_iod_t *iod, const char *name)
+{
+	return iod->iod_name.iov_len == strlen(name) && memcmp(iod->iod_name.iov_buf, name, strlen(name)) == 0;
+}
+
+bool
+salvage_omits_entry(const struct oid_list *omitted, const daos_iod_t *iod, const void *data, size_t bytes)
+{
+	bool          is_inode = has_name(iod, DFS_INODE_AKEY) && iod->iod_type == DAOS_IOD_ARRAY && iod->iod_recxs->rx_idx == 0;
+	size_t        off = is_inode ? sizeof(uint32_t) : 0; /* The mode comes first. */
+	daos_obj_id_t oid;
+
+	if ((!is_inode && !has_name(iod, DFS_POINTER_AKEY)) || bytes < off + DFS_OID_BYTES)
+		return false;
+	memcpy(&oid, (const char *)data + off, DFS_OID_BYTES);
+	return oid_list_has(omitted, key_of(oid));
+}

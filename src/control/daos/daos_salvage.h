@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The files that `daos container backup --salvage` leaves out, with their names. */
+#pragma once
+
+#include "control/daos/daos_table.h"
+
+/** Calls daos_cont_salvage(), finds the files that cannot be read, and prints their paths. The caller frees @omitted->v. */
+int  salvage_begin(daos_handle_t poh, daos_handle_t coh, struct oid_list *omitted) MUST_CHECK;
+bool salvage_omits_object(const struct oid_list *omitted, daos_obj_id_t oid);
+/** Is this value the part of a directory entry that names an omitted file? */
+bool salvage_omits_entry(const struct oid_list *omitted, const daos_iod_t *iod, const void *data, size_t bytes);

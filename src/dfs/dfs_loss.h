@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Files that have lost data in a way that the engines cannot see. Without a loss in the pool, nothing here sends a request. */
+#pragma once
+
+#include <daos_fs.h>
+#include "base/util.h"
+
+/** EIO: the end of the file is lost, so a reader would take a part for the whole. */
+int dfs_loss_check_end(dfs_obj_t *file) MUST_CHECK;
+/** EIO: a hole in @range stands for lost data. */
+int dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range) MUST_CHECK;
+
+/** The values ascend with the severity. */
+enum dfs_loss { DFS_LOSS_NONE, DFS_LOSS_REVERTED, DFS_LOSS_UNREADABLE };
+/** Finds what is left of the accepted losses in a file or a directory. */
+int dfs_loss_find(dfs_obj_t *obj, enum dfs_loss *ret_loss) MUST_CHECK;
+
+/** EIO: some bytes of the file are in a group that is waiting or lost (dfs_damage.c). */
+int dfs_damage_check_file(dfs_obj_t *file) MUST_CHECK;

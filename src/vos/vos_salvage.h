@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Reads a damaged value one block at a time, and lets the copy of a lost block keep its checksum. */
+#pragma once
+
+#include "vos/vos_mend.h"
+
+#define VOS_FRAGMENT_BYTES_MAX 4096u
+
+/** Bytes of a value that lie in one block, or in the heap. */
+struct vos_fragment {
+	uint32_t bytes;
+	bool     is_intact;
+	/** The CRC-32C of a block that has the right bytes, followed by zeros. It is 0 for bytes in the heap. */
+	uint32_t csum;
+};
+
+/**
+ * Reads the fragment that begins at byte @off of @wanted. @buf has VOS_FRAGMENT_BYTES_MAX bytes, and is filled if it is intact.
+ * Errors: NONEXIST no plain bytes of that record size are there | those of a fetch
+ */
+MAY_YIELD int vos_fragment_read(struct vos_cont *cont, const struct vos_wanted *wanted, uint64_t off, char *buf,
+				struct vos_fragment *ret_fragment) MUST_CHECK;
+/**
+ * Fills @buf with a stand-in for the bytes of the fragment @lost. If that is stored with VOS_UPDATE_LOST at the start of a
+ * block, the block gets the checksum of the right bytes, so vos_extent_offer() can repair it. This needs at least four bytes.
+ */
+void vos_fragment_stand_in(const struct vos_fragment *lost, char *buf);

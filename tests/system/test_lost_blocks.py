@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Blocks rot on all hosts. A byte is lost only if every copy of it is, and then the system remembers and names its file."""
+import os
+from cluster import wait_until
+from defects import outcome
+from file_trees import write_at
+from installed import Installed
+from test_last_good_block import aggregate_now, blocks
+from test_loss import damaged
+from test_scrub import BLOCK, blocks_on, turn_bits
+from test_status import wait_healthy, wait_named
+
+CONTAINERS = {'plain': ['--file-oclass=RP_2G1'], 'summed': ['--file-oclass=RP_2G1', '--properties=cksum:crc32'],
+              'coded': ['--file-oclass=EC_2P1G1', '--properties=ec_cell_sz:64KiB']}
+FILE_BLOCKS, CELL_BLOCKS = 64, 16
+
+
+def fill(c):
+    """Returns the content of each container's file. The blocks of container n have the numbers from 1000 * n on."""
+    c.up()
+    c.pool('tank', '240MB')
+    files = {}
+    for n, (name, options) in enumerate(CONTAINERS.items()):
+        c.cont('tank', name, *options)
+        mnt = c.mount('tank', name, '--disable-caching')
+        files[name] = blocks(1000 * n, FILE_BLOCKS)
+        write_at(mnt / 'file', 0, files[name])
+        write_at(mnt / 'intact', 0, bytes([1]) * 50_000)
+        if name == 'plain':
+            os.setxattr(mnt / 'intact', 'user.value', files.setdefault('value', blocks(5000, 8)))
+        c.umount(mnt)
+    return files
+
+
+def rot(c, is_hit):
+    for host in range(3):
+        disk = c.disks_of(host)[0]
+        turn_bits(disk, [at for nr, at in blocks_on(disk).items() if is_hit(host, nr)])
+
+
+def test_a_read_is_put_together_from_the_intact_blocks_of_all_replicas():
+    with Installed(disk='512MiB', targets=1) as c:
+        files = fill(c)
+        c.dmg('pool', 'set-prop', 'tank', 'scrub:off', check=True)  # The readers are to find the damage.
+        for name in CONTAINERS:
+            c.daos('cont', 'create-snap', 'tank', name, '--snap=before', check=True)
+        for options in ['--snap=before'], []:
+            rot(c, lambda host, nr: nr % 1000 % CELL_BLOCKS % 3 == host)
+            for name in CONTAINERS:
+                mnt = c.mount('tank', name, '--disable-caching', *options)
+                assert (mnt / 'file').read_bytes() == files[name], name
+                assert name != 'plain' or os.getxattr(mnt / 'intact', 'user.value') == files['value']
+                c.umount(mnt)
+            assert ' 0 damaged' in c.dmg('pool', 'scrub', 'tank', '--wait', check=True).out
+
+
+def test_a_lost_block_is_remembered_and_named_until_it_is_overwritten_or_deleted():
+    def listed():
+        return {name: [(row['state'], row['type'], row['path']) for row in damaged(c, name)] for name in CONTAINERS}
+
+    with Installed(disk='512MiB', targets=1) as c:
+        files = fill(c)
+        rot(c, lambda host, nr: nr in (3, 1003, 2003, 2003 + CELL_BLOCKS))
+        assert c.dmg('pool', 'scrub', 'tank', '--wait').rc != 0
+        c.dmg('system', 'stop', check=True)
+        c.dmg('system', 'start', check=True)
+        wait_named(c, 'blocks_corrupt')
+        assert listed() == {name: [('unreadable', 'file', '/file')] for name in CONTAINERS}
+
+        mounts = {name: c.mount('tank', name, '--disable-caching', name=name) for name in CONTAINERS}
+        assert {outcome((mnt / 'file').read_bytes) for mnt in mounts.values()} == {'EIO'}
+        write_at(mounts['plain'] / 'file', 3 * BLOCK, files['plain'][3 * BLOCK:][:BLOCK])
+        write_at(mounts['coded'] / 'file', 0, files['coded'])
+        os.unlink(mounts['summed'] / 'file')
+        assert all((mounts[name] / 'file').read_bytes() == files[name] for name in ('plain', 'coded'))
+        wait_until('nothing is listed', lambda: not any(listed().values()))
+        c.daos('cont', 'create', 'tank', 'filler', '--type=POSIX', '--file-oclass=RP_3G1', check=True)
+        aggregate_now(mnt := c.mount('tank', 'filler', '--disable-caching'))
+        c.umount(mnt)
+        c.daos('cont', 'destroy', '--force', 'tank', 'filler', check=True)
+        wait_healthy(c)
