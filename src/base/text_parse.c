@@ -293,15 +293,28 @@ text_mib_of_env(const char *name, uint64_t fallback)
 
 /* ---- lists ---- */
 
+static size_t
+host_length(const char *text)
+{
+	bool   in_brackets = false;
+	size_t len = 0;
+
+	for (; text[len] != '\0' && (in_brackets || strchr(", ", text[len]) == NULL); len++)
+		in_brackets = text[len] == '[' || (in_brackets && text[len] != ']');
+	return len;
+}
+
 bool
 text_list_next(struct text_list *list)
 {
+	bool trims = !(list->dialect & TEXT_KEEPS_SPACES);
+
 	if (list->rest == NULL || *list->rest == '\0')
 		return false;
-	list->item = list->rest + strspn(list->rest, " ");
-	list->len = strcspn(list->item, ",");
+	list->item = list->rest + (trims ? strspn(list->rest, " ") : 0);
+	list->len = list->dialect & TEXT_HOSTS ? host_length(list->item) : strcspn(list->item, ",");
 	list->rest = list->item + list->len + (list->item[list->len] == ',');
-	while (list->len > 0 && list->item[list->len - 1] == ' ')
+	while (trims && list->len > 0 && list->item[list->len - 1] == ' ')
 		list->len--;
 	return true;
 }

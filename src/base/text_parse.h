@@ -19,6 +19,8 @@ enum text_dialect {
 	TEXT_BARE_GIB = 1 << 3,       /**< or in GiB */
 	TEXT_BINARY_LETTERS = 1 << 4, /**< "4k" is 4096, while "4kB" stays 4000 */
 	TEXT_EXPONENT = 1 << 5,       /**< "1e6" and "4." are numbers */
+	TEXT_KEEPS_SPACES = 1 << 6,   /**< they belong to the items of a list, as to the names and values of attributes */
+	TEXT_HOSTS = 1 << 7,          /**< a space ends an item too, but nothing does in brackets */
 };
 
 /** For messages, after "such as". */
@@ -45,6 +47,7 @@ struct text_list {
 	const char *rest;
 	const char *item; /**< without the spaces around it, and not terminated */
 	size_t      len;
+	unsigned    dialect;
 };
 
 bool text_list_next(struct text_list *list) MUST_CHECK;

@@ -40,6 +40,44 @@ list_conts(daos_handle_t poh, daos_size_t nr, json_t *list)
 	return rc;
 }
 
+/** Returns the sum of the @hosts' answers for the container @uuid, or NULL if a host has not answered. */
+static json_t *
+size_of(json_t *hosts, const char *uuid)
+{
+	json_int_t  sum = 0;
+	const char *addr;
+	json_t     *host;
+
+	json_object_foreach(hosts, addr, host) {
+		const json_t *sizes = json_object_get(host, "sizes");
+
+		if (sizes == NULL)
+			return NULL;
+		sum += json_integer_value(json_object_get(sizes, uuid));
+	}
+	return json_integer(sum);
+}
+
+/** Adds "bytes" to each container of @list. The list is useful without them too. */
+static void
+add_sizes(struct console *con, daos_handle_t poh, json_t *list)
+{
+	daos_pool_info_t info = {0};
+	char             uuid[37], error[CON_ERROR_BYTES];
+	json_t          *request, *hosts = NULL, *cont;
+	size_t           i;
+
+	if (json_array_size(list) == 0 || daos_pool_query(poh, NULL, &info, NULL, NULL) != 0)
+		return;
+	uuid_unparse_lower(info.pi_uuid, uuid);
+	request = json_pack("{s:s}", "pool", uuid);
+	if (con_call_hosts(con, "Joined", "host/cont-sizes", request, &hosts, error) == 0)
+		json_array_foreach(list, i, cont)
+			json_object_set_new(cont, "bytes", size_of(hosts, json_string_value(json_object_get(cont, "uuid"))));
+	json_decref(hosts);
+	json_decref(request);
+}
+
 int
 con_run_cont_list(struct con_req *r)
 {
@@ -57,6 +95,8 @@ con_run_cont_list(struct con_req *r)
 		} while (rc == -DER_TRUNC && nr < CONT_MAX);
 		if (rc != 0)
 			rc = con_fail_der(r, pool, rc);
+		else
+			add_sizes(r->con, p.poh, list);
 	}
 	con_close(&p);
 	r->out = json_pack("{s:o}", "containers", list);

@@ -16,6 +16,7 @@
 #define SPACE_MS  1900
 #define DAY_SPACE_MS 300000
 #define SAMPLER_S    30
+#define QUERY_S      2
 
 /** Metrics that are shown, and what a sample calls them. */
 static const struct {
@@ -25,10 +26,6 @@ static const struct {
 	     {"engine_pool_xferred_fetch", "read"},
 	     {"engine_pool_ops_update", "writes"},
 	     {"engine_pool_ops_fetch", "reads"},
-	     {"engine_pool_vos_space_nvme_used", "data_used"},
-	     {"engine_pool_vos_space_nvme_total", "data_total"},
-	     {"engine_pool_vos_space_scm_used", "meta_used"},
-	     {"engine_pool_vos_space_scm_total", "meta_total"},
 	     {"engine_pool_latency_update_seconds", "write_latency", true},
 	     {"engine_pool_latency_fetch_seconds", "read_latency", true}};
 
@@ -141,6 +138,34 @@ add_host(json_t *pools, const json_t *answer, json_t *bounds)
 	json_decref(sets);
 }
 
+/** The space has the same source as the tables of the pages. The metrics of engines also count targets that are out of service. */
+static void
+add_space(struct console *con, json_t *pools)
+{
+	static const char *const names[][2] = {{"meta_used", "meta_total"}, {"data_used", "data_total"}};
+	json_t                  *request = json_pack("{s:i}", "timeout_s", QUERY_S), *list = NULL, *listed;
+	char                     error[CON_ERROR_BYTES];
+	size_t                   i;
+
+	(void)!con_call(con, "pool/list", request, &list, error);
+	json_array_foreach(json_object_get(list, "pools"), i, listed) {
+		const char   *uuid = json_string_value(json_object_get(listed, "uuid"));
+		const json_t *usage = json_object_get(listed, "usage");
+
+		if (json_object_get(pools, uuid) == NULL)
+			json_object_set_new(pools, uuid, json_object());
+		for (size_t k = 0; k < MIN_OF(json_array_size(usage), ARRAY_NR(names)); k++) {
+			double size = json_number_value(json_object_get(json_array_get(usage, k), "size"));
+			double left = json_number_value(json_object_get(json_array_get(usage, k), "free"));
+
+			json_object_update_new(json_object_get(pools, uuid),
+					       json_pack("{s:f, s:f}", names[k][0], size - left, names[k][1], size));
+		}
+	}
+	json_decref(list);
+	json_decref(request);
+}
+
 static int
 take_sample(struct console *con, json_int_t now_ms, char error[CON_ERROR_BYTES])
 {
@@ -162,6 +187,7 @@ take_sample(struct console *con, json_int_t now_ms, char error[CON_ERROR_BYTES])
 		host_nr += json_object_get(host, "text") != NULL;
 	}
 	json_decref(hosts);
+	add_space(con, pools);
 	pthread_mutex_lock(&all->lock);
 	ring_add(&all->recent, now_ms, pools, host_nr);
 	if (ring_is_due(&all->day, now_ms, DAY_SPACE_MS))

@@ -6,23 +6,28 @@
 #include "container/cont_internal.h"
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
+#include "vos/vos_usage.h"
 
+struct tgt_cont {
+	uuid_t   uuid;
+	uint64_t bytes;
+};
 /** Containers of one target. */
 struct tgt_conts {
-	uuid_t  *v;
+	struct tgt_cont *v;
 	uint32_t nr, room;
 };
 
 struct each {
 	uuid_t            pool, cont;
 	struct tgt_conts *lists; /**< by target */
+	bool              wants_sizes;
 };
 
 static int
-add_cont(const uuid_t uuid, void *arg)
+append_cont(struct tgt_conts *list, const uuid_t uuid, uint64_t bytes)
 {
-	struct tgt_conts *list = arg;
-	uuid_t           *v;
+	struct tgt_cont *v;
 
 	if (list->nr == list->room) {
 		v = realloc(list->v, (list->room + 64) * sizeof(*v));
@@ -31,8 +36,26 @@ add_cont(const uuid_t uuid, void *arg)
 		list->v = v;
 		list->room += 64;
 	}
-	uuid_copy(list->v[list->nr++], uuid);
+	uuid_copy(list->v[list->nr].uuid, uuid);
+	list->v[list->nr++].bytes = bytes;
 	return 0;
+}
+
+static int
+add_cont(const uuid_t uuid, void *list)
+{
+	return append_cont(list, uuid, 0);
+}
+
+static int
+add_sizes(struct ds_pool_child *child, struct tgt_conts *list)
+{
+	bool serves = child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_SERVES;
+	int  rc = 0;
+
+	for (uint32_t i = 0; i < list->nr && serves && rc == 0; i++)
+		rc = vos_cont_used_bytes(child->spc_vos, list->v[i].uuid, &list->v[i].bytes);
+	return rc;
 }
 
 MAY_YIELD static int
@@ -45,6 +68,8 @@ list_on(void *arg, uint32_t idx)
 	if (child == NULL)
 		return 0;
 	rc = vos_cont_list(child->spc_vos, add_cont, &each->lists[idx]);
+	if (rc == 0 && each->wants_sizes)
+		rc = add_sizes(child, &each->lists[idx]);
 	ds_pool_child_put(child);
 	return rc;
 }
@@ -82,7 +107,7 @@ on_targets(struct engine *eng, struct each *each, int (*fn)(void *arg, uint32_t 
 static int
 compare(const void *a, const void *b)
 {
-	return uuid_compare(*(const uuid_t *)a, *(const uuid_t *)b);
+	return uuid_compare(((const struct tgt_cont *)a)->uuid, ((const struct tgt_cont *)b)->uuid);
 }
 
 /** Each container once, into the first list. */
@@ -95,13 +120,15 @@ merge(struct tgt_conts *lists, uint32_t tgt_nr)
 
 	for (i = 1; i < tgt_nr; i++)
 		for (k = 0; k < lists[i].nr && rc == 0; k++)
-			rc = add_cont(lists[i].v[k], all);
+			rc = append_cont(all, lists[i].v[k].uuid, lists[i].v[k].bytes);
 	if (rc != 0 || all->nr == 0)
 		return rc;
-	qsort(all->v, all->nr, sizeof(uuid_t), compare);
+	qsort(all->v, all->nr, sizeof(*all->v), compare);
 	for (i = 0; i < all->nr; i++)
-		if (i == 0 || uuid_compare(all->v[i], all->v[nr - 1]) != 0)
-			memmove(all->v[nr++], all->v[i], sizeof(uuid_t));
+		if (i == 0 || compare(&all->v[i], &all->v[nr - 1]) != 0)
+			all->v[nr++] = all->v[i];
+		else
+			all->v[nr - 1].bytes += all->v[i].bytes;
 	all->nr = nr;
 	return 0;
 }
@@ -112,19 +139,23 @@ reply(struct dss_drpc_call *call, const struct tgt_conts *all)
 	Mgmt__ContTargetsResp resp = MGMT__CONT_TARGETS_RESP__INIT;
 	char(*text)[DAOS_UUID_STR_SIZE] = calloc(all->nr + 1, sizeof(*text));
 	char **ptrs = calloc(all->nr + 1, sizeof(*ptrs));
-	int    rc = text == NULL || ptrs == NULL ? -DER_NOMEM : 0;
+	uint64_t *bytes = calloc(all->nr + 1, sizeof(*bytes));
+	int       rc = text == NULL || ptrs == NULL || bytes == NULL ? -DER_NOMEM : 0;
 
 	for (uint32_t i = 0; i < all->nr && rc == 0; i++) {
-		uuid_unparse_lower(all->v[i], text[i]);
+		uuid_unparse_lower(all->v[i].uuid, text[i]);
+		bytes[i] = all->v[i].bytes;
 		ptrs[i] = text[i];
 	}
 	if (rc == 0) {
 		resp.conts = ptrs;
-		resp.n_conts = all->nr;
+		resp.bytes = bytes;
+		resp.n_conts = resp.n_bytes = all->nr;
 		ds_mgmt_drpc_reply(call, &resp);
 	}
 	free(text);
 	free(ptrs);
+	free(bytes);
 	return rc;
 }
 
@@ -141,6 +172,7 @@ drpc_list(struct engine *eng, struct dss_drpc_call *call)
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
+	each.wants_sizes = req->sizes;
 	each.lists = calloc(tgt_nr, sizeof(*each.lists));
 	if (each.lists == NULL)
 		rc = -DER_NOMEM;

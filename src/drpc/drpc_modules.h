@@ -56,7 +56,7 @@ enum drpc_module {
 	X(MGMT_POOL_SCRUB, 293, Mgmt__PoolScrubReq, Mgmt__PoolScrubResp)                           \
 	X(MGMT_PROBE, 260, Mgmt__ProbeReq, Mgmt__ProbeResp)                                        \
 	X(MGMT_POOL_SVC_STATE, 270, Mgmt__PoolSvcStateReq, Mgmt__PoolSvcStateResp)                 \
-	X(MGMT_SHARD_HEALTH, 275, Mgmt__ShardHealthReq, Mgmt__ShardHealthResp)                     \
+	X(MGMT_SHARD_HEALTH, 275, Mgmt__Empty, Mgmt__ShardHealthResp)                              \
 	X(SRV_NOTIFY_READY, 301, Mgmt__NotifyReadyReq, Mgmt__DaosResp)                             \
 	X(SRV_GET_POOL_SVC, 303, Mgmt__GetPoolSvcReq, Mgmt__GetPoolSvcResp)                        \
 	X(SRV_CLUSTER_EVENT, 304, Mgmt__ClusterEventReq, Mgmt__DaosResp)                           \

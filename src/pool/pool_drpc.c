@@ -349,6 +349,7 @@ health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct 
 	resp->reduced = out->too_wide != 0;
 	resp->svc_bytes = out->svc_bytes;
 	resp->svc_bytes_max = out->svc_bytes_max;
+	resp->redun_shortfall = out->redun_shortfall;
 	/* A target that does not answer may have lost all, and the map does not say so yet. */
 	resp->degraded = pool_map_is_degraded(map) || out->svc_lacks > 0 || out->status.verdict != POOL_DATA_SERVED ||
 			 (out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));

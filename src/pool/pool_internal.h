@@ -156,6 +156,9 @@ MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;
 const char *pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt);
 /* pool_tgt_health.c */
 extern const struct ds_mgmt_drpc_method pool_health_methods[];
+MAY_YIELD void pool_tgt_probe_handler(crt_rpc_t *rpc);
+/** dss_module.sm_req_attr: a probe waits in the queue of its pool, as a write does. */
+void pool_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr);
 /* pool_svc_losses.c */
 /** Records that the groups which are lost under @map continue from now on. */
 MAY_YIELD int pool_losses_add(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;

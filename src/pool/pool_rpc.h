@@ -42,7 +42,8 @@
 	SVC(SVC_RESIGN, resign, pool_svc_resign)                                                   \
 	ENG(TGT_IDS, tgt_ids, pool_tgt_old_ids)                                                    \
 	ENG(SVC_STATE, svc_state, pool_svc_state)                                                  \
-	SVC(WITNESS, witness, pool_witness)
+	SVC(WITNESS, witness, pool_witness) \
+	ENG(TGT_PROBE, tgt_probe, pool_tgt_probe)
 
 enum pool_rpc {
 #define POOL_RPC_ID(id, fn, msg) POOL_##id,
@@ -128,14 +129,16 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 /** @bits: DPI_SPACE asks the targets. @props: those of @prop_types, or all. copied_*: since data was copied last to restore redundancy,
  *  of @todo_objs; then @left_s, @next, @svc_lacks and @outlook as struct pool_outlook has them. @too_wide: with DPI_SPACE or
  *  POOL_QUERY_HEALTH, a class of erasure code that objects have, and too few nodes are left for. @svc_bytes: what the
- *  service's database holds, and @svc_bytes_max: what users can fill of it. */
+ *  service's database holds, and @svc_bytes_max: what users can fill of it. @redun_shortfall: with POOL_QUERY_HEALTH, how far
+ *  the lowest rd_fac of a container is below the pool's. */
 #define POOL_QUERY_HEALTH (1ull << 63)
 #define POOL_QUERY_EXTRAS (1ull << 62) /**< of the control plane: all @props, and the prop_extras() that are not 0 */
 #define POOL_QUERY_IN(F)                                                                           \
 	POOL_IN_HEAD(F) F(uint64_t, bits) F(uint32_t, map_version) F(bool, prop_all) F(u32s, prop_types)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
 	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide) \
-	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max) F(iov, losses)
+	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max) F(iov, losses) \
+	F(uint32_t, redun_shortfall)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */
@@ -214,6 +217,16 @@ CRT_RPC_DECLARE(pool_tgt_destroy, POOL_TGT_DESTROY_IN, POOL_TGT_DESTROY_OUT)
 #define POOL_TGT_QUERY_IN(F)  F(uuid, pool) F(bool, asks_widest) F(uint64_t, verify_since)
 #define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub) F(uint32_t, widest) F(uint32_t, verified)
 CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
+
+/**
+ * The test of `dmg status`, which a client with a ticket for POOL_PROBE_USER sends to each context of an engine. Context 0 checks
+ * @cred and looks the pool up, as for a connect. A target writes to its shard and reads from it, and returns @data.
+ * Errors: NO_PERM | NONEXIST the pool is not open there | AGAIN it has no map | those of vos_pool_probe() and of the credential
+ */
+#define POOL_PROBE_USER       "daos_server" /**< It lacks the @ of a principal, so no agent gives a user this ticket. */
+#define POOL_TGT_PROBE_IN(F)  F(uuid, pool) F(iov, cred) F(iov, data)
+#define POOL_TGT_PROBE_OUT(F) F(int32_t, rc) F(iov, data)
+CRT_RPC_DECLARE(pool_tgt_probe, POOL_TGT_PROBE_IN, POOL_TGT_PROBE_OUT)
 
 /** What targets have to know, when it changes. @props: encoded. */
 #define POOL_TGT_UPDATE_IN(F)  F(uuid, pool) F(iov, map) F(ranks, svc_ranks) F(iov, props)

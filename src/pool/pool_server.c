@@ -345,4 +345,5 @@ const struct dss_module dss_module_pool = {
 	.sm_cleanup = pool_cleanup,
 	.sm_proto = &pool_proto,
 	.sm_key = &pool_module_key,
+	.sm_req_attr = pool_req_attr,
 };

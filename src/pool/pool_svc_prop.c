@@ -189,6 +189,16 @@ query_width(struct pool_svc *svc, struct pool_query_out *out)
 	return 0;
 }
 
+MAY_YIELD static int
+query_shortfall(struct pool_svc *svc, struct pool_query_out *out)
+{
+	struct pool_factors factors;
+	int                 rc = pool_factors_read(svc, &factors);
+
+	out->redun_shortfall = factors.pool - MIN_OF(factors.lowest, factors.pool);
+	return rc;
+}
+
 MAY_YIELD int
 pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -204,6 +214,8 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = query_outlook(svc, rpc);
 	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)))
 		rc = query_width(svc, out);
+	if (rc == 0 && (in->bits & POOL_QUERY_HEALTH))
+		rc = query_shortfall(svc, out);
 	if (rc != 0)
 		return rc;
 	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);

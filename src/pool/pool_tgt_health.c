@@ -1,96 +1,142 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Tells `dmg status` which shards of this engine are damaged, or fail a trial write and read. */
+/** Tells `dmg status` which shards of this engine are damaged, and answers its probes. */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
+#include "base/rank_list.h"
 #include "drpc/drpc_modules.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_server.h"
 #include "pool/pool_internal.h"
 #include "vos/vos_probe.h"
 
-/** One pool. It holds no reference, so a trial that hangs does not keep the other pools from being destroyed. */
-struct trial {
-	struct engine   *eng;
-	uuid_t           uuid;
-	char             uuid_text[UUID_STR_LEN];
-	Mgmt__ShardFault fault;
-};
+/* ---- probes ---- */
 
-/** A faulty disk is reported as such. */
 MAY_YIELD static int
-probe_on_target(void *arg, uint32_t tgt)
+probe_connect(const struct pool_tgt_probe_in *in)
 {
-	const struct trial   *trial = arg;
-	struct ds_pool_child *child = ds_pool_child_lookup(trial->uuid);
+	struct sec_ident *ident;
+	d_rank_list_t    *svc_ranks;
+	int               rc = ds_mgmt_check_cred(dss_engine(), in->cred.iov_buf, in->cred.iov_len, &ident);
+
+	if (rc != 0)
+		return rc;
+	free(ident);
+	rc = ds_mgmt_pool_svc(dss_engine(), in->pool.b, &svc_ranks);
+	if (rc == 0)
+		d_rank_list_free(svc_ranks);
+	return rc;
+}
+
+/** Clients send nothing to a target that is out of service. A faulty disk is reported as such. */
+MAY_YIELD static int
+probe_shard(struct ds_pool *pool, uint32_t tgt)
+{
+	struct ds_pool_child *child;
 	int                   rc;
 
-	if (child == NULL)
+	if (pool->sp_map_version == 0)
+		return -DER_AGAIN;
+	if (tgt >= pool->sp_tgt_nr || !(pool->sp_tgt_status[tgt] & PO_ST_SERVES) ||
+	    dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, tgt))
 		return 0;
-	rc = dss_tgt_is_faulty(trial->eng, trial->uuid, tgt) ? 0 : vos_pool_probe(child->spc_vos);
+	child = ds_pool_child_lookup(pool->sp_uuid);
+	if (child == NULL)
+		return -DER_NONEXIST;
+	rc = vos_pool_probe(child->spc_vos);
 	ds_pool_child_put(child);
 	return rc;
 }
 
+MAY_YIELD static int
+probe_target(const struct pool_tgt_probe_in *in)
+{
+	struct ds_pool *pool = ds_pool_lookup(dss_engine(), in->pool.b);
+	int             rc;
+
+	if (pool == NULL)
+		return -DER_NONEXIST;
+	rc = probe_shard(pool, (uint32_t)dss_self()->dx_tgt_id);
+	ds_pool_put(pool);
+	return rc;
+}
+
+MAY_YIELD void
+pool_tgt_probe_handler(crt_rpc_t *rpc)
+{
+	const struct pool_tgt_probe_in *in = rpc->cr_input;
+	struct pool_tgt_probe_out      *out = rpc->cr_output;
+
+	if (!crt_req_may_be_of(rpc, POOL_PROBE_USER))
+		out->rc = -DER_NO_PERM;
+	else if (dss_self()->dx_id == DSS_TAG_SYS)
+		out->rc = probe_connect(in);
+	else
+		out->rc = dss_self()->dx_tgt_id >= 0 ? probe_target(in) : -DER_BAD_TARGET;
+	if (out->rc == 0)
+		out->data = in->data;
+	crt_reply_send(rpc);
+}
+
+void
+pool_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr)
+{
+	if (rpc->cr_opc != POOL_OPC(POOL_TGT_PROBE) || dss_self()->dx_tgt_id < 0)
+		return;
+	uuid_copy(attr->pool, ((const struct pool_tgt_probe_in *)rpc->cr_input)->pool.b);
+	attr->kind = DSS_REQ_UPDATE;
+}
+
+/* ---- damage ---- */
+
+struct finding {
+	char             uuid_text[UUID_STR_LEN];
+	Mgmt__ShardFault fault;
+};
+
 /** Returns a new array with an element for each pool, or NULL. */
-static struct trial *
-list_trials(struct engine *eng, size_t *ret_nr)
+static struct finding *
+list_findings(struct engine *eng, size_t *ret_nr)
 {
 	struct pool_module *pm = pool_module_of(eng);
 	struct pool_entry  *entry;
-	struct trial       *trials, *trial;
+	struct finding     *findings, *finding;
 
 	D_ASSERT_SYS_XS();
 	*ret_nr = 0;
 	d_list_for_each(entry, &pm->pools, link)
 		++*ret_nr;
-	trial = trials = calloc(*ret_nr + 1, sizeof(*trials));
-	if (trials == NULL)
+	finding = findings = calloc(*ret_nr + 1, sizeof(*findings));
+	if (findings == NULL)
 		return NULL;
 	d_list_for_each(entry, &pm->pools, link) {
-		*trial = (struct trial){.eng = eng, .fault = MGMT__SHARD_FAULT__INIT};
-		uuid_copy(trial->uuid, entry->pub.sp_uuid);
-		uuid_unparse_lower(trial->uuid, trial->uuid_text);
-		trial->fault.uuid = trial->uuid_text;
-		trial->fault.damage = (char *)pool_damage_text(entry, &trial->fault.target);
-		trial++;
+		*finding = (struct finding){.fault = MGMT__SHARD_FAULT__INIT};
+		uuid_unparse_lower(entry->pub.sp_uuid, finding->uuid_text);
+		finding->fault.uuid = finding->uuid_text;
+		finding->fault.damage = (char *)pool_damage_text(entry, &finding->fault.target);
+		finding++;
 	}
-	return trials;
-}
-
-MAY_YIELD static void
-reply_health(struct engine *eng, bool probes, struct dss_drpc_call *call)
-{
-	Mgmt__ShardHealthResp resp = MGMT__SHARD_HEALTH_RESP__INIT;
-	size_t                nr;
-	struct trial         *trials = list_trials(eng, &nr);
-
-	resp.faults = calloc(nr + 1, sizeof(Mgmt__ShardFault *));
-	if (trials == NULL || resp.faults == NULL)
-		resp.status = -DER_NOMEM;
-	for (size_t i = 0; i < nr && resp.status == 0; i++) {
-		Mgmt__ShardFault *fault = &trials[i].fault;
-
-		if (probes && fault->damage[0] == '\0')
-			fault->status = dss_tgt_collective(eng, probe_on_target, &trials[i]);
-		if (fault->status != 0 || fault->damage[0] != '\0')
-			resp.faults[resp.n_faults++] = fault;
-	}
-	ds_mgmt_drpc_reply(call, &resp);
-	free(resp.faults);
-	free(trials);
+	return findings;
 }
 
 MAY_YIELD static void
 drpc_health(struct engine *eng, struct dss_drpc_call *call)
 {
-	Mgmt__ShardHealthReq *req = mgmt__shard_health_req__unpack(NULL, call->body_bytes, call->body);
+	Mgmt__ShardHealthResp resp = MGMT__SHARD_HEALTH_RESP__INIT;
+	size_t                nr;
+	struct finding       *findings = list_findings(eng, &nr);
 
-	if (req == NULL) {
-		ds_mgmt_drpc_malformed(call);
-		return;
+	resp.faults = calloc(nr + 1, sizeof(Mgmt__ShardFault *));
+	if (findings == NULL || resp.faults == NULL)
+		resp.status = -DER_NOMEM;
+	for (size_t i = 0; i < nr && resp.status == 0; i++) {
+		Mgmt__ShardFault *fault = &findings[i].fault;
+
+		if (fault->damage[0] != '\0')
+			resp.faults[resp.n_faults++] = fault;
 	}
-	reply_health(eng, req->probe, call);
-	mgmt__shard_health_req__free_unpacked(req, NULL);
+	ds_mgmt_drpc_reply(call, &resp);
+	free(resp.faults);
+	free(findings);
 }
 
 const struct ds_mgmt_drpc_method pool_health_methods[] = {{DRPC_METHOD_MGMT_SHARD_HEALTH, drpc_health}, {0, NULL}};

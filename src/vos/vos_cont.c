@@ -10,6 +10,7 @@
 #include "platform/platform.h"
 #include "vos/vos_change_index.h"
 #include "vos/vos_dtx_index.h"
+#include "vos/vos_usage.h"
 
 void
 vos_cont_check_dram(const struct vos_cont *cont)
@@ -361,6 +362,15 @@ vos_cont_list(struct vos_pool *pool, int (*cb)(const uuid_t uuid, void *arg), vo
 	     ent = vos_btree_next(&tree, &cur))
 		rc = cb(ent->uuid, arg);
 	return vos_sighted(pool, rc);
+}
+
+int
+vos_cont_used_bytes(struct vos_pool *pool, const uuid_t uuid, uint64_t *ret_bytes)
+{
+	const struct vos_cont_df *df = cont_find(pool, uuid);
+
+	*ret_bytes = df != NULL ? df->used_bytes : 0;
+	return vos_sighted(pool, df != NULL ? 0 : -DER_NONEXIST);
 }
 
 void

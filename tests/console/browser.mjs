@@ -448,9 +448,21 @@ async function showVerdictAlone() {
 	await page.getByText('Waiting for a response').first().waitFor();
 }
 
+async function compareSpace() {
+	const figure = page.getByRole('figure').filter({hasText: 'Raw space'}).locator('strong').filter({hasText: 'MB'});
+	await figure.waitFor();
+	const [chart, row] = await figure.evaluate(e => [e.textContent, document.querySelector('tbody').innerText]);
+	assert.ok(row.includes(`${chart} of`), `${chart}, but ${row}`);
+	await accessible();
+	await page.getByRole('link', {name: 'tank', exact: true}).click();
+	await page.getByRole('row').filter({hasText: 'home'}).getByRole('cell', {name: /^2\d(\.\d)? MB$/}).waitFor();
+	await accessible();
+}
+
 const SCRIPTS = {
 	pictures: [takePictures],
 	reshape: [reshapePool],
+	space: [compareSpace],
 	use: [showCertificate, makePool, makeContainer, giveAccess, useFiles, watchChart, watchRebuild, lookAround, changePool],
 	operate: [openForeignContainer, pageThroughFolder, cancelUpload, useSnapshotsAndQuotas, showDay, manageHosts, filterEvents,
 		showVerdictAlone],

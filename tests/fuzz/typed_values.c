@@ -35,6 +35,10 @@ read_lists(const char *text)
 	for (struct text_list l = {text}; text_list_next(&l);)
 		if (l.item[0] == ' ' || memchr(l.item, ',', l.len) != NULL)
 			abort();
+	for (unsigned dialect = TEXT_KEEPS_SPACES; dialect <= TEXT_HOSTS; dialect <<= 1)
+		for (struct text_list l = {text, .dialect = dialect}; text_list_next(&l);)
+			if (memchr(l.item, '\0', l.len) != NULL)
+				abort();
 	if (text_parse_ranges(text, 100, &numbers, &nr) != 0)
 		return;
 	for (uint32_t i = 1; i < nr; i++)

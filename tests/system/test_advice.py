@@ -111,7 +111,7 @@ def mistake(command):
 # A pool with rd_fac:1 promises nothing after two of these, so a pair has at most one.
 LOSSES = {'lost host': lose_host, 'faulty disk': mark_disk_faulty}
 MISHAPS = {'power cut': Site.power_off} | {command: mistake(command) for command in (
-    'system stop --ranks {rank}', 'system stop --ranks {rank} --force', 'system stop', 'system exclude --ranks {rank}',
+    'system stop --ranks {rank}', 'system stop --ranks {rank} --force', 'system stop', 'system exclude --ranks {rank} --force',
     'system drain --ranks {rank}', 'system remove --ranks {rank}', 'pool exclude tank --ranks {rank}', 'pool rebuild stop tank')}
 
 

@@ -139,6 +139,31 @@ def test_operating_in_a_browser():
 
 
 @needs_browser
+def test_space_counts_only_targets_in_service():
+    def sizes():
+        return {cont['label']: cont['bytes'] for cont in ann.ask('GET', '/api/conts?pool=tank')[1]['containers']}
+
+    def chart_agrees():
+        [pool] = ann.ask('GET', '/api/pools')[1]['pools']
+        sample = ann.ask('GET', '/api/metrics')[1]['samples'][-1]['pools'][pool['uuid']]
+        return sample.get('data_used') == pool['usage'][1]['size'] - pool['usage'][1]['free']
+    with ConsoleCluster(engines=2, targets=2, secure=True).up() as c:
+        ann = Visitor(c)
+        ann.login(user='ann', password=PASSWORD)
+        c.pool('tank', '400MB', '--properties=rd_fac:1')
+        c.dmg('pool', 'update-acl', 'tank', '-e', 'A::ann@:r', check=True)
+        c.cont('tank', 'empty')
+        c.cont()
+        with open(c.mount() / 'file', 'wb', buffering=0) as f:
+            f.write(os.urandom(20 << 20))
+            os.fsync(f.fileno())
+        assert sizes()['empty'] < 1 << 20 and 40 << 20 <= sizes()['home'] < 44 << 20, sizes()
+        c.dmg('pool', 'exclude', 'tank', '--ranks=1', check=True)
+        wait_until('the chart agrees with the table', chart_agrees)
+        browse(c, 'space')
+
+
+@needs_browser
 def test_growing_and_shrinking_in_a_browser():
     with ConsoleCluster(engines=2, targets=1, secure=True).up() as c:
         c.pool('small', '100MB', '--ranks=0', '--user=ann')

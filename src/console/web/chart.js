@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
-// Live charts of throughput, latency and space, from the engines' counters.
+// Live charts of throughput and latency, from the engines' counters, and of space.
 import {el, svg, bytes, choice, duration} from './dom.js';
 import {get, promptly} from './api.js';
 
@@ -36,8 +36,14 @@ function rate(name, pool) {
 		({t: s.t, y: Math.max(0, (sum(s, name, pool) - sum(before, name, pool)) / (s.t - before.t) * 1000)}));
 }
 
-/** Engines that have not opened their pools yet report no space, which does not mean that none is used. */
-const used = pool => samples.map(s => ({t: s.t, y: sum(s, 'data_used', pool) + sum(s, 'meta_used', pool)})).filter(p => p.y > 0);
+/** A pool that has not answered reports no space, which does not mean that none is used. */
+const knowsSpace = (sample, pool) => (pool ? [sample.pools[pool]] : Object.values(sample.pools)).every(p => p?.data_used != null);
+
+/** The line ends at @now, the figure of the page's table, which is younger than the last sample. */
+const used = (pool, now) => [
+	...samples.filter(s => knowsSpace(s, pool)).map(s => ({t: s.t, y: sum(s, 'data_used', pool) + sum(s, 'meta_used', pool)}))
+		.filter(p => p.y > 0),
+	...now > 0 && samples.length > 0 ? [{t: samples.at(-1).t, y: now}] : []];
 
 /** How often each bucket of a histogram was hit up to a sample. */
 function buckets(sample, name, pool) {
@@ -66,7 +72,7 @@ function ceiling(y) {
 	return [1, 2, 5, 10].map(n => n * power).find(n => n >= y) ?? y;
 }
 
-/** @lines: [{name, points, lags}]. A line that lags behind a figure elsewhere on the page shows no figure of its own. */
+/** @lines: [{name, points}] */
 function chart(title, lines, format, floor) {
 	const end = samples.at(-1)?.t ?? 0, top = ceiling(Math.max(floor, ...lines.flatMap(l => l.points.map(p => p.y))));
 	const begin = Math.min(end - 60000, samples[0]?.t ?? end);
@@ -75,7 +81,7 @@ function chart(title, lines, format, floor) {
 	const last = l => end - l.points.at(-1)?.t <= RANGES[range].gapMs ? format(l.points.at(-1).y) : '–';
 	return el('figure', {class: 'chart'},
 		el('figcaption', {}, el('h2', {}, title), lines.map((l, i) =>
-			el('span', {class: `key line-${i}`}, `${l.name} `, !l.lags && el('strong', {}, last(l))))),
+			el('span', {class: `key line-${i}`}, `${l.name} `, el('strong', {}, last(l))))),
 		el('div', {class: 'plot'}, el('span', {class: 'top'}, format(top)),
 			svg('svg', {viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true'},
 				lines.map((l, i) => svg('path', {class: `line-${i}`, d: l.points.map(segment).join('')}))),
@@ -83,8 +89,8 @@ function chart(title, lines, format, floor) {
 				el('span', {class: 'now'}, end > 0 && new Date(end).toLocaleTimeString())));
 }
 
-/** @pool: a UUID; none: all together. */
-export function charts(again, pool) {
+/** @usedNow: raw bytes. @pool: a UUID; none: all together. */
+export function charts(again, usedNow, pool) {
 	const choose = value => {
 		range = value;
 		forgetSamples();
@@ -97,5 +103,5 @@ export function charts(again, pool) {
 		chart('Throughput', [{name: 'read', points: rate('read', pool)}, {name: 'written', points: rate('written', pool)}], speed, 1e6),
 		chart('Latency, 99th percentile', [{name: 'read', points: quantile('read_latency', pool, 0.99)},
 			{name: 'write', points: quantile('write_latency', pool, 0.99)}], duration, 1e-3),
-		chart('Raw space', [{name: 'used on all running engines', points: used(pool), lags: true}], bytes, 1e6));
+		chart('Raw space', [{name: 'used', points: used(pool, usedNow)}], bytes, 1e6));
 }

@@ -90,7 +90,7 @@ export async function overview({session: {admin}, again}) {
 	return el('div', {}, el('h1', {}, 'Overview'),
 		el('div', {class: 'stack'}, admin && verdict(status), report && summary(report), notes(todo),
 			pools.map(rebuilding)),
-		charts(again),
+		charts(again, pools.reduce((n, p) => n + space(p).used, 0)),
 		el('section', {}, el('div', {class: 'title'}, el('h2', {}, 'Pools'),
 			admin && el('button', {type: 'button', onclick: () => createPool(again)}, 'New pool')),
 		list.error ? el('p', {class: 'problem'}, sentence(list.error)) : poolTable(pools, admin, report)));

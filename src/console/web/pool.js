@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // A pool: its space, load and containers; for administrators its properties, access list and S3 users.
-import {el, action, link, notes, say, table, usage} from './dom.js';
+import {el, action, bytes, link, notes, say, table, usage} from './dom.js';
 import {call, get, post, recent, remove} from './api.js';
 import {charts, collect} from './chart.js';
 import {ask, tell} from './dialog.js';
 import {accessList, properties} from './access.js';
 import {poolHosts, redundancy} from './layout.js';
-import {health, rebuilding} from './overview.js';
+import {health, rebuilding, space} from './overview.js';
 
 const TIERS = {SCM: 'Metadata', NVME: 'Data'};
 const LEVELS = [['r', 'use containers'], ['rw', 'create and destroy any container'], ['', 'nothing']];
@@ -59,8 +59,9 @@ async function containers(pool, session, again) {
 		return noEntry(e, pool, session, again);
 	}
 	list.sort((a, b) => a.label.localeCompare(b.label));
-	return list.length === 0 ? el('p', {}, 'There is no container yet.') : table('Containers', ['Container', 'UUID'],
-		list.map(c => [el('a', {href: link('container', pool.label || pool.uuid, c.label || c.uuid)}, c.label || c.uuid), el('code', {}, c.uuid)]));
+	return list.length === 0 ? el('p', {}, 'There is no container yet.') : table('Containers', ['Container', 'Raw space used', 'UUID'],
+		list.map(c => [el('a', {href: link('container', pool.label || pool.uuid, c.label || c.uuid)}, c.label || c.uuid),
+			c.bytes == null ? '–' : bytes(c.bytes), el('code', {}, c.uuid)]));
 }
 
 // ---- S3 ----
@@ -134,7 +135,7 @@ export async function pool({session, rest: [name], again}) {
 	redundancy(found), notes(found.notes ?? []), rebuilding(found),
 	(found.usage ?? []).map(t => el('div', {class: 'tier'}, el('span', {}, TIERS[t.tier_name] ?? t.tier_name),
 		usage(TIERS[t.tier_name] ?? t.tier_name, t.size - t.free, t.size))),
-	charts(again, found.uuid),
+	charts(again, space(found).used, found.uuid),
 	el('section', {}, el('div', {class: 'title'}, el('h2', {}, 'Containers'),
 		el('button', {type: 'button', onclick: () => createContainer(found, again)}, 'New container')),
 	await containers(found, session, again)),

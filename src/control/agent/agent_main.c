@@ -100,7 +100,7 @@ struct agent {
 	struct drpc_listener *listener;
 	json_t              *attach;     /**< the last answer, as to the provider of this agent */
 	uint64_t             attach_ns;  /**< when it came */
-	uint64_t              silent_ns;  /**< no server answered: until then none is asked again */
+	_Atomic uint64_t      silent_ns;  /**< no server answered: until then, or until one does, no client waits for them */
 	struct agent_watch   *watch;      /**< NULL: handles of dead processes stay open */
 	struct ctl_http      *watch_http; /**< its thread's */
 	struct agent_follow  *follow;
@@ -161,7 +161,8 @@ ask_servers(const struct agent_config *cfg, struct ctl_http *http, const char *m
 static void
 refresh_hosts(void *arg)
 {
-	const struct agent_config *cfg = arg;
+	struct agent              *ag = arg;
+	const struct agent_config *cfg = ag->cfg;
 	struct ctl_http           *http;
 	json_t                    *resp;
 	char                       errors[1024];
@@ -169,8 +170,10 @@ refresh_hosts(void *arg)
 	if (ctl_http_open(&cfg->transport_config, 20, &http, errors, sizeof(errors)) != 0)
 		return;
 	ctl_http_set_system(http, cfg->name);
-	if (ask_servers(cfg, http, "system/get-replicas", NULL, &resp, errors, sizeof(errors)) == 0)
+	if (ask_servers(cfg, http, "system/get-replicas", NULL, &resp, errors, sizeof(errors)) == 0) {
+		ag->silent_ns = 0;
 		json_decref(resp);
+	}
 	ctl_http_close(http);
 }
 
@@ -185,6 +188,8 @@ attach_info(struct agent *ag, bool with_grant, char *errors, size_t errors_bytes
 	json_t  *req, *resp, *selected;
 	int      rc;
 
+	if (now < ag->silent_ns) /* the client may need the address of a rank that has returned since */
+		agent_follow_soon(ag->follow);
 	if (!ag->cfg->disable_caching && json_array_size(json_object_get(ag->attach, "rank_uris")) > 0 &&
 	    (now - ag->attach_ns < CACHE_NS || now < ag->silent_ns))
 		return 0;
@@ -634,7 +639,7 @@ serve(struct cli *cli, struct agent *ag)
 		rc = listen_at(ag, errors, sizeof(errors));
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "%s", errors);
-	if (agent_follow_start(refresh_hosts, ag->cfg, &ag->follow) != 0)
+	if (agent_follow_start(refresh_hosts, ag, &ag->follow) != 0)
 		say("a thread cannot be started: this agent learns of a moved system database only when a client connects");
 	drpc_listener_watch(ag->listener, on_session_end, SESSION_NR_MAX);
 	if (watch_fd >= 0 && inotify_add_watch(watch_fd, ag->cfg->runtime_dir, IN_DELETE | IN_MOVED_FROM) < 0)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text_parse.h"
 #include "control/common/ctl_addr.h"
 
 #define DIGITS_MAX 9
@@ -33,14 +34,16 @@ append_host(struct expansion *e, const char *host)
 	return 0;
 }
 
-/** Reads a number and moves *@at past it. Returns the count of its digits, or 0 if there is no number. */
+/** Reads a number and moves *@at past it and its spaces. Returns the count of its digits, or 0 if there is no number. */
 static int
 read_number(const char **at, unsigned long *ret_number)
 {
-	size_t digits = strspn(*at, "0123456789");
+	size_t digits;
 
+	*at += strspn(*at, " ");
+	digits = strspn(*at, "0123456789");
 	*ret_number = strtoul(*at, NULL, 10);
-	*at += digits;
+	*at += digits + strspn(*at + digits, " ");
 	return digits <= DIGITS_MAX ? (int)digits : 0;
 }
 
@@ -84,34 +87,19 @@ expand_pattern(struct expansion *e, const char *pattern)
 	return rc;
 }
 
-/** The length of the first host of @text. A comma in brackets belongs to a range. */
-static size_t
-pattern_length(const char *text)
-{
-	bool   in_brackets = false;
-	size_t len = 0;
-
-	for (; text[len] != '\0' && (in_brackets || strchr(", ", text[len]) == NULL); len++)
-		in_brackets = text[len] == '[' || (in_brackets && text[len] != ']');
-	return len;
-}
-
 static int
 expand_list(struct expansion *e, const char *text)
 {
 	char pattern[CTL_ADDR_TEXT];
 	int  rc = 0;
 
-	for (text += strspn(text, ", "); *text != '\0' && rc == 0; text += strspn(text, ", ")) {
-		size_t len = pattern_length(text);
-
-		if (len >= sizeof(pattern)) {
-			snprintf(e->why, e->why_bytes, "'%.40s...' is too long for a host name", text);
+	for (struct text_list l = {text, .dialect = TEXT_HOSTS}; rc == 0 && text_list_next(&l);) {
+		if (l.len >= sizeof(pattern)) {
+			snprintf(e->why, e->why_bytes, "'%.40s...' is too long for a host name", l.item);
 			return -DER_INVAL;
 		}
-		snprintf(pattern, sizeof(pattern), "%.*s", (int)len, text);
-		rc = expand_pattern(e, pattern);
-		text += len;
+		snprintf(pattern, sizeof(pattern), "%.*s", (int)l.len, l.item);
+		rc = l.len > 0 ? expand_pattern(e, pattern) : 0;
 	}
 	if (rc == 0 && e->host_nr == 0) {
 		snprintf(e->why, e->why_bytes, "no host is given");

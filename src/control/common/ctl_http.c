@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <uuid/uuid.h>
 
 #include "base/key_file.h"
 #include "base/util.h"
@@ -30,6 +31,7 @@
 #define PATIENCE_MS    8000
 #define ELECTING_US    100000 /* between two questions who leads */
 #define BUSY_LEADER_MS 3000   /* a silent leader that replicas still name after this time is busy, not lost */
+#define RESENDS_MAX    8      /* attempts that a change of the leader interrupts, and that renew the patience */
 #define ENDING_MS      2000   /* a call of a program that ends */
 
 static uint64_t ending_ns; /* since when this program ends; 0: it does not */
@@ -52,6 +54,7 @@ struct ctl_http {
 	json_t                     *ms_names;   /* "mgmt_svc_names" likewise */
 	uint64_t                    begun_ns; /* the present call */
 	bool                        answered; /* a server did, so certificates are in order */
+	enum { CALL_UNSENT, CALL_UNANSWERED, CALL_ANSWERED } last_call;
 	char                        curl_error[CURL_ERROR_SIZE];
 	char                        distrust[CTL_WHY_BYTES]; /* why server_check has stopped the present call */
 };
@@ -439,9 +442,11 @@ ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, co
 	struct ctl_addr addr;
 	char           *text;
 	long            http_status = 0;
+	curl_off_t      sent_bytes = 0;
 	CURLcode        code;
 	int             rc = ctl_addr_parse(host, port_default, &addr, errors, errors_bytes);
 
+	http->last_call = CALL_UNSENT;
 	if (rc == 0)
 		rc = set_target(http, &addr, method);
 	if (rc != 0)
@@ -456,6 +461,9 @@ ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, co
 	http->begun_ns = plat_now_ns();
 	code = curl_easy_perform(http->curl);
 	curl_easy_getinfo(http->curl, CURLINFO_RESPONSE_CODE, &http_status);
+	curl_easy_getinfo(http->curl, CURLINFO_SIZE_UPLOAD_T, &sent_bytes);
+	if (code == CURLE_OK || sent_bytes > 0)
+		http->last_call = code == CURLE_OK ? CALL_ANSWERED : CALL_UNANSWERED;
 	http->answered |= code == CURLE_OK;
 	rc = code != CURLE_OK ? transport_error(http, code, host, errors, errors_bytes)
 			      : take_answer(http, &body, http_status, host, ret_response, errors, errors_bytes);
@@ -482,6 +490,11 @@ struct ms_call {
 	uint64_t           busy_ns;    /**< from this time on, a silent leader counts as busy */
 	char               says[1024]; /**< what it said */
 	json_t            *down;       /**< hosts that did not respond to their last call: {"host:port": true} */
+
+	uint32_t lost_office_nr; /**< attempts during which the leader changed */
+	bool     is_uncertain;   /**< an attempt may have taken effect */
+	int      leader_rc;      /**< a leader's last answer that it could not reach an engine, or 0 */
+	char     leader_says[2048];
 };
 
 /** Worth asking another host: this one cannot be reached, does not lead, or ended while it was asked. */
@@ -507,6 +520,24 @@ note_if_down(struct ms_call *c, const char *host, int rc)
 		json_object_del(c->down, text);
 }
 
+/** An error of the method itself says more than the redirections of the other hosts. */
+static void
+note_attempt(struct ms_call *c, const char *host, int rc, const json_t *response)
+{
+	bool is_answer = c->http->last_call == CALL_ANSWERED, is_silence = rc == -DER_UNREACH || rc == -DER_TIMEDOUT;
+
+	note_if_down(c, host, is_answer ? 0 : rc);
+	if (is_answer && is_silence) {
+		c->leader_rc = rc;
+		snprintf(c->leader_says, sizeof(c->leader_says), "%s", c->errors);
+	} else if (json_is_true(json_object_get(response, "interrupted")) ||
+		   (c->http->last_call == CALL_UNANSWERED && is_silence)) {
+		c->leader_rc = 0;
+		c->lost_office_nr += is_answer;
+		c->is_uncertain = true;
+	}
+}
+
 /** The hosts that are down come first, because they are the cause. */
 static void
 explain_no_leader(const struct ms_call *c)
@@ -523,6 +554,24 @@ explain_no_leader(const struct ms_call *c)
 		snprintf(c->errors, c->errors_bytes, "no response from %s; see `dmg status`. %s", hosts, c->says);
 }
 
+/** Returns the error of a call that has run out of hosts or patience. @rc is that of its last attempt. */
+static int
+explain_failure(const struct ms_call *c, int rc)
+{
+	size_t len;
+
+	if (c->leader_rc != 0) {
+		snprintf(c->errors, c->errors_bytes, "%s", c->leader_says);
+		return c->leader_rc;
+	}
+	if (c->electing)
+		explain_no_leader(c);
+	len = strlen(c->errors);
+	if (c->is_uncertain)
+		snprintf(c->errors + len, c->errors_bytes - len, ". The request was interrupted, and may have taken effect");
+	return c->electing ? -DER_NOTLEADER : rc;
+}
+
 /** Ask a host, and @follow who leads as it says. */
 static int
 ms_ask(struct ms_call *c, const char *host, bool follow)
@@ -533,7 +582,7 @@ ms_ask(struct ms_call *c, const char *host, bool follow)
 	if (json_object_get(c->silent, host) != NULL)
 		return -DER_TIMEDOUT;
 	rc = ctl_http_call(c->http, host, c->port_default, c->method, c->request, &response, c->errors, c->errors_bytes);
-	note_if_down(c, host, rc);
+	note_attempt(c, host, rc, response);
 	if (rc == -DER_TIMEDOUT)
 		json_object_set_new(c->silent, host, json_true());
 	if (rc != -DER_NOTLEADER) {
@@ -608,8 +657,11 @@ ms_call_hosts(struct ctl_http *http, const char *const *hosts, uint32_t host_nr,
 	if (host_nr > 1)
 		curl_easy_setopt(http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_ONE_MS);
 	for (uint32_t round = 1;; round++) {
+		uint32_t lost_nr = c.lost_office_nr;
+
 		rc = ms_ask_all(&c);
-		if (round == 1) { /* a leader may have worked on it for long, and then have lost its office */
+		/* A leader may have worked on it for long, and then have lost its office. */
+		if (round == 1 || (c.lost_office_nr > lost_nr && lost_nr < RESENDS_MAX)) {
 			end = plat_now_ns() + http->patience_ms * NSEC_PER_MSEC;
 			c.busy_ns = plat_now_ns() + BUSY_LEADER_MS * NSEC_PER_MSEC;
 		}
@@ -625,10 +677,8 @@ ms_call_hosts(struct ctl_http *http, const char *const *hosts, uint32_t host_nr,
 		rc = ms_ask_all(&c);
 	}
 	json_decref(c.silent);
-	if (c.electing && try_next(&c, rc)) {
-		explain_no_leader(&c);
-		rc = -DER_NOTLEADER;
-	}
+	if (try_next(&c, rc))
+		rc = explain_failure(&c, rc);
 	json_decref(c.down);
 	return rc;
 }
@@ -688,11 +738,25 @@ sync_cached_names(struct ctl_http *http, json_t *configured)
 	json_decref(cached);
 }
 
+/** Returns a copy of @request with an ID, by which the service recognizes a resent request. NULL: no memory. */
+static json_t *
+name_request(const json_t *request)
+{
+	json_t *named = request != NULL ? json_copy((json_t *)request) : json_object();
+	uuid_t  id;
+	char    text[UUID_STR_LEN];
+
+	plat_uuid_generate(id);
+	uuid_unparse_lower(id, text);
+	json_object_set_new(named, "request_id", json_string(text));
+	return named;
+}
+
 int
 ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
 	    const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
 {
-	json_t      *configured = json_array(), *cached;
+	json_t      *configured = json_array(), *named = name_request(request), *cached;
 	const char **all;
 	uint32_t     nr;
 	int          rc = -DER_NOMEM;
@@ -703,16 +767,17 @@ ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, u
 	nr = host_nr + (uint32_t)json_array_size(cached);
 	all = calloc(nr + 1, sizeof(*all));
 	snprintf(errors, errors_bytes, "out of memory");
-	if (all != NULL) {
+	if (all != NULL && named != NULL) {
 		for (uint32_t i = 0; i < nr; i++)
 			all[i] = i < host_nr ? hosts[i] : json_string_value(json_array_get(cached, i - host_nr));
 		sync_cached_names(http, configured);
-		rc = ms_call_anywhere(http, all, nr, port_default, method, request, ret_response, errors, errors_bytes);
+		rc = ms_call_anywhere(http, all, nr, port_default, method, named, ret_response, errors, errors_bytes);
 		sync_cached_names(http, configured);
 	}
 	if (rc == 0 && http->cache_path != NULL && http->ms_hosts != NULL && !json_equal(cached, http->ms_hosts))
 		ctl_ms_cache_write(http->cache_path, configured, http->ms_hosts);
 	free(all);
+	json_decref(named);
 	json_decref(cached);
 	json_decref(configured);
 	return rc;

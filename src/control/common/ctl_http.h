@@ -53,7 +53,7 @@ int  ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_defaul
 
 /**
  * The same of the management service: tries @hosts in turn, and follows who leads. While no replica leads it asks again, until the
- * patience ends (ctl_http_set_patience()).
+ * patience ends (ctl_http_set_patience()). All attempts carry one "request_id", so the request takes effect once.
  */
 int  ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
 		 const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/util.h"
+#include "base/text_parse.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_json.h"
 #include "control/daos/daos_attr_cmd.h"
@@ -21,17 +22,19 @@ struct attr_list {
 static int
 split(struct attr_list *l, const char *text, bool with_values)
 {
-	char *p, *save = NULL;
-	int   i;
+	int i;
 
 	l->copy = strdup(text);
 	if (l->copy == NULL)
 		return -DER_NOMEM;
-	for (p = strtok_r(l->copy, ",", &save); p != NULL; p = strtok_r(NULL, ",", &save)) {
-		char *colon = with_values ? strchr(p, ':') : NULL;
+	for (struct text_list each = {text, .dialect = TEXT_KEEPS_SPACES}; text_list_next(&each);) {
+		char *p = l->copy + (each.item - text), *colon = with_values ? memchr(p, ':', each.len) : NULL;
 
-		if (l->nr == ATTR_NR_MAX || (with_values && colon == NULL) || *p == '\0')
+		if (each.len == 0)
+			continue;
+		if (l->nr == ATTR_NR_MAX || (with_values && colon == NULL))
 			return -DER_INVAL;
+		p[each.len] = '\0';
 		if (colon != NULL)
 			*colon = '\0';
 		for (i = 0; with_values && i < l->nr; i++)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cli_text.h"
+#include "base/text_parse.h"
 #include "control/common/ctl_hostlist.h"
 #include "control/dmg/dmg.h"
 #include "control/dmg/dmg_json.h"
@@ -80,7 +81,7 @@ static const struct cli_cmd cmds[] = {
 static int
 use_host_list(struct cli *cli, struct ctl_client_config *config)
 {
-	char         why[512], *text, *save = NULL;
+	char         why[512], *text;
 	const char **hosts;
 	int          rc = ctl_hostlist_expand(cli_get(cli, "host-list"), &text, why, sizeof(why));
 
@@ -93,8 +94,10 @@ use_host_list(struct cli *cli, struct ctl_client_config *config)
 	}
 	config->hostlist = hosts; /* the text lives as long as the process: this is a command */
 	config->hostlist_count = 0;
-	for (char *host = strtok_r(text, ",", &save); host != NULL; host = strtok_r(NULL, ",", &save))
-		hosts[config->hostlist_count++] = host;
+	for (struct text_list l = {text}; text_list_next(&l);) {
+		text[l.item - text + l.len] = '\0';
+		hosts[config->hostlist_count++] = l.item;
+	}
 	return CLI_OK;
 }
 

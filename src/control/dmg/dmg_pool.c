@@ -182,6 +182,8 @@ run_create(struct cli *cli)
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
 		return rc;
 	print_created(resp);
+	if (json_object_get(resp, "warning") != NULL)
+		fprintf(stderr, "WARNING: %s\n", jstr(resp, "warning"));
 	json_decref(resp);
 	return CLI_OK;
 }

@@ -8,7 +8,7 @@
 #include "control/dmg/dmg.h"
 
 #define ALIVE_MS       4000
-#define REPORT_MS      45000 /* longer than the time limits of the server's check together */
+#define REPORT_MS      57000 /* longer than the time limits of the server's check together */
 #define NAGIOS_UNKNOWN 3
 #define SAME_ID_MAX    3 /* problems of one kind that are printed without --verbose */
 

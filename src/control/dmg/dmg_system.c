@@ -229,15 +229,11 @@ run_get(struct cli *cli)
 {
 	bool        props = strcmp(cli->path[cli->depth - 1]->name, "get-prop") == 0;
 	json_t     *req = json_object(), *keys = json_array(), *resp, *value;
-	const char *p, *key;
+	const char *key;
 	int         rc;
 
-	for (p = cli_arg(cli, 0); p != NULL && *p != '\0';) {
-		size_t n = strcspn(p, ",");
-
-		json_array_append_new(keys, json_stringn(p, n));
-		p += n + (p[n] == ',');
-	}
+	for (struct text_list l = {cli_arg(cli, 0), .dialect = props ? 0 : TEXT_KEEPS_SPACES}; text_list_next(&l);)
+		json_array_append_new(keys, json_stringn(l.item, l.len));
 	json_object_set_new(req, "keys", keys);
 	rc = dmg_ms(cli, props ? "system/get-prop" : "system/get-attr", req, &resp);
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
@@ -256,22 +252,21 @@ run_get(struct cli *cli)
 static int
 run_set(struct cli *cli)
 {
-	const char *name = cli->path[cli->depth - 1]->name, *p;
+	const char *name = cli->path[cli->depth - 1]->name;
 	bool        props = strcmp(name, "set-prop") == 0, del = strcmp(name, "del-attr") == 0;
 	json_t     *req = json_object(), *map = json_object(), *resp;
 	int         rc;
 
-	for (p = cli_arg(cli, 0); *p != '\0';) {
-		size_t      n = strcspn(p, ",");
-		const char *colon = del ? p + n : memchr(p, ':', n);
+	for (struct text_list l = {cli_arg(cli, 0), .dialect = props ? 0 : TEXT_KEEPS_SPACES}; text_list_next(&l);) {
+		const char *end = l.item + l.len, *colon = del ? end : memchr(l.item, ':', l.len);
 		char       *key;
 
 		if (colon == NULL) {
 			json_decref(map);
 			json_decref(req);
-			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "'%.*s': expected key:value", (int)n, p);
+			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "'%.*s': expected key:value", (int)l.len, l.item);
 		}
-		key = strndup(p, colon - p);
+		key = strndup(l.item, colon - l.item);
 		if (json_object_get(map, key) != NULL) {
 			rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "%s is given twice", key);
 			free(key);
@@ -279,9 +274,8 @@ run_set(struct cli *cli)
 			json_decref(req);
 			return rc;
 		}
-		json_object_set_new(map, key, del ? json_null() : json_stringn(colon + 1, p + n - colon - 1));
+		json_object_set_new(map, key, del ? json_null() : json_stringn(colon + 1, end - colon - 1));
 		free(key);
-		p += n + (p[n] == ',');
 	}
 	json_object_set_new(req, props ? "properties" : "attributes", map);
 	rc = dmg_ms(cli, props ? "system/set-prop" : "system/set-attr", req, &resp);
@@ -315,6 +309,12 @@ static const struct cli_opt start_opts[] = {RANK_OPTS, {0}};
 static const struct cli_opt named_opts[] = {
 	{"ranks", 'r', CLI_VALUE, "RANKS", "these ranks, such as 0-3,5", .adds = true},
 	{"rank-hosts", 0, CLI_VALUE, "HOSTS", "all ranks on these hosts", .adds = true},
+	{0},
+};
+static const struct cli_opt exclude_opts[] = {
+	{"ranks", 'r', CLI_VALUE, "RANKS", "these ranks, such as 0-3,5", .adds = true},
+	{"rank-hosts", 0, CLI_VALUE, "HOSTS", "all ranks on these hosts", .adds = true},
+	{"force", 0, CLI_FLAG, NULL, "exclude even a pool's last copy or quorum"},
 	{0},
 };
 static const struct cli_opt drain_opts[] = {
@@ -388,7 +388,7 @@ const struct cli_cmd dmg_system_cmds[] = {
 	{"query", NULL, "Show the ranks and their states", .opts = query_opts, .run = run_query},
 	{"stop", NULL, "Shut down ranks cleanly", .opts = stop_opts, .run = run_ranks, .data = (uintptr_t) "system/stop"},
 	{"start", NULL, "Start stopped ranks", .opts = start_opts, .run = run_ranks, .data = (uintptr_t) "system/start"},
-	{"exclude", NULL, "Exclude ranks from the system until clear-exclude is run", .opts = named_opts,
+	{"exclude", NULL, "Exclude ranks from the system until clear-exclude is run", .opts = exclude_opts,
 	 .run = dmg_run_system_exclude},
 	{"clear-exclude", NULL, "Allow excluded ranks to rejoin", .opts = named_opts, .run = dmg_run_system_exclude, .data = 1},
 	{"drain", NULL, "Migrate data off ranks in all pools, then take the ranks out of service", .opts = drain_opts,

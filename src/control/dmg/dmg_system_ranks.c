@@ -60,6 +60,7 @@ dmg_run_system_exclude(struct cli *cli)
 	if (req == NULL)
 		return rc;
 	json_object_set_new(req, "clear", json_boolean(cli->path[cli->depth - 1]->data != 0));
+	json_object_set_new(req, "force", json_boolean(cli_has(cli, "force")));
 	rc = dmg_ms(cli, "system/exclude", req, &resp);
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
 		return rc;

@@ -73,6 +73,7 @@ struct server_engine {
 };
 
 struct server_fact;
+struct server_request;
 struct server_ms;
 struct server_mover;
 struct server_console;
@@ -100,13 +101,14 @@ struct server {
 	uint64_t                ms_silent_ns;          /**< until then it need not be asked what is known */
 	bool                    pools_changed;         /**< on the MS: the others are to be told */
 	struct server_fact      *facts;                 /**< on the MS: queued by server_change_soon() */
-	json_t                  *check_state;           /**< on the MS: what the checker has not stored yet, or NULL */
+	struct ms_db            *check_draft;           /**< on the MS: has what the checker has not stored yet, or NULL */
 	bool                    rank_joined;           /**< on the MS: it may hold a part of a destroyed pool */
 	bool                    to_distribute;         /**< on the MS: the group map */
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
 	bool                     growing;               /**< on the MS, atomic: a request of server_pool_grow.c is running */
-	bool                     stopping;              /**< on the MS: a guarded request of system/stop is running */
+	bool                     stopping;              /**< on the MS: see server_guard_enter() */
 	json_t                  *creations;             /**< on the MS: {uuid: true} of the pools that requests are creating */
+	struct server_request   *requests;              /**< on the MS: those with an ID that are running */
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
 	struct server_db_copier *copier;
@@ -127,6 +129,9 @@ struct answer {
 	json_t *response;
 	int     status;
 	char    error[2048];
+
+	const char *request_id;            /**< unless NULL, each change with this answer stores a receipt (server_resend.h) */
+	char        subject[UUID_STR_LEN]; /**< of that receipt */
 };
 /** Set status and message; returns the status. */
 int answer_fail(struct answer *a, int status, const char *fmt, ...) __attribute__((format(printf, 3, 4)));

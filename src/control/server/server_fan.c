@@ -247,22 +247,14 @@ stops_all(struct server *srv, const json_t *req, bool (*counts)(const struct ms_
 	return all;
 }
 
-/** One at a time, or two requests could each count on the rank that the other stops. */
 static int
 stop_guarded(struct server *srv, json_t *req, const struct server_fan *fan, struct answer *a)
 {
 	int rc;
 
-	pthread_mutex_lock(&srv->lock);
-	while (srv->stopping)
-		pthread_cond_wait(&srv->changed, &srv->lock);
-	srv->stopping = true;
-	pthread_mutex_unlock(&srv->lock);
+	server_guard_enter(srv);
 	rc = start_or_stop(srv, req, fan, a);
-	pthread_mutex_lock(&srv->lock);
-	srv->stopping = false;
-	pthread_cond_broadcast(&srv->changed);
-	pthread_mutex_unlock(&srv->lock);
+	server_guard_leave(srv);
 	return rc;
 }
 
@@ -302,8 +294,8 @@ method_system_erase(struct server *srv, json_t *req, struct answer *a)
 			return 0; /* members that were not erased stay known */
 	pthread_mutex_lock(&srv->lock);
 	rc = server_change_locked(srv, server_db_erase, NULL, a);
-	json_decref(srv->check_state);
-	srv->check_state = NULL;
+	ms_db_release(srv->check_draft);
+	srv->check_draft = NULL;
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }

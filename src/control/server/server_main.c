@@ -27,6 +27,7 @@
 #include "control/server/setup/server_auto.h"
 #include "control/server/setup/server_cert.h"
 #include "control/server/host/server_console.h"
+#include "control/server/status/status_probe.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/host/server_host_cmd.h"
 #include "control/server/sysdb/server_db_copy.h"
@@ -578,6 +579,8 @@ static const struct cli_cmd cmds[] = {
 	 .run = server_run_topology},
 	{"cert", NULL, "Create and renew certificates", .subs = cert_cmds},
 	{"network", "net", "Scan the network interfaces of this host", .subs = net_cmds},
+	{"probe", NULL, "Test the pools as a client; the server runs this for `dmg status`", .run = status_run_probe,
+	 .hidden = true},
 	{"version", NULL, "Print the version", .run = run_version},
 	CLI_MANPAGE,
 	{0},

@@ -14,6 +14,7 @@
 #include "control/server/host/server_disk.h"
 #include "control/server/server.h"
 #include "control/server/check/server_check.h"
+#include "control/server/server_resend.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_description.h"
@@ -219,17 +220,6 @@ set_logmasks(struct server *srv, json_t *req, struct answer *a)
 	return 0;
 }
 
-/** The data disks learn of a pool before its creator does, so the loss of the system disk cannot take it along. */
-static int
-create_pool(struct server *srv, json_t *req, struct answer *a)
-{
-	int rc = method_pool_create(srv, req, a);
-
-	if (rc == 0)
-		server_db_copy_await(srv);
-	return rc;
-}
-
 static int
 join_system(struct server *srv, json_t *req, struct answer *a)
 {
@@ -251,6 +241,8 @@ static const struct method {
 	int       (*run)(struct server *srv, json_t *req, struct answer *a);
 
 	bool changes_disks; /**< each disk lists the others of its engine, so all are updated afterwards */
+
+	server_method_t resume; /**< server_resend.h */
 } methods[] = {
 	{"host/server-version", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, false, method_version},
 	{"host/storage-scan", CALLER_ADMIN | CALLER_SERVER, false, method_storage_scan},
@@ -307,7 +299,7 @@ static const struct method {
 	{"system/erase", CALLER_ADMIN, true, method_system_erase},
 	{"system/event", CALLER_SERVER, true, method_event},
 	{"system/events", CALLER_ADMIN, true, method_events},
-	{"system/exclude", CALLER_ADMIN, true, method_system_exclude},
+	{"system/exclude", CALLER_ADMIN, true, method_guarded_exclude},
 	{"system/drain", CALLER_ADMIN, true, method_system_drain},
 	{"system/remove", CALLER_ADMIN, true, method_system_remove},
 	{"system/rebuild", CALLER_ADMIN, true, method_system_rebuild},
@@ -319,20 +311,20 @@ static const struct method {
 	{"system/get-prop", CALLER_ADMIN, true, method_system_get},
 	{"system/get-attr", CALLER_ADMIN, true, method_system_get},
 	{"system/set-prop", CALLER_ADMIN, true, method_system_set},
-	{"system/set-attr", CALLER_ADMIN, true, method_system_set},
+	{"system/set-attr", CALLER_ADMIN, true, method_system_set, .resume = resume_nothing},
 	{"pool/find", CALLER_SERVER, true, method_pool_find},
 	{"pool/replicas", CALLER_SERVER, true, method_pool_replicas},
 	{"pool/claim", CALLER_SERVER, true, method_pool_claim},
-	{"pool/recover-service", CALLER_ADMIN, true, method_pool_recover_service},
-	{"pool/create", CALLER_ADMIN, true, create_pool},
-	{"pool/destroy", CALLER_ADMIN, true, method_pool_destroy},
+	{"pool/recover-service", CALLER_ADMIN, true, method_pool_recover_service, .resume = resume_pool_recover_service},
+	{"pool/create", CALLER_ADMIN, true, method_pool_create, .resume = resume_pool_create},
+	{"pool/destroy", CALLER_ADMIN, true, method_pool_destroy, .resume = resume_pool_destroy},
 	{"pool/list", CALLER_ADMIN, true, method_pool_list},
 	{"pool/query", CALLER_ADMIN, true, method_pool_query},
 	{"pool/query-targets", CALLER_ADMIN, true, method_pool_query_targets},
 	{"pool/exclude", CALLER_ADMIN, true, method_pool_exclude},
 	{"pool/reintegrate", CALLER_ADMIN, true, method_pool_reintegrate},
 	{"pool/drain", CALLER_ADMIN, true, method_pool_drain},
-	{"pool/extend", CALLER_ADMIN, true, method_pool_extend},
+	{"pool/extend", CALLER_ADMIN, true, method_pool_extend, .resume = resume_pool_extend},
 	{"pool/grow", CALLER_ADMIN, true, method_pool_grow},
 	{"pool/room", CALLER_ADMIN, true, method_pool_size_and_room},
 	{"pool/rebuild-start", CALLER_ADMIN, true, method_pool_rebuild_start},
@@ -342,16 +334,17 @@ static const struct method {
 	{"pool/evict", CALLER_ADMIN, true, method_pool_evict},
 	{"pool/close-handles", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_pool_close_handles},
 	{"pool/get-prop", CALLER_ADMIN, true, method_pool_get_prop},
-	{"pool/set-prop", CALLER_ADMIN, true, method_pool_set_prop},
+	{"pool/set-prop", CALLER_ADMIN, true, method_pool_set_prop, .resume = method_pool_set_prop},
 	{"pool/get-acl", CALLER_ADMIN, true, method_pool_get_acl},
 	{"pool/overwrite-acl", CALLER_ADMIN, true, method_pool_overwrite_acl},
 	{"pool/update-acl", CALLER_ADMIN, true, method_pool_update_acl},
-	{"pool/delete-acl", CALLER_ADMIN, true, method_pool_delete_acl},
+	{"pool/delete-acl", CALLER_ADMIN, true, method_pool_delete_acl, .resume = resume_pool_delete_acl},
 	{"host/pool-parts", CALLER_SERVER, false, method_pool_parts},
+	{"host/cont-sizes", CALLER_ADMIN, false, method_cont_sizes},
 	{"host/cont-discard", CALLER_SERVER, false, method_cont_discard},
-	{"token/create", CALLER_ADMIN, true, method_token_create},
+	{"token/create", CALLER_ADMIN, true, method_token_create, .resume = resume_token_create},
 	{"token/list", CALLER_ADMIN, true, method_token_list},
-	{"token/revoke", CALLER_ADMIN, true, method_token_revoke},
+	{"token/revoke", CALLER_ADMIN, true, method_token_revoke, .resume = resume_nothing},
 	{"join/authority", CALLER_ANYONE, false, method_join_authority},
 	{"join/enroll", CALLER_ANYONE, true, method_join_enroll},
 	{"cert/renew", CALLER_ADMIN | CALLER_AGENT, true, method_cert_renew},
@@ -360,20 +353,20 @@ static const struct method {
 	{"key/list", CALLER_ADMIN, true, method_key_list},
 	{"key/trust", CALLER_ADMIN, true, method_key_trust},
 	{"key/revoke", CALLER_ADMIN, true, method_key_revoke},
-	{"key/rotate", CALLER_ADMIN, true, method_key_rotate},
+	{"key/rotate", CALLER_ADMIN, true, method_key_rotate, .resume = method_key_progress},
 	{"key/progress", CALLER_ADMIN, true, method_key_progress},
-	{"key/dismiss", CALLER_ADMIN, true, method_key_dismiss},
+	{"key/dismiss", CALLER_ADMIN, true, method_key_dismiss, .resume = resume_nothing},
 	{"console/users", CALLER_ADMIN, true, method_users},
-	{"console/set-user", CALLER_ADMIN, true, method_user_set},
-	{"console/remove-user", CALLER_ADMIN, true, method_user_remove},
-	{"check/enable", CALLER_ADMIN, true, method_check_enable},
-	{"check/disable", CALLER_ADMIN, true, method_check_disable},
+	{"console/set-user", CALLER_ADMIN, true, method_user_set, .resume = resume_nothing},
+	{"console/remove-user", CALLER_ADMIN, true, method_user_remove, .resume = resume_nothing},
+	{"check/enable", CALLER_ADMIN, true, method_check_enable, .resume = resume_check_enable},
+	{"check/disable", CALLER_ADMIN, true, method_check_disable, .resume = resume_nothing},
 	{"check/start", CALLER_ADMIN, true, method_check_start},
 	{"check/stop", CALLER_ADMIN, true, method_check_stop},
 	{"check/query", CALLER_ADMIN, true, method_check_query},
 	{"check/set-policy", CALLER_ADMIN, true, method_check_set_policy},
 	{"check/get-policy", CALLER_ADMIN, true, method_check_get_policy},
-	{"check/repair", CALLER_ADMIN, true, method_check_repair},
+	{"check/repair", CALLER_ADMIN, true, method_check_repair, .resume = resume_nothing},
 	{"cont/set-owner", CALLER_ADMIN, true, method_cont_set_owner},
 	{"cont/unlock-history", CALLER_ADMIN, true, method_cont_unlock_history},
 	{"faults/report", CALLER_ADMIN, true, method_fault_report},
@@ -398,6 +391,12 @@ server_method_callers(const char *name)
 	return method != NULL ? method->callers : 0;
 }
 
+static bool
+is_about_pools(const char *name)
+{
+	return strncmp(name, "pool/", strlen("pool/")) == 0 || strcmp(name, "attach-info") == 0;
+}
+
 int
 server_method_run(struct server *srv, const char *name, enum caller caller, json_t *request, struct answer *a)
 {
@@ -415,6 +414,10 @@ server_method_run(struct server *srv, const char *name, enum caller caller, json
 			    srv->cfg->name, sys);
 	else if (method->ms && !server_leads(srv))
 		server_ms_redirect(srv, a);
+	else if (method->ms && is_about_pools(name) && server_ms_is_blank(srv))
+		answer_fail(a, -DER_UNREACH, SERVER_MS_BLANK); /* the caller then asks its other hosts */
+	else if (method->ms)
+		a->status = server_request_run(srv, method->run, method->resume, request, a);
 	else
 		a->status = method->run(srv, request, a);
 	if (method->changes_disks)

@@ -17,8 +17,8 @@
 
 #define TIMEOUT_S_MAX 600
 
-static json_t *
-base64(const void *data, size_t bytes)
+json_t *
+server_base64(const void *data, size_t bytes)
 {
 	char   *text = malloc((bytes + 2) / 3 * 4 + 1);
 	json_t *value;
@@ -31,9 +31,8 @@ base64(const void *data, size_t bytes)
 	return value;
 }
 
-/** @ret_data  free(). Errors: INVAL it is no base64 | NOMEM */
-static int
-unbase64(const json_t *value, void **ret_data, size_t *ret_bytes)
+int
+server_unbase64(const json_t *value, void **ret_data, size_t *ret_bytes)
 {
 	const char *text = json_string_value(value);
 	size_t      len = text != NULL ? strlen(text) : 0;
@@ -110,13 +109,13 @@ server_relay_call(struct server *srv, int method, const ProtobufCMessage *req, c
 	if (body == NULL)
 		return -DER_NOMEM;
 	protobuf_c_message_pack(req, body);
-	ask = json_pack("{s:i, s:I, s:o}", "method", method, "timeout", (json_int_t)timeout_s, "body", base64(body, bytes));
+	ask = json_pack("{s:i, s:I, s:o}", "method", method, "timeout", (json_int_t)timeout_s, "body", server_base64(body, bytes));
 	free(body);
 	while (ask != NULL && rc == -DER_UNREACH && place(srv, idx++, addr, sizeof(addr)))
 		rc = call(srv, addr, ask, timeout_s, &answer);
 	json_decref(ask);
 	if (rc == 0)
-		rc = unbase64(json_object_get(answer, "body"), &data, &bytes) == 0 ? 0 : -DER_PROTO;
+		rc = server_unbase64(json_object_get(answer, "body"), &data, &bytes) == 0 ? 0 : -DER_PROTO;
 	json_decref(answer);
 	if (rc != 0)
 		return rc;
@@ -135,7 +134,7 @@ method_engine_call(struct server *srv, json_t *req, struct answer *a)
 	uint64_t              timeout_s = db_int(req, "timeout");
 	void                 *body, *reply = NULL;
 	size_t                bytes, reply_bytes = 0;
-	int                   rc = unbase64(json_object_get(req, "body"), &body, &bytes);
+	int                   rc = server_unbase64(json_object_get(req, "body"), &body, &bytes);
 
 	if (rc != 0 || timeout_s > TIMEOUT_S_MAX) {
 		if (rc == 0)
@@ -152,7 +151,7 @@ method_engine_call(struct server *srv, json_t *req, struct answer *a)
 				     &reply, &reply_bytes);
 	free(body);
 	if (rc == 0)
-		a->response = json_pack("{s:o}", "body", base64(reply, reply_bytes));
+		a->response = json_pack("{s:o}", "body", server_base64(reply, reply_bytes));
 	free(reply);
 	return rc;
 }

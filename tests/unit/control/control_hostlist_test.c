@@ -14,6 +14,7 @@ ranges_are_expanded(void **state)
 	static const char *const lists[][2] = {
 		{"a, b:1 c", "a,b:1,c"},
 		{"n[1-3]", "n1,n2,n3"},
+		{"n[1, 3] , m  k", "n1,n3,m,k"},
 		{"n[09-10,7]:5,m", "n09:5,n10:5,n7:5,m"},
 		{"r[1-2]n[1-2].lan", "r1n1.lan,r1n2.lan,r2n1.lan,r2n2.lan"},
 		{"10.0.0.[1-2]", "10.0.0.1,10.0.0.2"},

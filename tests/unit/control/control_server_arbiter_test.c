@@ -116,6 +116,9 @@ test_recovery_chooses_the_newest_replica(void **state)
 
 	assert_int_equal(arbiter_choose(pool, v, 0, &rank, &epoch), ARBITER_NO_REPLICA);
 	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_HAS_QUORUM);
+	v[0].leads = true;
+	assert_int_equal(arbiter_choose(pool, v, 2, &rank, &epoch), ARBITER_STILL_LED);
+	v[0].leads = false;
 	assert_int_equal(arbiter_choose(pool, v, 2, &rank, &epoch), ARBITER_RECOVER);
 	assert_true(rank == 3 && epoch == 1);
 	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, newer_map), 0);

@@ -61,42 +61,49 @@ line_is_that_of_public_daos(void **state)
 	json_decref(event);
 }
 
-static bool
-add(json_t *events, const char *id, const char *pool)
+static struct ms_db *
+empty_draft(void)
 {
-	json_t *event = json_pack("{s:s, s:s}", "id", id, "pool_uuid", pool);
-	bool    added = server_event_add(events, event);
+	json_t       *doc = json_object();
+	struct ms_db *draft = ms_db_draft(&(struct ms_db){.stored = doc});
 
-	json_decref(event);
-	return added;
+	json_decref(doc);
+	return draft;
+}
+
+static bool
+add(struct ms_db *draft, const char *id, const char *pool)
+{
+	return server_event_add(draft, &(struct ms_event){.id = ms_db_printf(draft, "%s", id), .pool = pool});
 }
 
 static void
 the_last_ones_are_kept(void **state)
 {
-	json_t *events = json_array();
+	struct ms_db *draft = empty_draft();
 	char    id[16];
 
 	for (int i = 0; i < SERVER_EVENTS_MAX + 5; i++) {
 		snprintf(id, sizeof(id), "event%d", i);
-		assert_true(add(events, id, ""));
+		assert_true(add(draft, id, ""));
 	}
-	assert_int_equal(json_array_size(events), SERVER_EVENTS_MAX);
-	assert_string_equal(db_str(json_array_get(events, 0), "id"), "event5");
-	json_decref(events);
+	assert_int_equal(draft->events.n, SERVER_EVENTS_MAX);
+	assert_string_equal(draft->events.v[0].id, "event5");
+	assert_string_equal(draft->events.v[SERVER_EVENTS_MAX - 1].id, id);
+	ms_db_release(draft);
 }
 
 static void
 a_full_pool_is_told_of_once(void **state)
 {
-	json_t *events = json_array();
+	struct ms_db *draft = empty_draft();
 
-	assert_true(add(events, "pool_space_low", "a"));
-	assert_false(add(events, "pool_space_low", "a"));
-	assert_true(add(events, "pool_space_low", "b"));
-	assert_true(add(events, "pool_rebuild_started", "a"));
-	assert_true(add(events, "pool_rebuild_started", "a"));
-	json_decref(events);
+	assert_true(add(draft, "pool_space_low", "a"));
+	assert_false(add(draft, "pool_space_low", "a"));
+	assert_true(add(draft, "pool_space_low", "b"));
+	assert_true(add(draft, "pool_rebuild_started", "a"));
+	assert_true(add(draft, "pool_rebuild_started", "a"));
+	ms_db_release(draft);
 }
 
 int

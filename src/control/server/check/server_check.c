@@ -7,57 +7,72 @@
 #include <time.h>
 
 #include "control/server/check/server_check.h"
+#include "control/server/server_resend.h"
 #include "control/server/sysdb/server_change.h"
+
+#define TIME_BYTES 40
 
 /* ---- state ---- */
 
-/** Returns a working copy, because a scan stores its many reports only at its end. With the lock. */
-static json_t *
-state_of(struct server *srv)
+/** With the lock, as are the next functions. */
+static const struct ms_check *
+state_of(const struct server *srv)
 {
-	if (srv->check_state == NULL && srv->db->now->check != NULL)
-		srv->check_state = json_deep_copy(srv->db->now->check);
-	else if (srv->check_state == NULL)
-		srv->check_state = json_pack("{s:b, s:s, s:s, s:I, s:{}, s:{}, s:{}, s:[]}", "enabled", 0, "status", "INIT",
-					     "phase", "PREPARE", "seq", (json_int_t)0, "policies", "last", "pools", "reports");
-	return srv->check_state;
+	return srv->check_draft != NULL ? &srv->check_draft->check : &srv->db->now->check;
 }
 
-static void
-set_text(json_t *obj, const char *key, const char *text)
+/** Returns a working copy, because a scan stores its many reports only at its end. NULL: no memory. */
+static struct ms_db *
+working_copy(struct server *srv)
 {
-	json_object_set_new(obj, key, json_string(text));
+	if (srv->check_draft == NULL)
+		srv->check_draft = ms_db_draft(srv->db->now);
+	return srv->check_draft;
 }
 
-static json_t *
-time_text(void)
+static const char *
+copy_text(struct ms_db *work, const char *text)
+{
+	const char *copy = ms_db_printf(work, "%s", text);
+
+	return copy != NULL ? copy : "";
+}
+
+static const char *
+time_text(struct ms_db *work)
 {
 	time_t    now = time(NULL);
 	struct tm tm;
-	char      text[40] = "";
+	char      text[TIME_BYTES] = "";
 
 	if (gmtime_r(&now, &tm) != NULL)
 		strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S.000+00:00", &tm);
-	return json_string(text);
+	return copy_text(work, text);
 }
 
 static int
-store_state(struct ms_db *draft, void *state, struct answer *a)
+store_state(struct ms_db *draft, void *arg, struct answer *a)
 {
-	draft->check = state;
-	return state != NULL ? 0 : -DER_NOMEM;
+	const struct ms_db *work = arg;
+
+	if (work == NULL || ms_db_ran_out(work))
+		return -DER_NOMEM;
+	draft->check = work->check;
+	return 0;
 }
 
-/** Stores the working copy. After a failure its changes are gone. With the lock. */
+/** Stores the working copy. After a failure its changes are gone. Errors: NOMEM there is none | those of server_change() */
 static int
 save(struct server *srv, struct answer *a)
 {
-	int rc = server_change_locked(srv, store_state, state_of(srv), a);
+	int rc = server_change_locked(srv, store_state, srv->check_draft, a);
 
-	json_decref(srv->check_state);
-	srv->check_state = NULL;
+	ms_db_release(srv->check_draft);
+	srv->check_draft = NULL;
 	return rc;
 }
+
+/* ---- on and off ---- */
 
 static int
 need_enabled(struct server *srv, struct answer *a)
@@ -65,25 +80,21 @@ need_enabled(struct server *srv, struct answer *a)
 	bool enabled;
 
 	pthread_mutex_lock(&srv->lock);
-	enabled = json_is_true(json_object_get(state_of(srv), "enabled"));
+	enabled = state_of(srv)->enabled;
 	pthread_mutex_unlock(&srv->lock);
 	return enabled ? 0 : answer_fail(a, -DER_UNINIT, "the system checker is not enabled: run `dmg check enable` first");
 }
 
-/* ---- on and off ---- */
-
 static int
 set_enabled(struct server *srv, bool enabled, struct answer *a)
 {
-	json_t *state;
-	int     rc;
+	int rc = -DER_NOMEM;
 
 	pthread_mutex_lock(&srv->lock);
-	state = state_of(srv);
-	if (json_is_true(json_object_get(state, "enabled")) == enabled) {
+	if (state_of(srv)->enabled == enabled) {
 		rc = answer_fail(a, -DER_ALREADY, "the system checker is already %s", enabled ? "enabled" : "disabled");
-	} else {
-		json_object_set_new(state, "enabled", json_boolean(enabled));
+	} else if (working_copy(srv) != NULL) {
+		srv->check_draft->check.enabled = enabled;
 		rc = save(srv, a);
 	}
 	pthread_mutex_unlock(&srv->lock);
@@ -92,15 +103,21 @@ set_enabled(struct server *srv, bool enabled, struct answer *a)
 
 /** Engines that were stopped are started: they have to tell what they have. */
 int
-method_check_enable(struct server *srv, json_t *req, struct answer *a)
+resume_check_enable(struct server *srv, json_t *req, struct answer *a)
 {
 	json_t *ask = json_pack("{s:s, s:s}", "ranks", "", "hosts", "");
-	int     rc = set_enabled(srv, true, a);
+	int     rc = method_system_start(srv, ask, a);
 
-	if (rc == 0)
-		rc = method_system_start(srv, ask, a);
 	json_decref(ask);
 	return rc;
+}
+
+int
+method_check_enable(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = set_enabled(srv, true, a);
+
+	return rc != 0 ? rc : resume_check_enable(srv, req, a);
 }
 
 int
@@ -133,9 +150,9 @@ text_at(const json_t *array, size_t i)
 	return text != NULL ? text : "";
 }
 
-/** Into {class: action}; what is wrong is named. */
+/** @given is {class: action}; what is wrong is named. */
 static int
-policies_merge(json_t *into, const json_t *given, struct answer *a)
+policies_merge(struct ms_check_policies *into, const json_t *given, struct answer *a)
 {
 	const char *name;
 	json_t     *value;
@@ -152,7 +169,7 @@ policies_merge(json_t *into, const json_t *given, struct answer *a)
 				a, -DER_INVAL,
 				"%s: '%s' is not a valid action for this class; with INTERACT, the reports list the valid actions",
 				check_class_name(class), text);
-		set_text(into, check_class_name(class), check_action_name(action));
+		into->of[class] = action;
 	}
 	return 0;
 }
@@ -160,22 +177,24 @@ policies_merge(json_t *into, const json_t *given, struct answer *a)
 int
 method_check_set_policy(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t     *given = json_object_get(req, "policies"), *merged;
-	const char *all = db_str(req, "all");
-	size_t      i;
-	int         rc;
+	const char              *all = db_str(req, "all");
+	struct ms_check_policies merged;
+	int                      rc;
 
+	if (all[0] != '\0' && check_action_parse(all) == CHECK_ACTION_END)
+		return answer_fail(a, -DER_INVAL, "all: '%s' is not an action, such as DEFAULT or INTERACT", all);
 	pthread_mutex_lock(&srv->lock);
-	merged = json_deep_copy(json_object_get(state_of(srv), "policies"));
-	rc = policies_merge(merged, given, a);
-	for (i = 1; i < CHECK_CLASS_END && all[0] != '\0'; i++)
-		set_text(merged, check_class_name(i), all);
+	rc = working_copy(srv) != NULL ? 0 : -DER_NOMEM;
+	merged = state_of(srv)->policies;
+	if (rc == 0)
+		rc = policies_merge(&merged, json_object_get(req, "policies"), a);
+	for (size_t i = 1; i < CHECK_CLASS_END && all[0] != '\0'; i++)
+		merged.of[i] = check_action_parse(all);
 	if (rc == 0) {
-		json_object_set(state_of(srv), "policies", merged);
+		srv->check_draft->check.policies = merged;
 		rc = save(srv, a);
 	}
 	pthread_mutex_unlock(&srv->lock);
-	json_decref(merged);
 	return rc;
 }
 
@@ -183,7 +202,8 @@ int
 method_check_get_policy(struct server *srv, json_t *req, struct answer *a)
 {
 	const json_t *classes = json_object_get(req, "classes");
-	json_t       *list = json_array(), *policies, *one;
+	json_t                  *list = json_array(), *one;
+	struct ms_check_policies policies;
 	size_t        i;
 	int           rc = 0;
 
@@ -191,17 +211,15 @@ method_check_get_policy(struct server *srv, json_t *req, struct answer *a)
 		if (!json_is_string(one) || check_class_parse(json_string_value(one)) == 0)
 			rc = answer_fail(a, -DER_INVAL, "%s: no such class of inconsistency", text_at(classes, i));
 	pthread_mutex_lock(&srv->lock);
-	policies = json_object_get(state_of(srv), json_is_true(json_object_get(req, "last")) ? "last" : "policies");
+	policies = json_is_true(json_object_get(req, "last")) ? state_of(srv)->last : state_of(srv)->policies;
 	for (i = 1; i < CHECK_CLASS_END; i++) {
-		const char *action = db_str(policies, check_class_name(i));
 		bool        wanted = json_array_size(classes) == 0;
 		size_t      k;
 
 		for (k = 0; k < json_array_size(classes); k++)
 			wanted |= check_class_parse(text_at(classes, k)) == i;
 		if (wanted)
-			json_array_append_new(list,
-					      json_sprintf("%s:%s", check_class_name(i), action[0] != '\0' ? action : "DEFAULT"));
+			json_array_append_new(list, json_sprintf("%s:%s", check_class_name(i), check_action_name(policies.of[i])));
 	}
 	pthread_mutex_unlock(&srv->lock);
 	a->response = json_pack("{s:s, s:o}", "checker_flags", "none", "policies", list);
@@ -214,31 +232,31 @@ method_check_get_policy(struct server *srv, json_t *req, struct answer *a)
 static enum check_action
 decide(const struct check *check, const struct check_found *found)
 {
-	enum check_action action = check_action_parse(db_str(check->policies, check_class_name(found->class)));
+	enum check_action action = check->policies.of[found->class];
 
-	if (action == CHECK_DEFAULT || action == CHECK_ACTION_END)
+	if (action == CHECK_DEFAULT)
 		action = found->instead != CHECK_DEFAULT ? found->instead : check_choice(found->class, 0)->action;
 	return action == CHECK_INTERACT && check->automatic ? CHECK_IGNORE : action;
 }
 
-/** The ways to repair it, the one that was taken, or all to choose from. */
+/** Lists the way to repair it that was taken, or all to choose from. */
 static void
-add_choices(json_t *report, enum check_class class, enum check_action action)
+set_choices(struct ms_db *work, struct ms_check_report *report)
 {
-	json_t                    *numbers = json_array(), *details = json_array(), *msgs = json_array();
+	enum check_action         *actions = ms_db_alloc(work, CHECK_ACTION_END * sizeof(*actions));
+	const char               **texts = ms_db_alloc(work, CHECK_ACTION_END * sizeof(*texts));
 	const struct check_choice *choice;
-	size_t                     i;
+	size_t                     nr = 0;
 
-	for (i = 0; (choice = check_choice(class, i)) != NULL; i++) {
-		if (choice->action == CHECK_INTERACT || (action != CHECK_INTERACT && choice->action != action))
+	for (size_t i = 0; actions != NULL && texts != NULL && (choice = check_choice(report->class, i)) != NULL; i++) {
+		if (choice->action == CHECK_INTERACT || (report->action != CHECK_INTERACT && choice->action != report->action))
 			continue;
-		json_array_append_new(numbers, json_integer(choice->action));
-		json_array_append_new(details, json_string(choice->text));
-		json_array_append_new(msgs, json_string(choice->text));
+		actions[nr] = choice->action;
+		texts[nr++] = choice->text;
 	}
-	json_object_set_new(report, "act_choices", numbers);
-	json_object_set_new(report, "act_details", details);
-	json_object_set_new(report, "act_msgs", msgs);
+	report->choices.v = actions;
+	report->details.v = report->summaries.v = texts;
+	report->choices.n = report->details.n = report->summaries.n = nr;
 }
 
 /** A rank that speaks for the management service. */
@@ -255,53 +273,88 @@ leader_of(struct server *srv)
 	return rank;
 }
 
-/** With the next number. @report taken. With the lock. */
-static void
-keep_report(struct server *srv, json_t *report)
+/** A scan can make thousands of reports, and MS_ADD() would keep a copy of the list for each. */
+static bool
+make_room(struct ms_db *work)
 {
-	json_t *state = state_of(srv);
+	struct ms_check        *state = &work->check;
+	size_t                  room = 2 * state->reports.n + 1;
+	struct ms_check_report *larger;
 
-	json_object_set_new(state, "seq", json_integer((json_int_t)db_int(state, "seq") + 1));
-	json_object_set(report, "seq", json_object_get(state, "seq"));
-	json_array_append_new(json_object_get(state, "reports"), report);
+	if (state->reports.n < state->report_room)
+		return true;
+	larger = ms_db_alloc(work, room * sizeof(*larger));
+	if (larger == NULL)
+		return false;
+	for (size_t i = 0; i < state->reports.n; i++)
+		larger[i] = state->reports.v[i];
+	state->reports.v = larger;
+	state->report_room = room;
+	return true;
+}
+
+/** Completes @report, and adds it with the next number. */
+static void
+keep_report(struct ms_db *work, struct ms_check_report report)
+{
+	report.seq = ++work->check.seq;
+	report.pool = copy_text(work, report.pool);
+	report.label = copy_text(work, report.label);
+	report.cont = copy_text(work, report.cont);
+	report.msg = copy_text(work, report.msg);
+	if (report.timestamp[0] == '\0')
+		report.timestamp = time_text(work);
+	if (report.choices.n == 0 || report.summaries.n == 0)
+		set_choices(work, &report);
+	if (make_room(work))
+		*(struct ms_check_report *)ms_db_edit(work, &work->check.reports.v[work->check.reports.n++]) = report;
 }
 
 int
-check_report_add(struct server *srv, json_t *report, struct answer *a)
+check_report_add(struct server *srv, json_t *encoded, struct answer *a)
 {
-	int rc;
+	struct ms_check_report report;
+	int                    rc;
 
-	if (json_object_get(report, "timestamp") == NULL)
-		json_object_set_new(report, "timestamp", time_text());
-	if (json_object_get(report, "action") == NULL)
-		json_object_set_new(report, "action", json_integer(CHECK_INTERACT));
-	if (!json_is_array(json_object_get(report, "act_choices")) || !json_is_array(json_object_get(report, "act_msgs")))
-		add_choices(report, (enum check_class)db_int(report, "class"), (enum check_action)db_int(report, "action"));
+	if (json_object_get(encoded, "action") == NULL)
+		json_object_set_new(encoded, "action", json_integer(CHECK_INTERACT));
 	pthread_mutex_lock(&srv->lock);
-	keep_report(srv, report);
-	rc = save(srv, a);
+	if (working_copy(srv) != NULL && ms_check_report_decode(srv->check_draft, encoded, &report)) {
+		keep_report(srv->check_draft, report);
+		rc = save(srv, a);
+	} else {
+		rc = answer_fail(a, -DER_INVAL,
+				 "report: a field has a value of the wrong type; `dmg -j check query` shows the form");
+	}
 	pthread_mutex_unlock(&srv->lock);
+	json_decref(encoded);
 	return rc;
 }
 
 static bool
-is_reported_by(const struct check_found *found, const json_t *report)
+is_reported_by(const struct check_found *found, const struct ms_check_report *report)
 {
-	return found->class == db_int(report, "class") && strcmp(found->pool, db_str(report, "pool_uuid")) == 0 &&
-	       (found->rank == NO_RANK || found->rank == db_int(report, "rank")) &&
-	       (found->cont == NULL || strcmp(found->cont, db_str(report, "cont_uuid")) == 0);
+	return found->class == report->class && strcmp(found->pool, report->pool) == 0 &&
+	       (found->rank == NO_RANK || found->rank == report->rank) &&
+	       (found->cont == NULL || strcmp(found->cont, report->cont) == 0);
 }
 
 void
 check_report(struct check *check, const struct check_found *found, const char *fmt, ...)
 {
-	struct server    *srv = check->srv;
-	enum check_action action = decide(check, found);
-	struct answer     a = {0};
-	char              msg[1024];
-	json_t           *report;
-	va_list           ap;
-	int               rc = 0;
+	struct server         *srv = check->srv;
+	struct answer          a = {0};
+	char                   msg[1024];
+	struct ms_check_report report = {.class = found->class,
+					 .action = decide(check, found),
+					 .rank = found->rank != NO_RANK ? found->rank : leader_of(srv),
+					 .pool = found->pool,
+					 .label = found->label != NULL ? found->label : "",
+					 .cont = found->cont != NULL ? found->cont : "",
+					 .timestamp = "",
+					 .msg = msg};
+	va_list                ap;
+	int                    rc = 0;
 
 	if (check->sought != NULL) {
 		check->is_found |= is_reported_by(found, check->sought);
@@ -310,24 +363,16 @@ check_report(struct check *check, const struct check_found *found, const char *f
 	va_start(ap, fmt);
 	vsnprintf(msg, sizeof(msg), fmt, ap);
 	va_end(ap);
-	report = json_pack("{s:i, s:i, s:I, s:s, s:o}", "class", found->class, "action", action, "rank",
-			   (json_int_t)(found->rank != NO_RANK ? found->rank : leader_of(srv)), "pool_uuid", found->pool,
-			   "timestamp", time_text());
-	if (found->label != NULL && found->label[0] != '\0')
-		set_text(report, "pool_label", found->label);
-	if (found->cont != NULL)
-		set_text(report, "cont_uuid", found->cont);
-	add_choices(report, found->class, action);
-	if (action != CHECK_INTERACT && !check->dry_run)
-		rc = check_repair(srv, report, action, &a);
+	if (report.action != CHECK_INTERACT && !check->dry_run)
+		rc = check_repair(srv, &report, report.action, &a);
 	if (rc != 0)
 		snprintf(msg + strlen(msg), sizeof(msg) - strlen(msg), "; it could not be repaired: %s",
 			 a.error[0] ? a.error : d_errdesc(rc));
 	check->failed |= rc != 0;
-	set_text(report, "msg", msg);
-	json_object_set_new(report, "result", json_integer(rc != 0 ? rc : check->dry_run));
+	report.result = rc != 0 ? rc : check->dry_run;
 	pthread_mutex_lock(&srv->lock);
-	keep_report(srv, report);
+	if (working_copy(srv) != NULL)
+		keep_report(srv->check_draft, report);
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -347,20 +392,15 @@ is_named(const json_t *named, const char *uuid, const char *label)
 	return json_array_size(named) == 0;
 }
 
-/** Forget earlier reports of the pools. With the lock. */
+/** Forgets earlier reports of the pools. */
 static void
-forget_reports(json_t *state, const json_t *named)
+forget_reports(struct ms_db *work, const json_t *named)
 {
-	json_t *reports = json_object_get(state, "reports"), *report;
-	size_t  i;
-
-	for (i = json_array_size(reports); i-- > 0;) {
-		report = json_array_get(reports, i);
-		if (is_named(named, db_str(report, "pool_uuid"), db_str(report, "pool_label")))
-			json_array_remove(reports, i);
-	}
+	for (size_t i = work->check.reports.n; i-- > 0;)
+		if (is_named(named, work->check.reports.v[i].pool, work->check.reports.v[i].label))
+			MS_REMOVE(work, check.reports, &work->check.reports.v[i]);
 	if (json_array_size(named) == 0)
-		json_object_clear(json_object_get(state, "pools"));
+		work->check.pools.n = 0;
 }
 
 /** From now on others see that it runs. */
@@ -368,12 +408,15 @@ static int
 begin(struct check *check, const json_t *req, struct answer *a)
 {
 	struct server *srv = check->srv;
-	json_t        *state, *policies, *one;
+	struct ms_db  *work;
+	json_t        *one;
 	size_t         i;
 	int            rc = 0;
 
 	pthread_mutex_lock(&srv->lock);
-	state = state_of(srv);
+	work = working_copy(srv);
+	if (work == NULL)
+		rc = -DER_NOMEM;
 	json_array_foreach(check->pools, i, one)
 		if (rc == 0 && !check->orphans &&
 		    (!json_is_string(one) || ms_db_pool(srv->db->now, json_string_value(one)) == NULL))
@@ -381,32 +424,36 @@ begin(struct check *check, const json_t *req, struct answer *a)
 					 json_string_value(one));
 	if (rc == 0 && srv->checking)
 		rc = answer_fail(a, -DER_BUSY, "a check is in progress; see `dmg check query`");
-	policies = json_deep_copy(json_object_get(state, "policies"));
+	check->policies = state_of(srv)->policies;
 	if (rc == 0)
-		rc = policies_merge(policies, json_object_get(req, "policies"), a);
+		rc = policies_merge(&check->policies, json_object_get(req, "policies"), a);
 	if (rc == 0) {
 		srv->checking = true;
 		srv->check_stops = false;
-		forget_reports(state, json_is_true(json_object_get(req, "reset")) ? NULL : check->pools);
-		json_object_set(state, "last", policies);
-		json_object_set_new(state, "start_time", time_text());
-		set_text(state, "status", "RUNNING");
-		set_text(state, "phase", "POOL_LIST");
+		forget_reports(work, json_is_true(json_object_get(req, "reset")) ? NULL : check->pools);
+		work->check.last = check->policies;
+		work->check.start_time = time_text(work);
+		work->check.status = MS_CHECK_RUNNING;
+		work->check.phase = MS_PHASE_POOL_LIST;
 	}
 	pthread_mutex_unlock(&srv->lock);
-	check->policies = policies;
 	return rc;
 }
 
 static void
-set_pool(struct server *srv, const struct ms_pool *rec, const char *status, const char *phase)
+set_progress(struct server *srv, const struct ms_pool *rec, enum ms_check_progress progress)
 {
-	json_t *pool = json_pack("{s:s, s:s, s:s, s:s, s:I, s:o, s:i, s:i}", "uuid", rec->uuid, "label", rec->label, "status",
-				 status, "phase", phase, "rank_count", (json_int_t)rec->ranks.n, "start_time", time_text(),
-				 "remaining", 0, "elapsed", 0);
+	struct ms_db *work;
 
 	pthread_mutex_lock(&srv->lock);
-	json_object_set_new(json_object_get(state_of(srv), "pools"), rec->uuid, pool);
+	work = working_copy(srv);
+	if (work != NULL) {
+		for (size_t i = work->check.pools.n; i-- > 0;)
+			if (strcmp(work->check.pools.v[i].uuid, rec->uuid) == 0)
+				MS_REMOVE(work, check.pools, &work->check.pools.v[i]);
+		MS_ADD(work, check.pools, .uuid = copy_text(work, rec->uuid), .label = copy_text(work, rec->label),
+		       .start_time = time_text(work), .progress = progress, .rank_nr = (uint32_t)rec->ranks.n);
+	}
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -431,18 +478,16 @@ check_all(struct check *check)
 		check_orphans(check);
 	pthread_mutex_lock(&check->srv->lock);
 	db = ms_db_hold(check->srv->db->now);
-	set_text(state_of(check->srv), "phase", "POOL_MBS");
+	if (working_copy(check->srv) != NULL)
+		check->srv->check_draft->check.phase = MS_PHASE_POOL_MBS;
 	pthread_mutex_unlock(&check->srv->lock);
 	MS_EACH(rec, db->pools) {
 		if (!goes_on(check))
 			break;
 		if (!is_named(check->pools, rec->uuid, rec->label) || rec->state == MS_POOL_CREATING)
 			continue;
-		set_pool(check->srv, rec, "CPS_CHECKING", "CSP_POOL_MBS");
-		if (check_pool(check, rec))
-			set_pool(check->srv, rec, "CPS_CHECKED", "CSP_DONE");
-		else
-			set_pool(check->srv, rec, "CPS_UNCHECKED", "CSP_PREPARE");
+		set_progress(check->srv, rec, MS_POOL_CHECKING);
+		set_progress(check->srv, rec, check_pool(check, rec) ? MS_POOL_CHECKED : MS_POOL_UNCHECKED);
 	}
 	ms_db_release(db);
 }
@@ -451,17 +496,17 @@ static int
 end(struct check *check, struct answer *a)
 {
 	struct server *srv = check->srv;
-	json_t        *state;
-	bool           stopped;
+	struct ms_db  *work;
 	int            rc;
 
 	pthread_mutex_lock(&srv->lock);
-	state = state_of(srv);
-	stopped = srv->check_stops;
-	set_text(state, "status", stopped ? "STOPPED" : check->failed && check->failout ? "FAILED"
-											: "COMPLETED");
-	if (!stopped)
-		set_text(state, "phase", "DONE");
+	work = working_copy(srv);
+	if (work != NULL && srv->check_stops) {
+		work->check.status = MS_CHECK_STOPPED;
+	} else if (work != NULL) {
+		work->check.status = check->failed && check->failout ? MS_CHECK_FAILED : MS_CHECK_COMPLETED;
+		work->check.phase = MS_PHASE_DONE;
+	}
 	srv->checking = false;
 	rc = save(srv, a);
 	pthread_mutex_unlock(&srv->lock);
@@ -486,7 +531,6 @@ method_check_start(struct server *srv, json_t *req, struct answer *a)
 		check_all(&check);
 		rc = end(&check, a);
 	}
-	json_decref((json_t *)check.policies);
 	json_decref(check.parts);
 	return rc;
 }
@@ -502,89 +546,102 @@ method_check_stop(struct server *srv, json_t *req, struct answer *a)
 	return rc;
 }
 
+/** Returns a state that has only the checker's part, and outlasts the lock. NULL: no memory. Without the lock. */
+static const struct ms_db *
+copy_state(struct server *srv)
+{
+	const struct ms_db *copy;
+	struct ms_check     state;
+	json_t             *encoded;
+
+	pthread_mutex_lock(&srv->lock);
+	state = *state_of(srv);
+	if (state.status == MS_CHECK_RUNNING && !srv->checking) /* the server ended meanwhile */
+		state.status = MS_CHECK_STOPPED;
+	encoded = ms_check_encode(&state);
+	pthread_mutex_unlock(&srv->lock);
+	copy = ms_db_of_list("check", encoded);
+	json_decref(encoded);
+	return copy;
+}
+
 int
 method_check_query(struct server *srv, json_t *req, struct answer *a)
 {
-	const json_t *named = json_object_get(req, "pools");
-	json_t       *state, *reports = json_array(), *pools = json_object(), *one;
-	const char   *uuid, *status;
-	uint32_t      leader = leader_of(srv);
-	size_t        i;
+	const json_t       *named = json_object_get(req, "pools");
+	const struct ms_db *db = copy_state(srv);
 
-	pthread_mutex_lock(&srv->lock);
-	state = state_of(srv);
-	json_array_foreach(json_object_get(state, "reports"), i, one)
-		if (is_named(named, db_str(one, "pool_uuid"), db_str(one, "pool_label")))
-			json_array_append_new(reports, json_deep_copy(one));
-	json_object_foreach(json_object_get(state, "pools"), uuid, one)
-		if (is_named(named, uuid, db_str(one, "label")))
-			json_object_set_new(pools, uuid, json_deep_copy(one));
-	status = db_str(state, "status");
-	if (strcmp(status, "RUNNING") == 0 && !srv->checking) /* the server ended meanwhile */
-		status = "STOPPED";
-	a->response =
-		json_pack("{s:s, s:s, s:s, s:I, s:o, s:o}", "status", status, "scan_phase", db_str(state, "phase"), "start_time",
-			  db_str(state, "start_time"), "leader", (json_int_t)leader, "pools", pools, "reports", reports);
-	pthread_mutex_unlock(&srv->lock);
+	if (db == NULL)
+		return -DER_NOMEM;
+	a->response = json_pack("{s:s, s:s, s:s, s:I, s:{}, s:[]}", "status", ms_check_status_name(db->check.status), "scan_phase",
+				ms_check_phase_name(db->check.phase), "start_time", db->check.start_time, "leader",
+				(json_int_t)leader_of(srv), "pools", "reports");
+	MS_EACH(report, db->check.reports)
+		if (is_named(named, report->pool, report->label))
+			json_array_append(json_object_get(a->response, "reports"), report->stored);
+	MS_EACH(pool, db->check.pools)
+		if (is_named(named, pool->uuid, pool->label))
+			json_object_set(json_object_get(a->response, "pools"), pool->uuid, pool->stored);
+	ms_db_release(db);
 	return 0;
 }
 
 /* ---- repairing what was asked about ---- */
 
-/** A copy of the report; a message when there is none, or it is repaired. */
-static json_t *
-open_report(struct server *srv, uint64_t seq, struct answer *a)
+static const struct ms_check_report *
+find_report(const struct ms_db *db, uint64_t seq)
 {
-	json_t *one, *found = NULL;
-	size_t  i;
+	MS_EACH(report, db->check.reports)
+		if (report->seq == seq)
+			return report;
+	return NULL;
+}
+
+static int
+resolve_report(struct server *srv, uint64_t seq, enum check_action action, struct answer *a)
+{
+	struct ms_check_report *report = NULL;
+	int                     rc;
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(json_object_get(state_of(srv), "reports"), i, one)
-		if (db_int(one, "seq") == seq)
-			found = json_deep_copy(one);
-	pthread_mutex_unlock(&srv->lock);
-	if (found == NULL) {
-		answer_fail(a, -DER_NONEXIST, "there is no report 0x%llx; see `dmg check query`", (unsigned long long)seq);
-	} else if (db_int(found, "action") != CHECK_INTERACT) {
-		answer_fail(a, -DER_ALREADY, "report 0x%llx is already resolved", (unsigned long long)seq);
-		json_decref(found);
-		found = NULL;
+	if (working_copy(srv) != NULL)
+		report = ms_db_edit(srv->check_draft, find_report(srv->check_draft, seq));
+	if (report != NULL) {
+		report->action = action;
+		report->result = 0;
+		set_choices(srv->check_draft, report);
 	}
-	return found;
+	rc = save(srv, a);
+	pthread_mutex_unlock(&srv->lock);
+	return rc;
+}
+
+static int
+repair_as_chosen(struct server *srv, const struct ms_db *db, uint64_t seq, size_t choice, struct answer *a)
+{
+	const struct ms_check_report *report = find_report(db, seq);
+	struct answer                 step = {0}; /* only the last change may store a receipt */
+	int                           rc;
+
+	if (report == NULL)
+		return answer_fail(a, -DER_NONEXIST, "there is no report 0x%llx; see `dmg check query`", (unsigned long long)seq);
+	if (report->action != CHECK_INTERACT)
+		return answer_fail(a, -DER_ALREADY, "report 0x%llx is already resolved", (unsigned long long)seq);
+	if (choice >= report->choices.n)
+		return answer_fail(a, -DER_INVAL, "report 0x%llx has the repair options 0 to %zu, not %zu", (unsigned long long)seq,
+				   report->choices.n - 1, choice);
+	rc = check_repair(srv, report, report->choices.v[choice], &step);
+	return rc != 0 ? answer_fail(a, rc, "%s", step.error) : resolve_report(srv, seq, report->choices.v[choice], a);
 }
 
 int
 method_check_repair(struct server *srv, json_t *req, struct answer *a)
 {
-	uint64_t          seq = db_int(req, "seq");
-	size_t            nr = (size_t)db_int(req, "choice"), i;
-	json_t           *report = NULL, *choices, *one;
-	enum check_action action;
-	int               rc = need_enabled(srv, a);
+	const struct ms_db *db = copy_state(srv);
+	int                 rc = db != NULL ? need_enabled(srv, a) : -DER_NOMEM;
 
-	if (rc == 0 && (report = open_report(srv, seq, a)) == NULL)
-		rc = a->status;
-	if (rc != 0)
-		return rc;
-	choices = json_object_get(report, "act_choices");
-	if (nr >= json_array_size(choices)) {
-		rc = answer_fail(a, -DER_INVAL, "report 0x%llx has the repair options 0 to %zu, not %zu", (unsigned long long)seq,
-				 json_array_size(choices) - 1, nr);
-		json_decref(report);
-		return rc;
-	}
-	action = (enum check_action)json_integer_value(json_array_get(choices, nr));
-	rc = check_repair(srv, report, action, a);
-	json_object_set_new(report, "action", json_integer(action));
-	json_object_set_new(report, "result", json_integer(0));
-	add_choices(report, (enum check_class)db_int(report, "class"), action);
-	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(json_object_get(state_of(srv), "reports"), i, one)
-		if (rc == 0 && db_int(one, "seq") == seq)
-			json_object_update(one, report);
 	if (rc == 0)
-		rc = save(srv, a);
-	pthread_mutex_unlock(&srv->lock);
-	json_decref(report);
+		rc = repair_as_chosen(srv, db, db_int(req, "seq"), (size_t)db_int(req, "choice"), a);
+	ms_db_release(db);
 	return rc;
 }

@@ -4,10 +4,7 @@
  *
  * server_check_host.c asks the engines of a host what their targets have. On the management service server_check_scan.c
  * compares that with what the others know, and makes a report of each difference; server_check_fix.c repairs one.
- * server_check.c has the methods, the policies and the state, which is kept in the system database:
- *
- *     "check": {"enabled", "status", "phase", "start_time", "seq", "policies": {class: action}, "last": {class: action},
- *      "pools": {uuid: {"uuid", "label", "status", "phase", "rank_count", "start_time", "elapsed"}}, "reports": []}
+ * server_check.c has the methods, the policies and the state, which is kept in the system database (struct ms_check).
  */
 #pragma once
 
@@ -28,11 +25,13 @@ const struct check_choice *check_choice(enum check_class class, size_t idx);
 struct check {
 	struct server *srv;
 	const json_t  *pools;    /**< array of UUIDs and labels; empty: all */
-	const json_t  *policies; /**< {class: action} */
+	struct ms_check_policies policies;
 	bool           dry_run, failout, automatic, orphans;
 	bool           failed; /**< a repair */
 	json_t        *parts;  /**< {rank: {pool: {"svc", "targets", "conts"}}} of the ranks that answer */
-	const json_t  *sought; /**< NULL, or a report. The scan then only looks for that difference, and sets is_found. */
+
+	/** NULL, or a report. The scan then only looks for that difference, and sets is_found. */
+	const struct ms_check_report *sought;
 	bool           is_found;
 };
 
@@ -41,7 +40,7 @@ json_t *check_parts(struct server *srv, const char *pool, const struct ms_ranks 
 /** What the rank has of the pool. @ret_answers: whether it tells at all. */
 const json_t *check_part_of(const json_t *parts, uint32_t rank, const char *uuid, bool *ret_answers);
 /** Scans the report's pool again: is the difference still there? Without the lock. */
-bool check_still_holds(struct server *srv, const json_t *report);
+bool check_still_holds(struct server *srv, const struct ms_check_report *report);
 /** Without the lock; false: neither engines nor the pool's service tell enough. */
 bool check_pool(struct check *check, const struct ms_pool *rec);
 /** Pools that engines have, and the system database does not. */
@@ -56,10 +55,10 @@ struct check_found {
 };
 /** Report it, and repair it as the policy says. */
 void check_report(struct check *check, const struct check_found *found, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-/** One that was not found, for tests; @report taken. Without the lock. */
-int  check_report_add(struct server *srv, json_t *report, struct answer *a);
+/** One that was not found, for tests; @encoded is taken. Without the lock. */
+int  check_report_add(struct server *srv, json_t *encoded, struct answer *a);
 /** Without the lock. @report names pool, container and rank. */
-int  check_repair(struct server *srv, const json_t *report, enum check_action action, struct answer *a);
+int  check_repair(struct server *srv, const struct ms_check_report *report, enum check_action action, struct answer *a);
 /** A pool's record as its service tells it. It points into itself. */
 struct check_record {
 	struct ms_pool    pool;
@@ -85,4 +84,5 @@ int method_check_repair(struct server *srv, json_t *req, struct answer *a);
 
 /* Of a host, about its engines. */
 int method_pool_parts(struct server *srv, json_t *req, struct answer *a);
+int method_cont_sizes(struct server *srv, json_t *req, struct answer *a);
 int method_cont_discard(struct server *srv, json_t *req, struct answer *a);

@@ -151,15 +151,14 @@ run(struct server *srv, int (*method)(struct server *, json_t *, struct answer *
 }
 
 static int
-discard_cont(struct server *srv, const json_t *report, struct answer *a)
+discard_cont(struct server *srv, const struct ms_check_report *report, struct answer *a)
 {
 	char    addr[300];
-	json_t *req = json_pack("{s:s, s:s, s:I}", "pool", db_str(report, "pool_uuid"), "cont", db_str(report, "cont_uuid"), "rank",
-				(json_int_t)db_int(report, "rank"));
+	json_t *req = json_pack("{s:s, s:s, s:I}", "pool", report->pool, "cont", report->cont, "rank", (json_int_t)report->rank);
 	int     rc;
 
 	pthread_mutex_lock(&srv->lock);
-	snprintf(addr, sizeof(addr), "%s", ms_db_addr_of(srv->db->now, (uint32_t)db_int(report, "rank")));
+	snprintf(addr, sizeof(addr), "%s", ms_db_addr_of(srv->db->now, report->rank));
 	pthread_mutex_unlock(&srv->lock);
 	rc = server_host_call(srv, addr, "host/cont-discard", req, a);
 	json_decref(a->response);
@@ -169,10 +168,10 @@ discard_cont(struct server *srv, const json_t *report, struct answer *a)
 }
 
 static int
-mend_label(struct server *srv, const json_t *report, bool by_index, struct answer *a)
+mend_label(struct server *srv, const struct ms_check_report *report, bool by_index, struct answer *a)
 {
 	Mgmt__ContLabelMendReq msg = MGMT__CONT_LABEL_MEND_REQ__INIT;
-	json_t                *req = json_pack("{s:s}", "id", db_str(report, "pool_uuid"));
+	json_t                *req = json_pack("{s:s}", "id", report->pool);
 	struct pool_call       c;
 	int                    rc = pool_call_begin(srv, req, &c, a);
 
@@ -180,7 +179,7 @@ mend_label(struct server *srv, const json_t *report, bool by_index, struct answe
 	if (rc != 0)
 		return rc;
 	msg.pool_uuid = (char *)c.rec->uuid;
-	msg.cont = (char *)db_str(report, "cont_uuid");
+	msg.cont = (char *)report->cont;
 	msg.by_index = by_index;
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
@@ -192,10 +191,10 @@ mend_label(struct server *srv, const json_t *report, bool by_index, struct answe
 }
 
 int
-check_repair(struct server *srv, const json_t *report, enum check_action action, struct answer *a)
+check_repair(struct server *srv, const struct ms_check_report *report, enum check_action action, struct answer *a)
 {
-	const char       *uuid = db_str(report, "pool_uuid");
-	uint32_t          rank = (uint32_t)db_int(report, "rank");
+	const char       *uuid = report->pool;
+	uint32_t          rank = report->rank;
 	struct rank_array one = {.n = 1, .v = {rank}};
 
 	if (action == CHECK_IGNORE)
@@ -205,21 +204,20 @@ check_repair(struct server *srv, const json_t *report, enum check_action action,
 		return answer_fail(a, -DER_MISMATCH,
 				   "the checker does not find this difference any more, so nothing was removed; run "
 				   "`dmg check start` again");
-	switch ((enum check_class)db_int(report, "class")) {
+	switch (report->class) {
 	case CHECK_POOL_LESS_SVC_WITHOUT_QUORUM:
 		return run(srv, method_pool_destroy, json_pack("{s:s, s:b, s:b}", "id", uuid, "force", 1, "recursive", 1), a);
 	case CHECK_POOL_NONEXIST_ON_MS:
 		return action == CHECK_READD ? trust_service(srv, uuid, CHECK_PUT_ALL, a) : check_destroy_everywhere(srv, uuid, a);
 	case CHECK_POOL_NONEXIST_ON_ENGINE:
-		return pool_forget(srv, uuid, NULL);
+		return pool_forget(srv, uuid, NULL, a);
 	case CHECK_POOL_BAD_SVCL:
 		return trust_service(srv, uuid, CHECK_PUT_REPLICAS, a);
 	case CHECK_POOL_BAD_LABEL:
 		if (action == CHECK_TRUST_PS)
 			return trust_service(srv, uuid, CHECK_PUT_LABEL, a);
 		return run(srv, method_pool_set_prop,
-			   json_pack("{s:s, s:[{s:s, s:s}]}", "id", uuid, "properties", "name", "label", "value",
-				     db_str(report, "pool_label")),
+			   json_pack("{s:s, s:[{s:s, s:s}]}", "id", uuid, "properties", "name", "label", "value", report->label),
 			   a);
 	case CHECK_ENGINE_NONEXIST_IN_MAP:
 		return destroy_parts(srv, uuid, &one, a);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/cli_text.h"
 #include "control/server/check/server_check.h"
 #include "control/server/sysdb/server_db.h"
 #include "drpc/drpc_modules.h"
@@ -85,6 +86,49 @@ method_pool_parts(struct server *srv, json_t *req, struct answer *a)
 	}
 	a->response = json_pack("{s:o}", "engines", engines);
 	return 0;
+}
+
+static int
+add_sizes(struct server_engine *eng, const char *pool, json_t *sizes)
+{
+	Mgmt__ContTargetsReq   msg = MGMT__CONT_TARGETS_REQ__INIT;
+	Mgmt__ContTargetsResp *resp;
+	int                    rc;
+
+	msg.pool = (char *)pool;
+	msg.sizes = true;
+	rc = server_engine_call(eng, DRPC_METHOD_MGMT_CONT_TARGETS_LIST, &msg.base, &mgmt__cont_targets_resp__descriptor, ASK_S,
+				(ProtobufCMessage **)&resp);
+	if (rc != 0)
+		return rc;
+	for (size_t i = 0; i < MIN_OF(resp->n_conts, resp->n_bytes); i++) {
+		uint64_t sum = db_int(sizes, resp->conts[i]) + resp->bytes[i];
+
+		json_object_set_new(sizes, resp->conts[i], json_integer((json_int_t)sum));
+	}
+	rc = resp->status == -DER_NONEXIST ? 0 : resp->status;
+	mgmt__cont_targets_resp__free_unpacked(resp, NULL);
+	return rc;
+}
+
+int
+method_cont_sizes(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = 0;
+
+	if (!text_is_uuid(db_str(req, "pool")))
+		return answer_fail(a, -DER_INVAL, "cont-sizes: pool must be a UUID; `dmg pool list -v` shows them");
+	a->response = json_pack("{s:{}}", "sizes");
+	for (uint32_t i = 0; i < srv->cfg->engines_count && rc == 0; i++) {
+		bool serves;
+
+		pthread_mutex_lock(&srv->lock);
+		serves = srv->engines[i].state == ENGINE_JOINED;
+		pthread_mutex_unlock(&srv->lock);
+		if (serves)
+			rc = add_sizes(&srv->engines[i], db_str(req, "pool"), json_object_get(a->response, "sizes"));
+	}
+	return rc;
 }
 
 int

@@ -405,9 +405,9 @@ check_orphans(struct check *check)
 /* ---- reports that may be out of date ---- */
 
 bool
-check_still_holds(struct server *srv, const json_t *report)
+check_still_holds(struct server *srv, const struct ms_check_report *report)
 {
-	const char           *uuid = db_str(report, "pool_uuid");
+	const char           *uuid = report->pool;
 	struct check          again = {.srv = srv, .sought = report, .parts = check_parts(srv, uuid, NULL)};
 	const struct ms_db   *db = server_db_get(srv);
 	const struct ms_pool *rec = ms_db_pool(db, uuid);

@@ -23,6 +23,7 @@
 
 #include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
+#include "control/server/members/server_replace.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/members/server_group.h"
@@ -369,6 +370,7 @@ join_request(const struct server_engine *eng, const char *uuid)
 	json_object_set_new(req, "host", own_host_name());
 	json_object_set_new(req, "ntgts", json_integer(eng->ntgts));
 	json_object_set_new(req, "replace", json_boolean(eng->replace));
+	json_object_set_new(req, "claim", server_rank_claim_load(eng));
 	json_object_set_new(req, "recovered", json_boolean(eng->recovered));
 	json_object_set_new(req, "db", server_import_offer(eng));
 	json_object_set_new(req, "secondary_uris", secondary_uris_json(eng));

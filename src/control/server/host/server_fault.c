@@ -140,7 +140,7 @@ method_fault_ms_pool(struct server *srv, json_t *req, struct answer *a)
 	else if (f.class == CHECK_POOL_BAD_SVCL)
 		rc = put_wrong_replicas(srv, &c, f.ranks, a);
 	else if (f.class == CHECK_POOL_NONEXIST_ON_MS)
-		rc = pool_forget(srv, uuid, NULL);
+		rc = pool_forget(srv, uuid, NULL, a);
 	else
 		rc = no_such_fault(f.class, "POOL_BAD_LABEL, POOL_BAD_SVCL or POOL_NONEXIST_ON_MS", a);
 	pool_call_end(&c);

@@ -9,10 +9,9 @@
 const struct ms_member *
 ms_inherited_member(const struct ms_db *db, const struct ms_applicant *applicant)
 {
-	MS_EACH(m, db->members)
-		if (m->heir[0] != '\0' && strcmp(m->heir, applicant->addr) == 0 && !ms_member_serves(m))
-			return m;
-	return NULL;
+	const struct ms_member *m = applicant->claimed_uuid != NULL ? ms_db_member_by_uuid(db, applicant->claimed_uuid) : NULL;
+
+	return m != NULL && m->incarnation == applicant->claimed_incarnation && !ms_member_serves(m) ? m : NULL;
 }
 
 const struct ms_member *

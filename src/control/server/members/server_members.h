@@ -63,6 +63,10 @@ struct ms_applicant {
 	bool        has_rank;  /**< it has been a member of some system */
 	bool        replaces;  /**< it was formatted with --replace */
 	bool        twin_runs; /**< the process that joined last with its storage is still running; see ms_join_has_moved() */
+
+	/** From `daos_server join --replace`: the storage of the lost member, or NULL, and its last process at that time. */
+	const char *claimed_uuid;
+	uint64_t    claimed_incarnation;
 };
 enum ms_join {
 	MS_JOIN_RETURNS,   /**< it keeps its rank */

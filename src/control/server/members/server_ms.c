@@ -175,6 +175,7 @@ method_join(struct server *srv, json_t *req, struct answer *a)
 				      .idx = join.asked->idx,
 				      .has_rank = join.asked->rank != NO_RANK || json_is_true(json_object_get(req, "recovered")),
 				      .replaces = json_is_true(json_object_get(req, "replace"))};
+	server_rank_claim_decode(req, &join.applicant);
 	pthread_mutex_lock(&srv->lock);
 	rc = look_for_twin(srv, join.asked->uuid, &join.applicant);
 	join.applicant.replaces |= ms_inherited_member(srv->db->now, &join.applicant) != NULL;

@@ -3,10 +3,14 @@
 
 #include <arpa/inet.h>
 #include <daos_errno.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/file.h"
 #include "control/common/ctl_addr.h"
+#include "control/common/ctl_dir.h"
 #include "control/common/ctl_file.h"
 #include "control/common/ctl_join.h"
 #include "control/common/ctl_new_file.h"
@@ -17,16 +21,28 @@
 #include "control/server/sysdb/server_lead.h"
 
 #define CALL_TIMEOUT_S 60
+#define CLAIM_FILE     "daos_system.claim.json"
 
 /* ---- the management service ---- */
+
+void
+server_rank_claim_decode(const json_t *req, struct ms_applicant *applicant)
+{
+	const json_t *claim = json_object_get(req, "claim");
+
+	applicant->claimed_uuid = json_string_value(json_object_get(claim, "uuid"));
+	applicant->claimed_incarnation = db_int(claim, "incarnation");
+}
 
 int
 method_predecessor(struct server *srv, json_t *req, struct answer *a)
 {
 	const struct ms_db *db = server_db_get(srv);
 	struct ms_applicant applicant = {.addr = db_str(req, "addr"), .idx = (uint32_t)db_int(req, "idx")};
-	int                 rc = ms_predecessor(db, &applicant) != NULL ? 0 : server_refuse_replacement(applicant.addr, a);
+	int                 rc;
 
+	server_rank_claim_decode(req, &applicant);
+	rc = ms_predecessor(db, &applicant) != NULL ? 0 : server_refuse_replacement(applicant.addr, a);
 	ms_db_release(db);
 	return rc;
 }
@@ -38,10 +54,9 @@ struct succession {
 };
 
 static int
-record_heir(struct ms_db *draft, void *arg, struct answer *a)
+check_succession(const struct ms_db *db, const struct succession *s, struct answer *a)
 {
-	const struct succession *s = arg;
-	struct ms_member        *old = ms_db_edit(draft, ms_db_member(draft, s->rank));
+	const struct ms_member *old = ms_db_member(db, s->rank);
 
 	if (old == NULL)
 		return answer_fail(a, -DER_NONEXIST, "there is no rank %u; `dmg system query -v` lists the ranks", s->rank);
@@ -60,15 +75,9 @@ record_heir(struct ms_db *draft, void *arg, struct answer *a)
 		return answer_fail(a, -DER_EXCLUDED,
 				   "rank %u was excluded by an administrator; run `dmg system clear-exclude --ranks %u` first",
 				   s->rank, s->rank);
-	MS_EACH(each, draft->members) {
-		struct ms_member *m = ms_db_edit(draft, each);
-
+	MS_EACH(m, db->members)
 		if (ms_member_serves(m) && strcmp(m->addr, s->addr) == 0)
 			return answer_fail(a, -DER_EXIST, "%s serves as rank %u already", s->addr, m->rank);
-		if (strcmp(m->heir, s->addr) == 0)
-			m->heir = "";
-	}
-	old->heir = s->addr;
 	return 0;
 }
 
@@ -87,13 +96,50 @@ method_system_replace(struct server *srv, json_t *req, struct answer *a)
 	s.is_present = old != NULL && server_member_is_present(srv, old);
 	if (old != NULL && !s.is_present && !ms_member_serves(old) && !json_is_true(json_object_get(req, "force")))
 		rc = server_guard_disks(srv, s.rank, a);
+	if (rc == 0)
+		rc = check_succession(db, &s, a);
 	if (old != NULL && rc == 0)
 		a->response = json_pack("{s:I}", "ntgts", (json_int_t)old->ntgts);
+	if (old != NULL && rc == 0 && !s.is_present)
+		json_object_set_new(a->response, "claim",
+				    json_pack("{s:s, s:I}", "uuid", old->uuid, "incarnation", (json_int_t)old->incarnation));
 	ms_db_release(db);
-	return rc != 0 ? rc : server_change(srv, record_heir, &s, a);
+	return rc;
 }
 
 /* ---- the new host ---- */
+
+static int
+store_claim(const struct server_config *cfg, json_t *claim, char *why)
+{
+	char path[4200];
+	int  rc;
+
+	snprintf(path, sizeof(path), "%s/" CLAIM_FILE, server_db_dir(cfg));
+	rc = ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(path, claim) : -DER_NO_PERM;
+	return rc == 0 ? 0 : CTL_FAIL(why, rc, "%s cannot be written: %s", path, d_errdesc(rc));
+}
+
+int
+server_rank_claim_drop(const struct server_config *cfg, char *why)
+{
+	char path[4200];
+
+	snprintf(path, sizeof(path), "%s/" CLAIM_FILE, server_db_dir(cfg));
+	if (unlink(path) == 0 ? d_file_sync_name(path) == 0 : errno == ENOENT)
+		return 0;
+	return CTL_FAIL(why, -DER_IO, "%s cannot be removed: %s", path, strerror(errno));
+}
+
+json_t *
+server_rank_claim_load(const struct server_engine *eng)
+{
+	char    path[4200], errors[4600];
+	json_t *claim;
+
+	snprintf(path, sizeof(path), "%s/" CLAIM_FILE, server_db_dir(eng->srv->cfg));
+	return eng->idx == 0 && server_file_read(path, &claim, errors, sizeof(errors)) == 0 ? claim : NULL;
+}
 
 int
 server_format_check(struct server_engine *eng, bool replace, char *error, size_t error_bytes)
@@ -108,7 +154,7 @@ server_format_check(struct server_engine *eng, bool replace, char *error, size_t
 	}
 	if (!replace)
 		return 0;
-	req = json_pack("{s:s, s:i}", "addr", eng->srv->addr, "idx", (int)eng->idx);
+	req = json_pack("{s:s, s:i, s:o*}", "addr", eng->srv->addr, "idx", (int)eng->idx, "claim", server_rank_claim_load(eng));
 	rc = server_ms_call(eng->srv, "system/predecessor", req, &a);
 	json_decref(req);
 	json_decref(a.response);
@@ -168,6 +214,8 @@ server_replace_ask(const struct server_config *cfg, uint32_t rank, bool force, c
 			 CTL_WHY_BYTES);
 	if (rc == 0)
 		rc = adopt_target_nr(cfg, (uint32_t)db_int(response, "ntgts"), why);
+	if (rc == 0 && json_is_object(json_object_get(response, "claim")))
+		rc = store_claim(cfg, json_object_get(response, "claim"), why);
 	json_decref(req);
 	json_decref(response);
 	ctl_http_close(http);

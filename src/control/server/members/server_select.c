@@ -102,19 +102,18 @@ select_host(struct server *srv, const char *text, json_t *addrs)
 static int
 select_hosts(struct server *srv, struct server_selection *sel)
 {
-	char  *copy = strdup(sel->hosts), *save = NULL;
+	char   host[CTL_ADDR_TEXT];
 	size_t len = 0;
 
 	sel->addrs = json_object();
 	sel->absent_hosts = calloc(1, strlen(sel->hosts) + 1);
-	if (copy == NULL || sel->addrs == NULL || sel->absent_hosts == NULL) {
-		free(copy);
+	if (sel->addrs == NULL || sel->absent_hosts == NULL)
 		return -DER_NOMEM;
-	}
-	for (char *host = strtok_r(copy, ",", &save); host != NULL; host = strtok_r(NULL, ",", &save))
-		if (!select_host(srv, host, sel->addrs))
+	for (struct text_list l = {sel->hosts}; text_list_next(&l);) {
+		snprintf(host, sizeof(host), "%.*s", (int)l.len, l.item);
+		if (l.len > 0 && !select_host(srv, host, sel->addrs))
 			len += (size_t)sprintf(sel->absent_hosts + len, "%s%s", len > 0 ? "," : "", host);
-	free(copy);
+	}
 	return 0;
 }
 
@@ -123,15 +122,9 @@ select_hosts(struct server *srv, struct server_selection *sel)
 static bool
 in_words(const char *words, const char *word, size_t len)
 {
-	const char *p = words;
-
-	while (*p != '\0') {
-		size_t n = strcspn(p, ",");
-
-		if (n == len && strncasecmp(p, word, n) == 0)
+	for (struct text_list l = {words}; text_list_next(&l);)
+		if (l.len == len && strncasecmp(l.item, word, len) == 0)
 			return true;
-		p += n + (p[n] == ',');
-	}
 	return words[0] == '\0';
 }
 
@@ -141,12 +134,10 @@ check_states(const char *states, struct answer *a)
 	static const char known[] = "joining,joined,stopped,excluded,adminexcluded,errored,unresponsive";
 	static const char of_public_daos[] = "awaitformat,starting,ready,stopping,checkerstarted,unknown";
 
-	for (size_t n; *states != '\0'; states += n + (states[n] == ',')) {
-		n = strcspn(states, ",");
-		if (!in_words(known, states, n) && !in_words(of_public_daos, states, n))
-			return answer_fail(a, -DER_INVAL, "'%.*s' is not a state of a rank; the states are %s", (int)n, states,
+	for (struct text_list l = {states}; text_list_next(&l);)
+		if (!in_words(known, l.item, l.len) && !in_words(of_public_daos, l.item, l.len))
+			return answer_fail(a, -DER_INVAL, "'%.*s' is not a state of a rank; the states are %s", (int)l.len, l.item,
 					   known);
-	}
 	return 0;
 }
 
@@ -224,13 +215,10 @@ server_selection_has_name(const struct server_selection *sel, const char *name)
 {
 	char word[256];
 
-	for (const char *p = sel->hosts; *p != '\0'; p += strspn(p, ",")) {
-		size_t len = strcspn(p, ",");
-
-		snprintf(word, sizeof(word), "%.*s", (int)len, p);
+	for (struct text_list l = {sel->hosts}; text_list_next(&l);) {
+		snprintf(word, sizeof(word), "%.*s", (int)l.len, l.item);
 		if (same_host_name(word, name))
 			return true;
-		p += len;
 	}
 	return false;
 }

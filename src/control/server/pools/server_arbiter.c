@@ -153,8 +153,6 @@ has_quorum(const struct arbiter_replica *replicas, size_t nr, const struct arbit
 	for (size_t i = 0; i < nr; i++) {
 		if (replicas[i].fenced || RAFT_EPOCH(replicas[i].last_term) < epoch)
 			continue;
-		if (replicas[i].leads)
-			return true;
 		voter_nr += replicas[i].votes;
 	}
 	return voter_nr > newest->voter_nr / 2;
@@ -175,6 +173,9 @@ arbiter_choose(const struct ms_pool *pool, const struct arbiter_replica *replica
 	epoch = MAX_OF(arbiter_epoch(pool), RAFT_EPOCH(newest->last_term));
 	if (has_quorum(replicas, nr, newest, epoch))
 		return ARBITER_HAS_QUORUM;
+	for (size_t i = 0; i < nr; i++)
+		if (replicas[i].leads && RAFT_EPOCH(replicas[i].last_term) >= epoch)
+			return ARBITER_STILL_LED;
 	*ret_rank = newest->rank;
 	*ret_epoch = epoch + 1;
 	if (RAFT_EPOCH(newest->last_term) < epoch)

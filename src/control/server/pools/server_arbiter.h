@@ -39,6 +39,7 @@ enum arbiter_verdict {
 	ARBITER_RECOVER,    /**< from the chosen replica */
 	ARBITER_OUTDATED,   /**< the same, but the replica is known to lack changes */
 	ARBITER_HAS_QUORUM, /**< the service needs no recovery */
+	ARBITER_STILL_LED,  /**< too few voters are left, but the leader has not noticed that yet */
 	ARBITER_NO_REPLICA,
 };
 /** Chooses the newest of @replicas. @ret_epoch is the epoch to grant. Both results are set for the first two verdicts. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/server/members/server_select.h"
+#include "control/server/members/server_witness.h"
 #include "control/server/pools/server_arbiter.h"
 #include "control/server/pools/server_pool_call.h"
 #include "control/server/pools/server_survival.h"
@@ -127,6 +128,15 @@ check_loss(struct server *srv, const struct pool_call *call, const struct server
 	int                rc = before != NULL && after != NULL ? 0 : -DER_NOMEM;
 	enum survival_loss loss = rc == 0 ? survival_loss(&before->facts, &after->facts) : SURVIVAL_LOSES_NOTHING;
 
+	if (rc == 0 && loss == SURVIVAL_LOSES_NOTHING) {
+		after->facts.redun_fac -= MIN_OF(query->redun_shortfall, after->facts.redun_fac);
+		if (survival_loss(&before->facts, &after->facts) == SURVIVAL_LOSES_DATA)
+			rc = answer_fail(
+				a, -DER_RF,
+				"pool %s has a container with rd_fac:%u, which would lose the last copy of some data, so nothing "
+				"was changed. Drain the ranks first, or accept the outage with --force",
+				call->rec->label, query->redun_fac - query->redun_shortfall);
+	}
 	free(before);
 	free(after);
 	if (loss == SURVIVAL_LOSES_NOTHING)
@@ -189,6 +199,59 @@ method_system_guard(struct server *srv, json_t *req, struct answer *a)
 			rc = guard_pool(srv, pool, &leaving, a);
 	ms_db_release(db);
 	server_selection_free(&leaving);
+	return rc;
+}
+
+void
+server_guard_enter(struct server *srv)
+{
+	pthread_mutex_lock(&srv->lock);
+	while (srv->stopping)
+		pthread_cond_wait(&srv->changed, &srv->lock);
+	srv->stopping = true;
+	pthread_mutex_unlock(&srv->lock);
+}
+
+void
+server_guard_leave(struct server *srv)
+{
+	pthread_mutex_lock(&srv->lock);
+	srv->stopping = false;
+	pthread_cond_broadcast(&srv->changed);
+	pthread_mutex_unlock(&srv->lock);
+}
+
+/** The exclusion of a rank whose host is off takes nothing away, and a recovery needs it. */
+static bool
+names_running_rank(struct server *srv, const json_t *req)
+{
+	struct server_selection sel;
+	const struct ms_db     *db;
+	bool                    runs = false;
+
+	if (server_selection_init(srv, req, &sel, &(struct answer){0}) != 0)
+		return false;
+	db = server_db_get(srv);
+	MS_EACH(member, db->members)
+		runs = runs || (ms_member_serves(member) && server_selected(&sel, member) && server_member_runs(srv, member));
+	ms_db_release(db);
+	server_selection_free(&sel);
+	return runs;
+}
+
+int
+method_guarded_exclude(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc;
+
+	if (!json_is_false(json_object_get(req, "force")) || json_is_true(json_object_get(req, "clear")) ||
+	    !names_running_rank(srv, req))
+		return method_system_exclude(srv, req, a);
+	server_guard_enter(srv);
+	rc = method_system_guard(srv, req, a);
+	if (rc == 0)
+		rc = method_system_exclude(srv, req, a);
+	server_guard_leave(srv);
 	return rc;
 }
 

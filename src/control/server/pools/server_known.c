@@ -36,6 +36,7 @@ server_known_set(struct server *srv, json_t *pools)
 	pthread_mutex_lock(&srv->lock);
 	ms_db_release(srv->known_pools);
 	srv->known_pools = told;
+	__atomic_store_n(&srv->ms_silent_ns, 0, __ATOMIC_RELAXED); /* a leader has spoken */
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -147,7 +148,7 @@ teller(void *arg)
 			pthread_mutex_unlock(&srv->lock);
 			server_event(srv, &(struct server_event){"system_leader_changed", SEVERITY_NOTICE, .state_change = true},
 				     "%s leads the management service", srv->addr);
-			server_ms_distribute(srv);
+			server_ms_distribute_soon(srv); /* a lost rank must not hold up the next map, or the list of pools */
 			pthread_mutex_lock(&srv->lock);
 			continue;
 		}

@@ -196,10 +196,19 @@ check_replicas(const struct pool_call *c, struct answer *a)
 			   c->rec->label, away, c->svc.n, silent);
 }
 
+/** After asking all replicas in vain, an engine reports the error of the last one. */
+static bool
+lacks_leader(int method, int rc)
+{
+	return rc == -DER_NOTLEADER || rc == -DER_NOTREPLICA || (method == DRPC_METHOD_MGMT_POOL_QUERY && pool_call_is_silence(rc));
+}
+
 /** What an engine says of a pool that is there, when its service is not. */
 static const char *
 service_hint(int method, int rc)
 {
+	if (lacks_leader(method, rc))
+		return ". See `dmg status`. If most of its replicas are lost permanently, run `dmg pool recover-service`";
 	if (rc == -DER_IO || rc == -DER_NVME_IO)
 		return "; a device may be faulty, see `dmg storage query list-devices`";
 	if (method != DRPC_METHOD_MGMT_POOL_QUERY || rc != -DER_NONEXIST)
@@ -240,8 +249,10 @@ pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req, con
 		rc = call_engine(c, method, req, desc); /* The request points to c->svc. */
 	if (rc != 0) {
 		name_silent(c->eng->srv, c->rec, rc, silent, sizeof(silent));
-		answer_fail(a, rc, "pool %s: %s (%s)%s%s", c->rec->label, d_errdesc(rc), d_errstr(rc), silent,
-			    service_hint(method, rc));
+		/* Callers would take NOTLEADER for a status of the management service. */
+		rc = answer_fail(a, rc == -DER_NOTLEADER ? -DER_UNREACH : rc, "pool %s: %s (%s)%s%s", c->rec->label,
+				 lacks_leader(method, rc) ? "no leader of its service answers" : d_errdesc(rc), d_errstr(rc),
+				 silent, service_hint(method, rc));
 	}
 	return rc;
 }

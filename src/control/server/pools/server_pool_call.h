@@ -62,7 +62,7 @@ struct pool_holdings pool_holdings_of(struct server *srv, const struct ms_pool *
  * Takes a destroyed pool out of the system database. @skipped: ranks that may still hold a part of it, or NULL. Without the lock.
  * Errors: as server_db_change(); the record then stays
  */
-int  pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped) MUST_CHECK;
+int  pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped, struct answer *a) MUST_CHECK;
 /** Its service deals with ranks that have failed, as self_heal says by now. @req: {"id"} */
 int  pool_heal_eval(struct server *srv, json_t *req, struct answer *a);
 /** Ends a creation for which no request runs any more: keeps a complete pool, and removes an incomplete one. Without the lock. */

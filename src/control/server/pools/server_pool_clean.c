@@ -55,7 +55,7 @@ pool_holdings_of(struct server *srv, const struct ms_pool *rec)
 /* ---- shards that are left ---- */
 
 int
-pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped)
+pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped, struct answer *a)
 {
 	struct ms_left left = {.uuid = uuid, .destroyed = true};
 	int            rc;
@@ -63,7 +63,7 @@ pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipp
 	if (skipped != NULL)
 		left.ranks = pool_ranks_view(skipped);
 	pthread_mutex_lock(&srv->lock);
-	rc = server_change_locked(srv, ms_pool_drop, &left, NULL);
+	rc = server_change_locked(srv, ms_pool_drop, &left, a);
 	server_known_joined(srv); /* A rank that was skipped may have joined meanwhile. */
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
@@ -212,8 +212,11 @@ pool_creation_settle(struct server *srv, const char *uuid)
 void
 server_pool_clean(struct server *srv)
 {
-	const struct ms_db *db = server_db_get(srv);
+	static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER; /* Or a late erasure hits a new pool of the same UUID. */
+	const struct ms_db    *db;
 
+	pthread_mutex_lock(&one_at_a_time);
+	db = server_db_get(srv);
 	MS_EACH(pool, db->pools)
 		pool_creation_settle(srv, pool->uuid);
 	ms_db_release(db);
@@ -222,4 +225,5 @@ server_pool_clean(struct server *srv)
 		MS_EACH(rank, left->ranks)
 			clean_rank(srv, left, *rank);
 	ms_db_release(db);
+	pthread_mutex_unlock(&one_at_a_time);
 }

@@ -12,7 +12,9 @@
 #include "base/crc32c.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
+#include "control/server/server_resend.h"
 #include "control/server/sysdb/server_change.h"
+#include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
@@ -347,6 +349,7 @@ create_record(struct server *srv, const struct create *c, struct answer *a)
 	pthread_mutex_lock(&srv->lock);
 	if (srv->creations == NULL)
 		srv->creations = json_object();
+	strcpy(a->subject, c->uuid);
 	rc = server_change_locked(srv, ms_pool_record, &pool, a);
 	if (rc == 0 && json_object_set_new(srv->creations, c->uuid, json_true()) != 0)
 		rc = -DER_NOMEM;
@@ -381,6 +384,15 @@ create_make(struct server_engine *eng, const json_t *req, struct create *c, stru
 	return rc;
 }
 
+static json_t *
+created_json(const struct ms_pool *pool, uint32_t leader)
+{
+	return json_pack("{s:s, s:I, s:o, s:o, s:[I, I], s:I, s:b}", "uuid", pool->uuid, "svc_ldr", (json_int_t)leader, "svc_reps",
+			 pool_ranks_json(pool->svc_reps.v, pool->svc_reps.n), "tgt_ranks",
+			 pool_ranks_json(pool->ranks.v, pool->ranks.n), "tier_bytes", (json_int_t)pool->bytes.meta,
+			 (json_int_t)pool->bytes.data, "mem_file_bytes", (json_int_t)pool->bytes.meta, "md_on_ssd_active", 0);
+}
+
 /** Errors: NOTLEADER the next leader settles the creation | those of server_db_change() */
 static int
 create_done(struct server *srv, const struct create *c, struct answer *a)
@@ -389,19 +401,11 @@ create_done(struct server *srv, const struct create *c, struct answer *a)
 	struct answer  why = {0};
 	int            rc = server_change(srv, ms_pool_confirm, &pool, &why);
 
-	if (rc == -DER_NOTLEADER)
-		return answer_fail(a, rc,
-				   "pool %s: the leader of the management service changed; create the pool again unless `dmg pool "
-				   "list` shows it",
-				   pool.label);
-	if (rc == -DER_NONEXIST)
+	if (rc == -DER_NONEXIST || rc == -DER_NOTLEADER)
 		return answer_fail(a, rc, "%s", why.error);
 	if (rc != 0) /* The write may have taken effect, so the shards must stay. */
 		return answer_fail(a, rc, "%s. Pool %s becomes ready when that works again", why.error, pool.label);
-	a->response = json_pack("{s:s, s:I, s:o, s:o, s:[I, I], s:I, s:b}", "uuid", c->uuid, "svc_ldr", (json_int_t)c->leader,
-				"svc_reps", pool_ranks_json(c->svc.v, c->svc.n), "tgt_ranks",
-				pool_ranks_json(c->ranks.v, c->ranks.n), "tier_bytes", (json_int_t)pool.bytes.meta,
-				(json_int_t)pool.bytes.data, "mem_file_bytes", (json_int_t)pool.bytes.meta, "md_on_ssd_active", 0);
+	a->response = created_json(&pool, c->leader);
 	return 0;
 }
 
@@ -423,21 +427,27 @@ gets_copies(const struct create *c)
 	return lacks && host_nr <= POOL_SVC_COPY_HOSTS_MAX;
 }
 
-/** Adds what the new pool survives to the answer. The pool exists even if this fails. */
+/**
+ * Adds what the new pool survives to the answer. The pool exists even if this fails. The data disks learn of it before its creator
+ * does, so the loss of the system disk cannot take it along.
+ */
 static void
-add_survival(struct server *srv, struct create *c, struct answer *a)
+complete_answer(struct server *srv, const char *uuid, struct answer *a)
 {
-	json_t       *ask = json_pack("{s:s, s:b}", "id", c->uuid, "health_only", true);
+	json_t       *ask = json_pack("{s:s, s:b}", "id", uuid, "health_only", true);
 	struct answer query = {0};
 
-	if (gets_copies(c))
-		server_pool_await_copies(srv, c->uuid);
 	if (ask != NULL && method_pool_query(srv, ask, &query) == 0) {
+		json_object_set(a->response, "svc_ldr", json_object_get(query.response, "svc_ldr"));
 		json_object_set(a->response, "svc_copies", json_object_get(query.response, "svc_copies"));
 		json_object_set(a->response, "survives", json_object_get(query.response, "survives"));
 	}
 	json_decref(query.response);
 	json_decref(ask);
+	if (!server_db_copy_await(srv))
+		json_object_set_new(a->response, "warning",
+				    json_string("not all data disks have recorded the pool yet, so an import could miss it; see "
+						"`dmg status`"));
 }
 
 /** After a failure, the record is still there. The shards decide what becomes of it: the engine's answer may have been lost. */
@@ -511,10 +521,38 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 	if (rc == 0)
 		rc = create_run(eng, req, c, a);
 	if (rc == 0) {
-		add_survival(srv, c, a);
+		if (gets_copies(c))
+			server_pool_await_copies(srv, c->uuid);
+		complete_answer(srv, c->uuid, a);
 		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",
 			     c->msg.label);
 	}
 	create_free(c);
+	return rc;
+}
+
+/** The shards decide what has become of the earlier attempt. If it is dropped, the clean-up frees its space for the next one. */
+int
+resume_pool_create(struct server *srv, json_t *req, struct answer *a)
+{
+	const struct ms_db   *db;
+	const struct ms_pool *pool;
+	int                   rc = 0;
+
+	server_pool_clean(srv);
+	db = server_db_get(srv);
+	pool = ms_db_pool(db, a->subject);
+	if (pool == NULL) {
+		rc = method_pool_create(srv, req, a);
+	} else if (pool->state == MS_POOL_READY) {
+		a->response = created_json(pool, pool->service.leader);
+		complete_answer(srv, pool->uuid, a);
+	} else {
+		rc = answer_fail(a, -DER_UNREACH,
+				 "the creation of pool %s was interrupted, and some of its ranks do not answer. When they do, the "
+				 "pool is completed or removed; see `dmg status` and `dmg pool list`",
+				 pool->label);
+	}
+	ms_db_release(db);
 	return rc;
 }

@@ -6,7 +6,8 @@
 #include <daos_errno.h>
 #include <string.h>
 
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
+#include "control/server/server_resend.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
@@ -64,11 +65,8 @@ erase_shards(const struct destruction_facts *facts, struct pool_call *c, struct 
 static int
 drop_record(struct server *srv, const struct pool_call *c, const struct parts *p, struct answer *a)
 {
-	int rc = pool_forget(srv, c->rec->uuid, &p->skipped);
+	int rc = pool_forget(srv, c->rec->uuid, &p->skipped, a);
 
-	if (rc == -DER_NOTLEADER)
-		return answer_fail(a, rc, "pool %s: the leader of the management service changed; destroy the pool again",
-				   c->rec->label);
 	if (rc != 0)
 		return answer_fail(a, rc,
 				   "pool %s: its data is destroyed, but the system database cannot be written: %s; check the disk "
@@ -140,4 +138,16 @@ method_pool_destroy(struct server *srv, json_t *req, struct answer *a)
 			     "pool %s was destroyed", c.rec->label);
 	pool_call_end(&c);
 	return rc;
+}
+
+int
+resume_pool_destroy(struct server *srv, json_t *req, struct answer *a)
+{
+	const struct ms_db   *db = server_db_get(srv);
+	const struct ms_left *left = ms_db_left(db, a->subject);
+	struct ms_ranks       skipped = left != NULL ? left->ranks : (struct ms_ranks){0};
+
+	a->response = json_pack("{s:o}", "skipped_ranks", pool_ranks_json(skipped.v, skipped.n));
+	ms_db_release(db);
+	return 0;
 }

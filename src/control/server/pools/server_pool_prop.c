@@ -7,6 +7,7 @@
 #include "base/prop_table.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
+#include "control/server/server_resend.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/pools/server_pool_call.h"
@@ -307,7 +308,18 @@ method_pool_delete_acl(struct server *srv, json_t *req, struct answer *a)
 		return answer_fail(a, -DER_INVAL, "'%s' is not a principal, such as u:bob@, g:staff@, OWNER@, GROUP@ or EVERYONE@",
 				   db_str(req, "principal"));
 	free(name);
+	/* This stores the receipt. A full system disk must not keep access from being revoked. */
+	if (server_change(srv, NULL, NULL, a) == -DER_NOTLEADER)
+		return -DER_NOTLEADER;
 	return acl_change(srv, req, DRPC_METHOD_MGMT_POOL_DELETE_ACL, NULL, a);
+}
+
+int
+resume_pool_delete_acl(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = method_pool_delete_acl(srv, req, a);
+
+	return rc == -DER_NONEXIST ? method_pool_get_acl(srv, req, a) : rc;
 }
 
 int

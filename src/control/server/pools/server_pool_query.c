@@ -180,7 +180,7 @@ method_pool_list(struct server *srv, json_t *req, struct answer *a)
 
 	MS_EACH(rec, db->pools) {
 		struct answer one = {0};
-		json_t       *ask = json_pack("{s:s}", "id", rec->uuid);
+		json_t       *ask = json_pack("{s:s, s:O*}", "id", rec->uuid, "timeout_s", json_object_get(req, "timeout_s"));
 		int           rc = no_query ? -DER_CANCELED : method_pool_query(srv, ask, &one);
 
 		json_decref(ask);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "control/server/pools/server_arbiter.h"
+#include "control/server/server_resend.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
@@ -19,6 +20,7 @@
 #define RECOVERY_WAIT_NS (60 * NSEC_PER_SEC)
 #define RELEASE_WAIT_NS  (3 * NSEC_PER_SEC)
 #define POLL_US          10000
+#define SURVEY_US        500000
 #define STATE_TIMEOUT_S  90
 
 /** Polls @done, which runs with the lock, until it is true, the time is over, or another host leads. Returns its last result. */
@@ -240,6 +242,7 @@ survey_replicas(struct recovery *rec, struct answer *a)
 	struct rank_array             all;
 	int                           rc;
 
+	rec->ranks.n = rec->replica_nr = 0;
 	pool_ranks_copy(rec->call.rec->ranks, &all);
 	pthread_mutex_lock(&rec->srv->lock);
 	for (size_t i = 0; i < all.n; i++)
@@ -260,7 +263,7 @@ survey_replicas(struct recovery *rec, struct answer *a)
 			return answer_fail(
 				a, -DER_AGAIN,
 				"pool %s: rank %u is in the system, but does not answer (%s). Wait until it has started or "
-				"is excluded, or run `dmg system exclude --ranks %u`, and then try again",
+				"is excluded, or run `dmg system exclude --force --ranks %u`, and then try again",
 				rec->label, s->rank, d_errstr(s->status), s->rank);
 		rec->replicas[rec->replica_nr++] =
 			(struct arbiter_replica){s->rank, s->last_term, s->last_index, s->voter_nr, s->votes, s->leads, s->fenced};
@@ -273,6 +276,10 @@ check_verdict(const struct recovery *rec, enum arbiter_verdict verdict, bool for
 {
 	if (verdict == ARBITER_HAS_QUORUM)
 		return answer_fail(a, -DER_ALREADY, "pool %s: its service has a quorum, and needs no recovery", rec->label);
+	if (verdict == ARBITER_STILL_LED)
+		return answer_fail(a, -DER_INPROGRESS,
+				   "pool %s: its service has lost its quorum, but its leader has not stepped down yet; try again",
+				   rec->label);
 	if (verdict == ARBITER_NO_REPLICA)
 		return answer_fail(a, -DER_NOTREPLICA,
 				   "pool %s: no running rank has a replica or a copy of its service; start a rank that has one",
@@ -303,6 +310,23 @@ grant_epoch(struct ms_db *draft, void *arg, struct answer *a)
 	return rc;
 }
 
+/** A leader that has lost its voters steps down by itself, so this waits for that. */
+static int
+choose_replica(struct recovery *rec, struct answer *a)
+{
+	uint64_t end_ns = plat_now_ns() + RECOVERY_WAIT_NS;
+
+	for (;;) {
+		int rc = survey_replicas(rec, a);
+
+		if (rc == 0)
+			rc = server_change(rec->srv, grant_epoch, rec, a);
+		if (rc != -DER_INPROGRESS || plat_now_ns() >= end_ns)
+			return rc;
+		usleep(SURVEY_US);
+	}
+}
+
 static int
 seize_epoch(struct recovery *rec, struct answer *a)
 {
@@ -325,6 +349,12 @@ service_has_reported(struct server *srv, const char *uuid)
 	return srv->quit || pool == NULL || !pool->service.pending;
 }
 
+static json_t *
+recovered_json(const char *uuid, uint32_t leader, uint32_t epoch)
+{
+	return json_pack("{s:s, s:I, s:I}", "uuid", uuid, "svc_ldr", (json_int_t)leader, "epoch", (json_int_t)epoch);
+}
+
 int
 method_pool_recover_service(struct server *srv, json_t *req, struct answer *a)
 {
@@ -340,19 +370,31 @@ method_pool_recover_service(struct server *srv, json_t *req, struct answer *a)
 	rec->force = json_is_true(json_object_get(req, "force"));
 	rec->label = rec->call.rec->label;
 	uuid = rec->call.rec->uuid;
-	rc = survey_replicas(rec, a);
-	if (rc == 0)
-		rc = server_change(srv, grant_epoch, rec, a);
+	rc = choose_replica(rec, a);
 	if (rc == 0)
 		rc = seize_epoch(rec, a);
 	if (rc == 0) {
 		server_event(srv, &(struct server_event){"pool_service_recovered", SEVERITY_WARNING, .pool = uuid},
 			     "an administrator recovered the pool service from its copy on rank %u", rec->rank);
 		(void)await_database(srv, service_has_reported, uuid, RECOVERY_WAIT_NS);
-		a->response = json_pack("{s:s, s:I, s:I}", "uuid", uuid, "svc_ldr", (json_int_t)rec->rank, "epoch",
-					(json_int_t)rec->epoch);
+		a->response = recovered_json(uuid, rec->rank, rec->epoch);
 	}
 	pool_call_end(&rec->call);
 	free(rec);
+	return rc;
+}
+
+int
+resume_pool_recover_service(struct server *srv, json_t *req, struct answer *a)
+{
+	int                   rc = method_pool_recover_service(srv, req, a);
+	const struct ms_db   *db = server_db_get(srv);
+	const struct ms_pool *pool = ms_db_pool(db, a->subject);
+
+	if (rc == -DER_ALREADY && pool != NULL) {
+		a->response = recovered_json(pool->uuid, pool->service.leader, pool->service.epoch);
+		rc = 0;
+	}
+	ms_db_release(db);
 	return rc;
 }

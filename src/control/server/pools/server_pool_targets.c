@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include <daos_errno.h>
+#include <string.h>
 
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_pool_call.h"
+#include "control/server/server_resend.h"
 #include "drpc/drpc_modules.h"
+
+#define REBUILD_IS_COMING 1 /* PoolQueryResp.next */
 
 /* ---- targets out of service and back ---- */
 
@@ -205,6 +209,44 @@ explain_targets(struct server *srv, json_t *req, struct answer *a)
 	pool_call_end(&c);
 }
 
+/** Has new storage with another rank taken the place of @rank? */
+static bool
+rank_is_erased(const struct ms_db *db, uint32_t rank)
+{
+	const struct ms_member *old = ms_db_member(db, rank);
+
+	MS_EACH(later, db->members)
+		if (old != NULL && !ms_member_serves(old) && later->rank > rank && later->idx == old->idx &&
+		    strcmp(later->addr, old->addr) == 0)
+			return true;
+	return false;
+}
+
+/**
+ * New ranks get their data with the next rebuild. Its delay gives absent ranks time to return, which erased ones cannot. A rebuild
+ * that waits for an administrator keeps waiting. If this fails, the rebuild begins after the delay.
+ */
+static void
+skip_needless_delay(struct server *srv, const char *id)
+{
+	json_t          *ask = json_pack("{s:s, s:b}", "id", id, "health_only", true);
+	struct answer    a = {0};
+	struct pool_call call;
+
+	if (pool_query_begin(srv, ask, &call, &a) == 0) {
+		const Mgmt__PoolQueryResp *query = (const Mgmt__PoolQueryResp *)call.resp;
+		bool                       is_needless = query->next == REBUILD_IS_COMING && query->n_lacking_ranks > 0;
+
+		for (size_t i = 0; i < query->n_lacking_ranks; i++)
+			is_needless &= rank_is_erased(call.db, query->lacking_ranks[i]);
+		pool_call_end(&call);
+		if (is_needless)
+			(void)change_ranks(srv, ask, &a, CHANGE_REBUILD);
+	}
+	json_decref(a.response);
+	json_decref(ask);
+}
+
 /** The ranks stay in the database unless the pool surely lacks them: `dmg system remove` drains only the pools that it names. */
 static int
 extend_pool(struct server *srv, json_t *req, struct answer *a)
@@ -216,6 +258,8 @@ extend_pool(struct server *srv, json_t *req, struct answer *a)
 	if (rc != 0)
 		return rc;
 	rc = change_ranks(srv, req, a, CHANGE_EXTEND);
+	if (rc == 0)
+		skip_needless_delay(srv, db_str(req, "id"));
 	if (rc == -DER_INVAL)
 		explain_targets(srv, req, a);
 	if (rc != 0 && (pool_call_is_silence(rc) || check_not_in_map(srv, req, &(struct answer){0}) != 0 ||
@@ -234,6 +278,22 @@ method_pool_extend(struct server *srv, json_t *req, struct answer *a)
 	rc = extend_pool(srv, req, a);
 	pthread_mutex_unlock(&one_at_a_time);
 	return rc;
+}
+
+/** The map lacked the ranks when the earlier attempt began, so that attempt has added them if they are there now. */
+int
+resume_pool_extend(struct server *srv, json_t *req, struct answer *a)
+{
+	struct rank_array ranks;
+	struct pool_call  call;
+	int               rc = method_pool_extend(srv, req, a);
+
+	if (rc != -DER_EXIST || (rc = pool_query_begin(srv, req, &call, a)) != 0)
+		return rc;
+	pool_ranks_read(json_object_get(req, "ranks"), &ranks);
+	a->response = ranks_json(&call, &ranks, &(Mgmt__PoolRanksResp){.version = ((Mgmt__PoolQueryResp *)call.resp)->version});
+	pool_call_end(&call);
+	return 0;
 }
 
 int

@@ -436,6 +436,8 @@ join_steps(struct setup *s)
 	if (rc == 0)
 		rc = server_keys_store(s->cfg, json_object_get(join.reply, "keys"), s->why);
 	ctl_join_free(&join);
+	if (rc == 0)
+		rc = server_rank_claim_drop(s->cfg, s->why);
 	if (rc == 0 && cli_has(s->cli, "replace"))
 		rc = server_replace_ask(s->cfg, s->replaced_rank, cli_has(s->cli, "force"), s->why);
 	if (rc == 0)

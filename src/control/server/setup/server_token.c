@@ -8,6 +8,7 @@
 #include "cli/cli_text.h"
 #include "control/pki/ctl_token.h"
 #include "control/server/keys/server_keys.h"
+#include "control/server/server_resend.h"
 #include "control/server/setup/server_cert.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/sysdb/server_change.h"
@@ -141,6 +142,7 @@ method_token_create(struct server *srv, json_t *req, struct answer *a)
 	if (!make_fingerprint(token.secret, &print))
 		return -DER_NOMEM;
 	expires = (json_int_t)now_seconds() + (json_int_t)ttl;
+	snprintf(a->subject, sizeof(a->subject), "%s", print.id);
 	rc = server_change(srv, store_token,
 			   &(struct ms_token){.id = print.id, .digest = print.digest, .role = role, .expires = (uint64_t)expires},
 			   a);
@@ -149,6 +151,15 @@ method_token_create(struct server *srv, json_t *req, struct answer *a)
 	ctl_token_format(&token, text);
 	a->response = json_pack("{s:s, s:s, s:I, s:s}", "id", print.id, "role", role, "expires", expires, "token", text);
 	return 0;
+}
+
+/** The secret of the earlier attempt was lost with its reply, so a new token replaces that one. */
+int
+resume_token_create(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = method_token_revoke(srv, req, a);
+
+	return rc == 0 || rc == -DER_NONEXIST ? method_token_create(srv, req, a) : rc;
 }
 
 int

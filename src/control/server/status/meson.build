@@ -6,6 +6,8 @@ server_sources += files(
   'status_keys.c',
   'status_local.c',
   'status_ports.c',
+  'status_probe.c',
+  'status_probe_client.c',
   'status_risk.c',
   'status_rules.c',
   'status_scrub.c',

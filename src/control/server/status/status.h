@@ -3,6 +3,7 @@
  * The health of the system, for `dmg status`, the web console and Prometheus. Any server can check it, also without a quorum.
  *
  * status_gather.c requests facts from all hosts and pools. status_local.c and status_ports.c reply to those requests.
+ * status_probe.c tests the pools as a client.
  * status_rules.c and status_risk.c turn the facts into a report.
  * status.c serves that report, and caches it for callers that poll.
  */
@@ -28,7 +29,7 @@ json_t *status_check_system(struct server *srv, bool probe);
 /* ---- status_local.c ---- */
 /** The members and pools that this host knows, and whether it leads. */
 int method_status_roster(struct server *srv, json_t *req, struct answer *a);
-/** {"peers"}, as status_closed_ports() takes them, and {"probe"}. Replies with the clock, the certificate, and the engines. */
+/** {"peers"}, as status_closed_ports() takes them. Replies with the clock, the certificate, and the engines. */
 int method_status_host(struct server *srv, json_t *req, struct answer *a);
 /** {"id", "timeout_s", "names"}. Replies with {"error"}, with {"gone"}, or as pool/query does with more members. */
 int method_status_pool(struct server *srv, json_t *req, struct answer *a);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Collects the facts of a health check in two rounds. The first requests the list of members and pools from the replicas of the
- * system database. Without a leader, the newest stored list is used. The second round goes to all hosts and pools.
+ * system database. Without a leader, the newest stored list is used. The second round goes to all hosts and pools. The
+ * probes run between the rounds, so that the facts show a disk that they have made faulty.
  *
  * Even this host's own facts come over the management API, so the time limits apply to them too.
  */
@@ -11,6 +12,7 @@
 
 #include "cli/cli_text.h"
 #include "control/pki/ctl_pki.h"
+#include "control/server/status/status_probe.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/members/server_witness.h"
@@ -27,7 +29,7 @@
 
 struct check {
 	struct server      *srv;
-	bool                probe;
+	json_t             *probes; /**< the failed ones */
 	struct replica_set  replicas;
 	struct status_call  rosters[REPLICA_SET_MAX + 1]; /**< to each replica, and then to this host */
 	json_t             *roster;                       /**< the best response to those calls */
@@ -124,15 +126,14 @@ request_facts(struct check *c)
 	size_t  i;
 
 	for (i = 0; i < c->facts.host_nr; i++)
-		c->calls[c->call_nr++] =
-			(struct status_call){.addr = c->facts.hosts[i].addr,
-					     .method = "status/host",
-					     .request = json_pack("{s:o, s:b}", "peers", peers_of(c, i), "probe", c->probe),
-					     .timeout_ms = FACTS_MS};
+		c->calls[c->call_nr++] = (struct status_call){.addr = c->facts.hosts[i].addr,
+							      .method = "status/host",
+							      .request = json_pack("{s:o}", "peers", peers_of(c, i)),
+							      .timeout_ms = FACTS_MS};
 	MS_EACH(pool, c->db->pools) {
 		bool    can_reply = c->facts.leader != NULL && pool->state != MS_POOL_CREATING;
-		json_t *request =
-			json_pack("{s:s, s:i, s:[s, s]}", "id", pool->uuid, "timeout_s", POOL_S, "names", "space_rb", "scrub");
+		json_t *request = json_pack("{s:s, s:b, s:i, s:[s, s]}", "id", pool->uuid, "show_enabled", true, "timeout_s",
+					    POOL_S, "names", "space_rb", "scrub");
 
 		c->calls[c->call_nr++] = (struct status_call){.addr = can_reply ? c->facts.leader->addr : NULL,
 							      .method = "status/pool",
@@ -189,6 +190,7 @@ read_host(struct status_host *host, const struct status_call *call)
 	host->cert_end_s = (int64_t)db_int(doc, "cert_end");
 	host->ca_dir = json_string_value(json_object_get(doc, "ca_dir"));
 	host->full_dir = json_string_value(json_object_get(doc, "full_dir"));
+	host->description_error = json_string_value(json_object_get(doc, "description_error"));
 }
 
 /** Servers without a name, or with the same name, are shown by their addresses. */
@@ -253,7 +255,6 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 	json_array_foreach(json_object_get(doc, "shards"), i, shard)
 		f->shards[f->shard_nr++] = (struct status_shard){.engine = eng,
 								 .pool = db_str(shard, "pool"),
-								 .error = db_str(shard, "error"),
 								 .damage = db_str(shard, "damage"),
 								 .target = (uint32_t)db_int(shard, "target")};
 	json_array_foreach(json_object_get(doc, "disks"), i, disk)
@@ -363,6 +364,7 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 		pool.redundancy = STATUS_REDUNDANCY_FAILING;
 	if (is_set(doc, "gone") || record->state == MS_POOL_CREATING)
 		return;
+	pool.enabled = read_ranks(db_str(doc, "enabled_ranks"));
 	pool.disabled = read_ranks(db_str(doc, "disabled_ranks"));
 	f->pools[f->pool_nr++] = pool;
 }
@@ -380,6 +382,24 @@ read_keys(struct check *c)
 		f->revoked = find_or_add_host(f, c->srv->addr, "");
 }
 
+static bool
+read_probes(struct status_facts *f, json_t *failures)
+{
+	const char *key;
+	json_t     *doc;
+
+	f->lacks_probes = failures == NULL;
+	f->probes = calloc(json_object_size(failures) + 1, sizeof(*f->probes));
+	if (f->probes == NULL)
+		return false;
+	json_object_foreach(failures, key, doc)
+		f->probes[f->probe_nr++] = (struct status_probe){.pool = db_str(doc, "pool"),
+								 .rank = (uint32_t)db_int(doc, "rank"),
+								 .status = (int)db_int(doc, "status"),
+								 .of_shard = is_set(doc, "of_shard")};
+	return true;
+}
+
 static json_t *
 evaluate_responses(struct check *c)
 {
@@ -387,7 +407,7 @@ evaluate_responses(struct check *c)
 	json_t              *item, *report;
 	size_t               i, k;
 
-	if (!allocate_facts(c))
+	if (!allocate_facts(c) || !read_probes(f, c->probes))
 		return NULL;
 	for (i = 0; i < f->host_nr; i++)
 		read_host(&f->hosts[i], &c->calls[i]);
@@ -414,7 +434,7 @@ json_t *
 status_check_system(struct server *srv, bool probe)
 {
 	static const struct ms_db no_db;
-	struct check              c = {.srv = srv, .probe = probe, .facts.system = srv->cfg->name};
+	struct check              c = {.srv = srv, .facts.system = srv->cfg->name};
 	uint64_t     elected_ns = plat_now_ns() + ELECTION_NS;
 	json_t      *report = NULL;
 	size_t       host_max;
@@ -428,6 +448,7 @@ status_check_system(struct server *srv, bool probe)
 	c.calls = calloc(host_max + c.db->pools.n, sizeof(*c.calls));
 	if (c.facts.hosts != NULL && c.calls != NULL) {
 		list_hosts(&c);
+		c.probes = probe && c.facts.leader != NULL ? status_probe_pools(srv, c.db) : json_object();
 		request_facts(&c);
 		report = evaluate_responses(&c);
 	}
@@ -439,9 +460,13 @@ status_check_system(struct server *srv, bool probe)
 	free(c.facts.engines);
 	free(c.facts.disks);
 	free(c.facts.shards);
+	free(c.facts.probes);
+	json_decref(c.probes);
 	free(c.facts.links);
-	for (size_t i = 0; i < c.facts.pool_nr; i++)
+	for (size_t i = 0; i < c.facts.pool_nr; i++) {
+		free((void *)c.facts.pools[i].enabled.v);
 		free((void *)c.facts.pools[i].disabled.v);
+	}
 	free(c.facts.pools);
 	return report;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The facts that one server contributes to a health check. Only a request with "probe" touches the data disks. */
+/** The facts that one server contributes to a health check. None of them touches the data disks. */
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "control/server/host/server_disk.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_db_copy.h"
+#include "control/server/sysdb/server_description.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/pools/server_pool_call.h"
 #include "control/server/setup/server_tls.h"
@@ -99,14 +100,13 @@ disks_json(struct server_engine *eng)
 
 /** Adds "shards", or "shards_error" if the engine does not answer in time. */
 static void
-add_shard_faults(struct server_engine *eng, bool probe, json_t *doc)
+add_shard_faults(struct server_engine *eng, json_t *doc)
 {
-	Mgmt__ShardHealthReq   req = MGMT__SHARD_HEALTH_REQ__INIT;
+	Mgmt__Empty            req = MGMT__EMPTY__INIT;
 	Mgmt__ShardHealthResp *resp = NULL;
 	json_t                *faults = json_array();
 	int                    rc;
 
-	req.probe = probe;
 	rc = server_engine_call(eng, DRPC_METHOD_MGMT_SHARD_HEALTH, &req.base, &mgmt__shard_health_resp__descriptor,
 				MAX_OF(ENGINES_TIMEOUT_S / eng->srv->cfg->engines_count, 2u), (ProtobufCMessage **)&resp);
 	if (rc == 0) {
@@ -114,16 +114,13 @@ add_shard_faults(struct server_engine *eng, bool probe, json_t *doc)
 		for (size_t i = 0; i < resp->n_faults; i++) {
 			const Mgmt__ShardFault *fault = resp->faults[i];
 
-			json_array_append_new(faults, json_pack("{s:s, s:s, s:s, s:I}", "pool", fault->uuid, "error",
-								d_errdesc(fault->status), "damage", fault->damage, "target",
-								(json_int_t)fault->target));
+			json_array_append_new(faults, json_pack("{s:s, s:s, s:I}", "pool", fault->uuid, "damage", fault->damage,
+								"target", (json_int_t)fault->target));
 		}
 		mgmt__shard_health_resp__free_unpacked(resp, NULL);
 	}
 	if (rc != 0)
 		json_object_set_new(doc, "shards_error", json_string(d_errdesc(rc)));
-	if (probe && json_array_size(faults) > 0) /* The probe may have made a disk faulty. */
-		json_object_set_new(doc, "disks", disks_json(eng));
 	json_object_set_new(doc, "shards", faults);
 }
 
@@ -143,7 +140,7 @@ add_metric(const struct d_tm_visit *visit, void *arg)
 }
 
 static json_t *
-engine_json(struct server_engine *eng, bool probe)
+engine_json(struct server_engine *eng)
 {
 	enum status_process process;
 	struct d_tm        *tm;
@@ -157,7 +154,7 @@ engine_json(struct server_engine *eng, bool probe)
 	if (process == STATUS_PROCESS_SERVING && json_object_set_new(doc, "disks", disks_json(eng)) != 0)
 		process = STATUS_PROCESS_HUNG;
 	if (process == STATUS_PROCESS_SERVING)
-		add_shard_faults(eng, probe, doc);
+		add_shard_faults(eng, doc);
 	json_object_set_new(doc, "process", json_integer(process));
 	d_tm_engine_name(eng->srv->cfg->socket_dir, eng->idx, name, sizeof(name));
 	if (process == STATUS_PROCESS_SERVING && d_tm_open(name, &tm) == 0) {
@@ -211,11 +208,11 @@ method_status_host(struct server *srv, json_t *req, struct answer *a)
 	json_object_set_new(host, "name", json_string(name));
 	json_object_set_new(host, "closed_ports", status_closed_ports(json_object_get(req, "peers")));
 	for (uint32_t i = 0; i < srv->cfg->engines_count; i++) {
-		json_array_append_new(json_object_get(host, "engines"),
-				      engine_json(&srv->engines[i], json_is_true(json_object_get(req, "probe"))));
+		json_array_append_new(json_object_get(host, "engines"), engine_json(&srv->engines[i]));
 		add_dir_if_full(host, server_ram_tier(srv->engines[i].cfg)->scm_mount);
 	}
 	add_dir_if_full(host, server_db_dir(srv->cfg));
+	json_object_set_new(host, "description_error", server_description_trouble());
 	if (!srv->cfg->transport_config.allow_insecure) {
 		add_certificate(host, srv->cfg->transport_config.cert, server_tls_pem()->cert);
 		add_certificate(host, srv->cfg->transport_config.ca_cert, server_tls_pem()->ca);

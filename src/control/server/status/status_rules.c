@@ -2,6 +2,7 @@
 /** Each check_*() function is one group of rules. docs/operate/status.md lists the problems. Causes come before their effects. */
 #include "control/server/status/status_verdict.h"
 
+#include <daos_errno.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -85,6 +86,7 @@ check_quorum(struct verdict *v)
 			    "No response from %s, so the management service has no quorum. Pools cannot be checked.", down);
 		add_advice(v, "Start at least %u of these hosts, and run `systemctl restart daos_server` there.",
 			   nr / 2 + 1 - (nr - down_nr));
+		add_advice(v, "If they run with new addresses, make their host names resolve to those on all hosts.");
 		add_advice(v, "If they are lost permanently, follow \"Recover the system database\" in the manual.");
 	} else if (outdated_nr == 0) { /* an outdated server may lead, and has a problem of its own */
 		add_problem(v, CRITICAL, "no_leader", json_string(f->system),
@@ -148,6 +150,19 @@ check_host_files(struct verdict *v, const struct status_host *host)
 	add_advice(v, "Then run `systemctl restart daos_server` on %s.", host->name);
 }
 
+static void
+check_descriptions(struct verdict *v, const struct status_host *host)
+{
+	if (host->description_error == NULL)
+		return;
+	add_problem(
+		v, WARNING, "description_outdated", json_string(host->name),
+		"The copy of the system database on a data disk of %s is out of date (%s). An import could miss recent changes.",
+		host->name, host->description_error);
+	add_advice(v, "If the database does not fit, delete large system attributes. If a disk keeps failing, replace it.");
+	add_advice(v, "The next change of the database writes the copy again. Until then, keep a backup of daos_system.json.");
+}
+
 static bool
 clocks_differ(const struct status_host *a, const struct status_host *b)
 {
@@ -208,6 +223,7 @@ check_hosts(struct verdict *v)
 		if (host->reply != STATUS_REPLIED)
 			continue;
 		check_host_files(v, host);
+		check_descriptions(v, host);
 		check_clock(v, host, reference);
 	}
 }
@@ -264,6 +280,10 @@ advise_format(struct verdict *v, const struct status_engine *eng)
 {
 	if (eng->rank == STATUS_NO_RANK) {
 		add_advice(v, "If the host is new, run `dmg -l %s storage format`.", eng->host->addr);
+		add_advice(
+			v,
+			"If it has belonged to a system, do not format it. Start the other hosts, or follow \"Recover the system "
+			"database\" in the manual.");
 		return;
 	}
 	add_advice(v, "If its disks are intact, stop the server on %s, run `daos_server storage recover`, and start the server.",
@@ -348,8 +368,8 @@ check_engine(struct verdict *v, const struct status_engine *eng)
 	if (!engine_serves(v->facts, eng))
 		check_process(v, eng, name);
 	if (eng->shards_error != NULL) {
-		add_problem(v, WARNING, "probe_incomplete", json_string(name), "The test of the pools of %s has not finished (%s).",
-			    name, eng->shards_error);
+		add_problem(v, WARNING, "probe_incomplete", json_string(name),
+			    "The report on the shards of %s has not arrived (%s).", name, eng->shards_error);
 		add_advice(v, "A disk is overloaded or hangs. Run `dmg status` again in a minute.");
 	}
 	if (eng->damaged_nr == 0)
@@ -523,19 +543,48 @@ static void
 check_shard(struct verdict *v, const struct status_pool *pool, const struct status_shard *shard)
 {
 	const struct status_engine *eng = shard->engine;
-	json_t                     *subject = json_sprintf("%s on rank %u", pool->label, eng->rank);
 
-	if (shard->damage[0] != '\0') {
-		add_problem(v, CRITICAL, "shard_damaged", subject,
-			    "The metadata of pool %s on target %u of rank %u on %s is damaged.", pool->label, shard->target,
-			    eng->rank, eng->host->name);
-		add_advice(v, "%s.", shard->damage);
+	add_problem(v, CRITICAL, "shard_damaged", json_sprintf("%s on rank %u", pool->label, eng->rank),
+		    "The metadata of pool %s on target %u of rank %u on %s is damaged.", pool->label, shard->target, eng->rank,
+		    eng->host->name);
+	add_advice(v, "%s.", shard->damage);
+}
+
+static void
+check_probe(struct verdict *v, const struct status_pool *pool, const struct status_probe *probe, const struct status_engine *eng)
+{
+	bool is_closed = probe->status == -DER_NONEXIST || probe->status == -DER_AGAIN;
+
+	if (is_closed && !ms_ranks_have(pool->enabled, eng->rank)) /* clients do not expect the pool there */
 		return;
-	}
-	add_problem(v, CRITICAL, "probe_failed", subject, "Pool %s fails a test write or read on rank %u on %s (%s).", pool->label,
-		    eng->rank, eng->host->name, shard->error);
-	add_advice(v, "The log of that engine names the disk. Run `dmg -l %s storage replace disk NEW_DISK --old DISK --force`.",
-		   eng->host->addr);
+	add_problem(v, CRITICAL, "probe_failed", json_sprintf("%s on rank %u", pool->label, eng->rank),
+		    "Pool %s fails a test write or read on rank %u on %s (%s).", pool->label, eng->rank, eng->host->name,
+		    d_errdesc(probe->status));
+	if (is_closed)
+		add_advice(v, "That engine has not opened the pool. If this lasts for a minute, its log gives the reason.");
+	else if (probe->of_shard)
+		add_advice(
+			v,
+			"The log of that engine names the disk. Run `dmg -l %s storage replace disk NEW_DISK --old DISK --force`.",
+			eng->host->addr);
+	else if (probe->status == -DER_TIMEDOUT || probe->status == -DER_UNREACH)
+		add_advice(v, "A client gets no reply. Check the network and the load of %s, and whether one of its disks hangs.",
+			   eng->host->name);
+	else
+		add_advice(v, "A client is refused. Check that %s has the same time, fabric.key and daosCA.crt as the other hosts.",
+			   eng->host->name);
+}
+
+/** An engine that does not serve is a problem of its own. */
+static void
+check_probes(struct verdict *v, const struct status_pool *pool)
+{
+	const struct status_facts *f = v->facts;
+
+	for (size_t i = 0; i < f->probe_nr; i++)
+		for (size_t k = 0; k < f->engine_nr && strcmp(f->probes[i].pool, pool->uuid) == 0; k++)
+			if (f->engines[k].rank == f->probes[i].rank && engine_serves(f, &f->engines[k]))
+				check_probe(v, pool, &f->probes[i], &f->engines[k]);
 }
 
 /** Such a rank may have the newest replica of the service, so it has to start before any recovery. */
@@ -555,6 +604,7 @@ check_pool(struct verdict *v, const struct status_pool *pool)
 	for (size_t i = 0; i < v->facts->shard_nr; i++)
 		if (strcmp(v->facts->shards[i].pool, pool->uuid) == 0)
 			check_shard(v, pool, &v->facts->shards[i]);
+	check_probes(v, pool);
 	if (pool->reply == STATUS_REPLIED) {
 		check_data(v, pool);
 		check_space(v, pool);
@@ -578,6 +628,11 @@ check_completeness(struct verdict *v)
 {
 	size_t nr = 0;
 
+	if (v->facts->lacks_probes) {
+		add_problem(v, WARNING, "probe_incomplete", json_string(v->facts->system),
+			    "The server that made this check could not test the pools as a client.");
+		add_advice(v, "Check its load and its fabric interface, and see its log.");
+	}
 	for (size_t i = 0; i < v->facts->host_nr; i++)
 		nr += v->facts->hosts[i].reply == STATUS_SKIPPED;
 	for (size_t i = 0; i < v->facts->pool_nr && v->facts->leader != NULL; i++)

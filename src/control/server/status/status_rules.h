@@ -33,6 +33,8 @@ struct status_host {
 	int64_t     cert_end_s; /**< 0: it uses no certificates */
 	const char *full_dir;   /**< a directory of the server without free space, or NULL */
 	const char *ca_dir;     /**< the directory of its certificate if daosCA.key is there too, or NULL */
+
+	const char *description_error; /**< why a data disk lacks the present system database, or NULL */
 };
 
 /** An engine process, as its own server sees it. Servers send these numbers to each other, so add new ones at the end. */
@@ -60,13 +62,20 @@ struct status_engine {
 	const char               *shards_error; /**< why it has not reported on its shards, or NULL */
 };
 
-/** A pool whose part on one engine does not work. */
+/** A pool with damaged metadata on one engine. */
 struct status_shard {
 	const struct status_engine *engine;
 	const char                 *pool; /**< its UUID */
-	const char *damage; /**< what has become of @target, whose metadata is damaged. If empty, a probe has failed with @error. */
-	const char *error;
+	const char                 *damage; /**< what has become of @target */
 	uint32_t    target;
+};
+
+/** A test request of a client (status_probe.h) has failed. */
+struct status_probe {
+	const char *pool; /**< its UUID */
+	uint32_t    rank;
+	int         status;
+	bool        of_shard; /**< a target has received it, and has replied with @status */
 };
 
 struct status_disk {
@@ -117,6 +126,7 @@ struct status_pool {
 	uint64_t           svc_bytes, svc_bytes_max; /**< the database of the pool service; 0: not known */
 	struct status_tier meta, bulk; /**< the metadata tier, and the data tier */
 
+	struct ms_ranks        enabled;  /**< ranks with all targets in service */
 	struct ms_ranks        disabled; /**< ranks with a target that is out of service */
 	uint32_t               rank_target_nr;
 	bool                   rebuild_waits; /**< for an administrator */
@@ -140,6 +150,9 @@ struct status_facts {
 	const json_t             *keys;    /**< server_keys_progress() of the leader, or NULL */
 	const struct status_host *revoked; /**< the checking host, if the others refuse its key. It then knows nothing else. */
 	const char               *refusal; /**< what they say to it */
+	struct status_probe      *probes;
+	size_t                    probe_nr;
+	bool                      lacks_probes; /**< the test client could not run */
 };
 
 /** Returns the response of system/status, as docs/reference/management-api.md describes it. NULL: no memory. */

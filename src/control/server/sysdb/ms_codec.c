@@ -20,14 +20,14 @@ enum kind {
 	KIND_U32,
 	KIND_U64,
 	KIND_TEXT,
-	KIND_ENUM, /**< stored by name */
+	KIND_ENUM,      /**< stored by name */
+	KIND_OPEN_ENUM, /**< the same, but an unknown name reads as zero, so it cannot make the database unreadable */
 	KIND_OPTIONAL_RANK,
 	KIND_POOL_BYTES, /**< [meta, data] */
 	KIND_RECORD,
 	KIND_LIST,
 	KIND_MAP,    /**< a list of struct keyed, stored as {key: record} */
-	KIND_OBJECT, /**< json_t *, as is the next */
-	KIND_ARRAY,
+	KIND_OBJECT, /**< json_t * */
 };
 /** Earlier releases test some fields only for their presence, so those must be absent while they are zero. */
 enum presence { ALWAYS, UNLESS_ZERO };
@@ -35,7 +35,7 @@ enum presence { ALWAYS, UNLESS_ZERO };
 struct type {
 	enum kind           kind;
 	size_t              bytes;
-	const char *const  *names;  /**< of KIND_ENUM; they end with NULL */
+	const char *const  *names;  /**< of an enum; they end with NULL */
 	const struct field *fields; /**< of KIND_RECORD; they end with an empty one */
 	const struct type  *item;   /**< of KIND_LIST and KIND_MAP */
 };
@@ -58,6 +58,7 @@ struct keyed {
 
 #define AT(record, member)  offsetof(struct record, member)
 #define ENUM(name_table)    (&(const struct type){KIND_ENUM, sizeof(uint32_t), .names = (name_table)})
+#define OPEN_ENUM(name_table) (&(const struct type){KIND_OPEN_ENUM, sizeof(uint32_t), .names = (name_table)})
 #define RECORD(name, table) (&(const struct type){KIND_RECORD, sizeof(struct name), .fields = (table)})
 #define LIST(of)            (&(const struct type){KIND_LIST, sizeof(struct list), .item = (of)})
 #define MAP(of)             (&(const struct type){KIND_MAP, sizeof(struct list), .item = (of)})
@@ -69,7 +70,6 @@ static const struct type text = {KIND_TEXT, sizeof(char *)};
 static const struct type optional_rank = {KIND_OPTIONAL_RANK, sizeof(struct ms_optional_rank)};
 static const struct type pool_bytes = {KIND_POOL_BYTES, sizeof(struct ms_pool_bytes)};
 static const struct type object = {KIND_OBJECT, sizeof(void *)};
-static const struct type array = {KIND_ARRAY, sizeof(void *)};
 
 static const char *const member_states[] = {
 	[MS_MEMBER_STOPPED] = "stopped",
@@ -82,6 +82,13 @@ static const char *const member_states[] = {
 	NULL,
 };
 static const char *const pool_states[] = {[MS_POOL_READY] = "ready", [MS_POOL_CREATING] = "creating", NULL};
+static const char *const event_types[] = {"INFO", "STATE_CHANGE", NULL};
+static const char *const severities[] = {"UNKNOWN", "ERROR", "WARNING", "NOTICE", NULL};
+static const char *const check_statuses[] = {"INIT", "RUNNING", "COMPLETED", "STOPPED", "FAILED", NULL};
+static const char *const check_phases[] = {"PREPARE", "POOL_LIST", "POOL_MBS", "DONE", NULL};
+static const char *const check_pool_statuses[] = {"CPS_UNCHECKED", "CPS_CHECKING", "CPS_CHECKED", NULL};
+static const char *const check_pool_phases[] = {"CSP_PREPARE", "CSP_POOL_MBS", "CSP_DONE", NULL};
+static const char *const check_actions[] = {CHECK_ACTIONS(CHECK_NAME) NULL};
 
 static const struct field member_fields[] = {
 	{"rank", AT(ms_member, rank), &u32},
@@ -93,7 +100,6 @@ static const struct field member_fields[] = {
 	{"addr", AT(ms_member, addr), &text},
 	{"idx", AT(ms_member, idx), &u32},
 	{"host", AT(ms_member, host), &text, UNLESS_ZERO},
-	{"heir", AT(ms_member, heir), &text, UNLESS_ZERO},
 	{"fault_domain", AT(ms_member, fault_domain), &text},
 	{"uri", AT(ms_member, uri), &text},
 	{"secondary_uris", AT(ms_member, secondary_uris), LIST(&text)},
@@ -184,6 +190,67 @@ static const struct field user_fields[] = {
 	{"admin", AT(ms_user, admin), &boolean},
 	{0},
 };
+static const struct field receipt_fields[] = {
+	{"request_id", AT(ms_receipt, request_id), &text},
+	{"subject", AT(ms_receipt, subject), &text, UNLESS_ZERO},
+	{0},
+};
+static const struct field event_fields[] = {
+	{"id", AT(ms_event, id), &text},
+	{"timestamp", AT(ms_event, timestamp), &text},
+	{"type", AT(ms_event, type), OPEN_ENUM(event_types)},
+	{"severity", AT(ms_event, severity), OPEN_ENUM(severities)},
+	{"msg", AT(ms_event, msg), &text},
+	{"hostname", AT(ms_event, hostname), &text},
+	{"proc_id", AT(ms_event, pid), &u32},
+	{"rank", AT(ms_event, rank), &optional_rank, UNLESS_ZERO},
+	{"incarnation", AT(ms_event, incarnation), &u64, UNLESS_ZERO},
+	{"hw_id", AT(ms_event, hw_id), &text, UNLESS_ZERO},
+	{"pool_uuid", AT(ms_event, pool), &text, UNLESS_ZERO},
+	{"kept_s", AT(ms_event, kept_s), &u64, UNLESS_ZERO},
+	{0},
+};
+#define POLICY_FIELD(name) {#name, AT(ms_check_policies, of[CHECK_##name]), OPEN_ENUM(check_actions), UNLESS_ZERO},
+static const struct field policy_fields[] = {CHECK_CLASSES(POLICY_FIELD){0}};
+static const struct field check_pool_fields[] = {
+	{"uuid", AT(ms_check_pool, uuid), &text},
+	{"label", AT(ms_check_pool, label), &text},
+	{"status", AT(ms_check_pool, progress), OPEN_ENUM(check_pool_statuses)},
+	{"phase", AT(ms_check_pool, progress), OPEN_ENUM(check_pool_phases)},
+	{"rank_count", AT(ms_check_pool, rank_nr), &u32},
+	{"start_time", AT(ms_check_pool, start_time), &text},
+	{"remaining", AT(ms_check_pool, remaining_s), &u32},
+	{"elapsed", AT(ms_check_pool, elapsed_s), &u32},
+	{0},
+};
+static const struct field report_fields[] = {
+	{"seq", AT(ms_check_report, seq), &u64},
+	{"class", AT(ms_check_report, class), &u32},
+	{"action", AT(ms_check_report, action), &u32},
+	{"rank", AT(ms_check_report, rank), &u32},
+	{"result", AT(ms_check_report, result), &u64},
+	{"pool_uuid", AT(ms_check_report, pool), &text, UNLESS_ZERO},
+	{"pool_label", AT(ms_check_report, label), &text, UNLESS_ZERO},
+	{"cont_uuid", AT(ms_check_report, cont), &text, UNLESS_ZERO},
+	{"timestamp", AT(ms_check_report, timestamp), &text},
+	{"msg", AT(ms_check_report, msg), &text},
+	{"act_choices", AT(ms_check_report, choices), LIST(&u32)},
+	{"act_details", AT(ms_check_report, details), LIST(&text)},
+	{"act_msgs", AT(ms_check_report, summaries), LIST(&text)},
+	{0},
+};
+static const struct field check_fields[] = {
+	{"enabled", AT(ms_check, enabled), &boolean},
+	{"status", AT(ms_check, status), OPEN_ENUM(check_statuses)},
+	{"phase", AT(ms_check, phase), OPEN_ENUM(check_phases)},
+	{"start_time", AT(ms_check, start_time), &text},
+	{"seq", AT(ms_check, seq), &u64},
+	{"policies", AT(ms_check, policies), RECORD(ms_check_policies, policy_fields)},
+	{"last", AT(ms_check, last), RECORD(ms_check_policies, policy_fields)},
+	{"pools", AT(ms_check, pools), MAP(RECORD(ms_check_pool, check_pool_fields))},
+	{"reports", AT(ms_check, reports), LIST(RECORD(ms_check_report, report_fields))},
+	{0},
+};
 static const struct field age_fields[] = {
 	{"recovered_at", AT(ms_age, recovered_at), &u64},
 	{"map_version", AT(ms_age, map_version), &u64},
@@ -206,8 +273,9 @@ static const struct field db_fields[] = {
 	{"trust", AT(ms_db, trust), RECORD(ms_trust, trust_fields), UNLESS_ZERO},
 	{"props", AT(ms_db, props), &object},
 	{"attrs", AT(ms_db, attrs), &object},
-	{"events", AT(ms_db, events), &array, UNLESS_ZERO},
-	{"check", AT(ms_db, check), &object, UNLESS_ZERO},
+	{"receipts", AT(ms_db, receipts), LIST(RECORD(ms_receipt, receipt_fields)), UNLESS_ZERO},
+	{"events", AT(ms_db, events), LIST(RECORD(ms_event, event_fields)), UNLESS_ZERO},
+	{"check", AT(ms_db, check), RECORD(ms_check, check_fields), UNLESS_ZERO},
 	{"mgmt_svc", AT(ms_db, replica_set), &object, UNLESS_ZERO},
 	{"mgmt_svc_wanted", AT(ms_db, wanted), &object, UNLESS_ZERO},
 	{0},
@@ -216,12 +284,25 @@ static const struct type *const db_type = RECORD(ms_db, db_fields);
 
 _Static_assert(AT(ms_token, id) == AT(keyed, key) && AT(ms_user, name) == AT(keyed, key), "the key follows the stored object");
 _Static_assert(AT(ms_key, id) == AT(keyed, key) && AT(ms_holder, uuid) == AT(keyed, key), "the key follows the stored object");
+_Static_assert(AT(ms_check_pool, uuid) == AT(keyed, key), "the key follows the stored object");
 _Static_assert(sizeof(enum ms_member_state) == sizeof(uint32_t), "enums are accessed as uint32_t");
 
 const char *
 ms_member_state_name(enum ms_member_state state)
 {
 	return member_states[state];
+}
+
+const char *
+ms_check_status_name(enum ms_check_status status)
+{
+	return check_statuses[status];
+}
+
+const char *
+ms_check_phase_name(enum ms_check_phase phase)
+{
+	return check_phases[phase];
 }
 
 /* ---- memory ---- */
@@ -251,6 +332,12 @@ ms_db_alloc(struct ms_db *draft, size_t bytes)
 	block->next = draft->memory->blocks;
 	draft->memory->blocks = block;
 	return block->data;
+}
+
+bool
+ms_db_ran_out(const struct ms_db *draft)
+{
+	return draft->memory != NULL && draft->memory->ran_out;
 }
 
 void *
@@ -299,8 +386,8 @@ decode_record(struct ms_db *db, const struct type *type, json_t *json, char *to)
 
 		if (json_is_null(value))
 			value = NULL;
-		if (value == NULL && db->memory->is_draft && (kind == KIND_OBJECT || kind == KIND_ARRAY)) {
-			value = kind == KIND_OBJECT ? json_object() : json_array();
+		if (value == NULL && db->memory->is_draft && kind == KIND_OBJECT) {
+			value = json_object();
 			if (json_object_set_new(json, field->key, value) != 0)
 				return false;
 		}
@@ -350,6 +437,7 @@ decode_enum(const char *const *names, const char *name, uint32_t *to)
 	for (*to = 0; names[*to] != NULL; ++*to)
 		if (strcmp(names[*to], name) == 0)
 			return true;
+	*to = 0;
 	return false;
 }
 
@@ -372,7 +460,9 @@ decode_value(struct ms_db *db, const struct type *type, json_t *json, void *to)
 		*(const char **)to = json_string_value(json);
 		return json_is_string(json);
 	case KIND_ENUM:
-		return json_is_string(json) && decode_enum(type->names, json_string_value(json), to);
+	case KIND_OPEN_ENUM:
+		return json_is_string(json) &&
+		       (decode_enum(type->names, json_string_value(json), to) || type->kind == KIND_OPEN_ENUM);
 	case KIND_OPTIONAL_RANK:
 		((struct ms_optional_rank *)to)->is_set = true;
 		return decode_value(db, &u32, json, &((struct ms_optional_rank *)to)->rank);
@@ -387,9 +477,8 @@ decode_value(struct ms_db *db, const struct type *type, json_t *json, void *to)
 	case KIND_MAP:
 		return json_is_object(json) && decode_map(db, type->item, json, to);
 	case KIND_OBJECT:
-	case KIND_ARRAY:
 		*(json_t **)to = json;
-		return type->kind == KIND_OBJECT ? json_is_object(json) : json_is_array(json);
+		return json_is_object(json);
 	}
 	return false;
 }
@@ -476,8 +565,6 @@ is_zero(const struct type *type, const char *value)
 		return ((const struct list *)value)->n == 0;
 	case KIND_OBJECT:
 		return json_object_size(*(json_t *const *)value) == 0;
-	case KIND_ARRAY:
-		return json_array_size(*(json_t *const *)value) == 0;
 	default:
 		return value[0] == 0 && memcmp(value, value + 1, type->bytes - 1) == 0;
 	}
@@ -534,6 +621,7 @@ encode_value(const struct type *type, const void *from)
 	case KIND_TEXT:
 		return json_string(is_zero(type, from) ? "" : *(const char *const *)from);
 	case KIND_ENUM:
+	case KIND_OPEN_ENUM:
 		return json_string(type->names[*(const uint32_t *)from]);
 	case KIND_OPTIONAL_RANK:
 		return json_integer(((const struct ms_optional_rank *)from)->rank);
@@ -546,8 +634,6 @@ encode_value(const struct type *type, const void *from)
 		return encode_items(type, from);
 	case KIND_OBJECT:
 		return is_zero(type, from) ? json_object() : json_deep_copy(*(json_t *const *)from);
-	case KIND_ARRAY:
-		return is_zero(type, from) ? json_array() : json_deep_copy(*(json_t *const *)from);
 	}
 	return NULL;
 }
@@ -555,5 +641,35 @@ encode_value(const struct type *type, const void *from)
 json_t *
 ms_db_encode(const struct ms_db *draft)
 {
-	return draft->memory != NULL && draft->memory->ran_out ? NULL : encode_value(db_type, draft);
+	return ms_db_ran_out(draft) ? NULL : encode_value(db_type, draft);
+}
+
+/* ---- single records ---- */
+
+json_t *
+ms_event_encode(const struct ms_event *event)
+{
+	return encode_value(RECORD(ms_event, event_fields), event);
+}
+
+json_t *
+ms_check_encode(const struct ms_check *check)
+{
+	return encode_value(RECORD(ms_check, check_fields), check);
+}
+
+bool
+ms_event_decode(json_t *json, struct ms_event *ret_event)
+{
+	struct ms_memory none = {.db.memory = &none}; /* an event has no lists */
+
+	*ret_event = (struct ms_event){0};
+	return decode_value(&none.db, RECORD(ms_event, event_fields), json, ret_event);
+}
+
+bool
+ms_check_report_decode(struct ms_db *draft, json_t *json, struct ms_check_report *ret_report)
+{
+	*ret_report = (struct ms_check_report){0};
+	return decode_value(draft, RECORD(ms_check_report, report_fields), json, ret_report);
 }

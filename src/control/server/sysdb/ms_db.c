@@ -52,6 +52,15 @@ ms_db_token(const struct ms_db *db, const char *id)
 	return NULL;
 }
 
+const struct ms_receipt *
+ms_db_receipt(const struct ms_db *db, const char *request_id)
+{
+	MS_EACH(receipt, db->receipts)
+		if (strcmp(receipt->request_id, request_id) == 0)
+			return receipt;
+	return NULL;
+}
+
 const struct ms_user *
 ms_db_user(const struct ms_db *db, const char *name)
 {

@@ -4,13 +4,14 @@
  *
  * A *state* never changes, so a thread that holds a reference reads it without a lock. A *draft* is a private copy, which
  * server_db_change() gives to an edit. Strings and lists that an edit puts into a draft are borrowed until that call returns.
- * No string of a state is NULL.
+ * No string of a state is NULL, except in a record that is absent.
  */
 #pragma once
 
 #include <jansson.h>
 
 #include "base/util.h"
+#include "control/common/ctl_check.h"
 
 #define MS_DB_VERSION 1
 #define MS_OWN_TAG_NR 2 /**< the contexts of an engine that come before those of its targets */
@@ -52,7 +53,6 @@ struct ms_member {
 	const char          *addr;   /**< of its daos_server */
 	uint32_t             idx;    /**< its position among the engines of that server */
 	const char          *host;   /**< the name of its machine; empty if its server is of an earlier release */
-	const char          *heir;   /**< the address of the new host that is to take over its rank, or empty */
 	const char          *fault_domain, *uri;
 	uint32_t             nctxs, ntgts;
 	uint64_t             incarnation; /**< of the process that joined last; a later process has a higher one */
@@ -159,6 +159,70 @@ struct ms_user {
 	bool        admin;
 };
 
+/** A request has changed the database (server_resend.h). */
+struct ms_receipt {
+	json_t     *stored;
+	const char *request_id;
+	const char *subject; /**< the UUID of its pool, the ID of its token, or empty */
+};
+
+enum server_severity { SEVERITY_UNKNOWN, SEVERITY_ERROR, SEVERITY_WARNING, SEVERITY_NOTICE }; /* ClusterEventReq.severity */
+enum ms_event_type { MS_EVENT_INFO, MS_EVENT_STATE_CHANGE };
+/** See server_events.h. */
+struct ms_event {
+	json_t                 *stored;
+	const char             *id, *timestamp, *msg, *hostname;
+	enum ms_event_type      type;
+	enum server_severity    severity;
+	uint32_t                pid;
+	struct ms_optional_rank rank;
+	uint64_t                incarnation;
+	const char             *hw_id, *pool; /**< may be empty; @pool is a UUID */
+	uint64_t                kept_s;       /**< when the leader stored it */
+};
+
+/* The state of the checker (check/server_check.h). */
+
+enum ms_check_status { MS_CHECK_INIT, MS_CHECK_RUNNING, MS_CHECK_COMPLETED, MS_CHECK_STOPPED, MS_CHECK_FAILED };
+enum ms_check_phase { MS_PHASE_PREPARE, MS_PHASE_POOL_LIST, MS_PHASE_POOL_MBS, MS_PHASE_DONE };
+enum ms_check_progress { MS_POOL_UNCHECKED, MS_POOL_CHECKING, MS_POOL_CHECKED };
+struct ms_check_policies {
+	json_t           *stored;
+	enum check_action of[CHECK_CLASS_END];
+};
+struct ms_check_pool {
+	json_t                *stored;
+	const char            *uuid, *label, *start_time;
+	enum ms_check_progress progress;
+	uint32_t               rank_nr;
+	uint32_t               remaining_s, elapsed_s; /**< always 0; public DAOS shows them */
+};
+struct ms_check_report {
+	json_t  *stored;
+	uint64_t seq;
+	enum check_class class;
+	enum check_action action; /**< CHECK_INTERACT until somebody has decided */
+	uint32_t          rank;
+	int64_t           result; /**< 0, the error of the repair, or 1 after a dry run */
+	const char       *pool, *label, *cont, *timestamp, *msg;
+
+	MS_LIST(enum check_action) choices;
+	MS_LIST(const char *) details, summaries; /**< of each choice */
+};
+struct ms_check {
+	json_t                  *stored;
+	bool                     enabled;
+	enum ms_check_status     status;
+	enum ms_check_phase      phase;
+	const char              *start_time;
+	uint64_t                 seq;            /**< of the last report */
+	struct ms_check_policies policies, last; /**< for the next check; of the last one */
+
+	MS_LIST(struct ms_check_pool) pools;
+	MS_LIST(struct ms_check_report) reports;
+	size_t report_room; /**< not stored: the capacity of that list, once a scan has enlarged it */
+};
+
 /** Orders the states of one system, by these fields in turn. server_db_change() counts the document's "serial". */
 struct ms_age {
 	json_t  *stored;
@@ -178,13 +242,14 @@ struct ms_db {
 	MS_LIST(struct ms_removed) removed;
 	MS_LIST(struct ms_token) tokens;
 	MS_LIST(struct ms_user) users;
+	MS_LIST(struct ms_receipt) receipts; /**< the oldest first */
+	MS_LIST(struct ms_event) events;     /**< likewise */
+	struct ms_check check;
 
 	struct ms_trust trust;
 
 	/* The management API shows these documents as they are. In a state they may be NULL. An edit changes them in place. */
 	json_t *props, *attrs; /**< {name: value} */
-	json_t *events;        /**< server_events.h */
-	json_t *check;         /**< check/server_check.h */
 	json_t *replica_set;   /**< server_replica_set.h; absent until the hosts of the database first change */
 	json_t *wanted;        /**< {address: true} of the hosts that the database is moving to (server_ms_move.h) */
 
@@ -211,9 +276,19 @@ const struct ms_db *ms_db_hold(const struct ms_db *db);
 void ms_db_release(const struct ms_db *db);
 /** Returns zeros that live as long as @draft. After NULL, ms_db_encode() fails, so an edit need not report it. */
 void *ms_db_alloc(struct ms_db *draft, size_t bytes);
+/** Has ms_db_alloc() failed for @draft? */
+bool ms_db_ran_out(const struct ms_db *draft);
 /** Gives write access to a record of @draft. @record may be NULL. */
 void *ms_db_edit(struct ms_db *draft, const void *record);
 const char *ms_member_state_name(enum ms_member_state state);
+const char *ms_check_status_name(enum ms_check_status status);
+const char *ms_check_phase_name(enum ms_check_phase phase);
+/** Messages and replies carry these records in their stored form. An encoded record is new; NULL: no memory. */
+json_t *ms_event_encode(const struct ms_event *event);
+json_t *ms_check_encode(const struct ms_check *check);
+/** A decoded record borrows from @json. False: a field is invalid. */
+bool ms_event_decode(json_t *json, struct ms_event *ret_event) MUST_CHECK;
+bool ms_check_report_decode(struct ms_db *draft, json_t *json, struct ms_check_report *ret_report) MUST_CHECK;
 
 /* ---- ms_db.c: look-ups, which return NULL for what is not there ---- */
 
@@ -224,6 +299,7 @@ const struct ms_pool *ms_db_pool(const struct ms_db *db, const char *id);
 const struct ms_left *ms_db_left(const struct ms_db *db, const char *uuid);
 const struct ms_token *ms_db_token(const struct ms_db *db, const char *id);
 const struct ms_user *ms_db_user(const struct ms_db *db, const char *name);
+const struct ms_receipt *ms_db_receipt(const struct ms_db *db, const char *request_id);
 /** Returns "" for a rank that is no member. */
 const char *ms_db_addr_of(const struct ms_db *db, uint32_t rank);
 bool ms_db_rank_is_removed(const struct ms_db *db, uint32_t rank);
@@ -239,9 +315,9 @@ bool ms_ranks_equal(struct ms_ranks a, struct ms_ranks b);
 /* ---- ms_db.c: edits ---- */
 
 /** Appends a record, which is given by its initializers. That moves the other records of the list. */
-#define MS_ADD(draft, list, ...) \
-	((draft)->list.v = ms_list_add(draft, (draft)->list.v, &(draft)->list.n, &(__typeof__(*(draft)->list.v)){__VA_ARGS__}, \
-				       sizeof(*(draft)->list.v)))
+#define MS_ADD(draft, list, ...) MS_APPEND(draft, list, (&(__typeof__(*(draft)->list.v)){__VA_ARGS__}))
+#define MS_APPEND(draft, list, record) \
+	((draft)->list.v = ms_list_add(draft, (draft)->list.v, &(draft)->list.n, record, sizeof(*(draft)->list.v)))
 /** The later records of the list move up. */
 #define MS_REMOVE(draft, list, record) ms_list_remove(draft, (draft)->list.v, &(draft)->list.n, record, sizeof(*(draft)->list.v))
 const void *ms_list_add(struct ms_db *draft, const void *records, size_t *nr, const void *record, size_t record_bytes);

@@ -8,6 +8,7 @@
 #include "control/server/pools/server_known.h"
 
 #define QUEUED_MAX 4096 /* while the database cannot be written; the oldest facts are dropped */
+#define RECEIPTS_MAX 128  /* A request is resent within seconds, and the oldest receipts are dropped. */
 
 struct server_fact {
 	struct server_fact *next;
@@ -94,6 +95,18 @@ pools_have_changed(const struct ms_db *before, const struct ms_db *after)
 	return false;
 }
 
+static void
+add_receipt(struct ms_db *draft, const struct answer *a)
+{
+	const struct ms_receipt *replaced = ms_db_receipt(draft, a->request_id);
+
+	if (replaced == NULL && draft->receipts.n >= RECEIPTS_MAX)
+		replaced = draft->receipts.v;
+	if (replaced != NULL)
+		MS_REMOVE(draft, receipts, replaced);
+	MS_ADD(draft, receipts, .request_id = a->request_id, .subject = a->subject);
+}
+
 static int
 edit_after_facts(struct ms_db *draft, void *arg, struct answer *a)
 {
@@ -102,6 +115,8 @@ edit_after_facts(struct ms_db *draft, void *arg, struct answer *a)
 	for (const struct server_fact *queued = change->srv->facts; queued != NULL; queued = queued->next)
 		queued->note(draft, queued->fact);
 	change->refusal = change->edit != NULL ? change->edit(draft, change->arg, a) : 0;
+	if (change->refusal == 0 && a->request_id != NULL)
+		add_receipt(draft, a);
 	return change->refusal;
 }
 

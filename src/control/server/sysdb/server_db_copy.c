@@ -28,6 +28,7 @@ struct server_db_copier {
 	pthread_cond_t      wake;
 	json_t             *doc;              /**< the newest document that is to be sent */
 	uint64_t            doc_nr, tried_nr; /**< count such documents, and those that all hosts were offered */
+	uint64_t            stored_nr;        /**< the last one that all hosts have stored */
 	bool                closing;
 };
 
@@ -44,6 +45,12 @@ server_db_is_newer(const json_t *a, const json_t *b)
 	if (db_int(a, "map_version") != db_int(b, "map_version"))
 		return db_int(a, "map_version") > db_int(b, "map_version");
 	return db_int(a, "serial") > db_int(b, "serial");
+}
+
+bool
+server_db_overtakes(const json_t *a, const json_t *b)
+{
+	return strcmp(db_str(a, "uuid"), db_str(b, "uuid")) == 0 && server_db_is_newer(a, b);
 }
 
 /** Was @a recovered from the system of @b, later than @b? Answers of host/db-copy can stand for documents. */
@@ -117,7 +124,7 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 	server_ms_hosts(srv, &set);
 	pthread_mutex_lock(&copy_file_lock);
 	own = server_db_read_local(srv);
-	if (sent != NULL && !server_ms_is_here(srv) && !supersedes(own, sent))
+	if (sent != NULL && !server_ms_is_here(srv) && !server_db_overtakes(own, sent))
 		rc = store_copy(srv, sent, a);
 	pthread_mutex_unlock(&copy_file_lock);
 	if (rc == 0)
@@ -290,7 +297,9 @@ send_copies(struct server *srv, struct ctl_http *http, json_t *doc, json_t *host
 
 	json_object_foreach_safe(hosts, next, addr, serves)
 	{
-		if (!json_is_true(serves) || !server_leads(srv) ||
+		if (!server_ms_in_office(srv))
+			return;
+		if (!json_is_true(serves) ||
 		    (strcmp(addr, srv->addr) == 0 ? server_describe(srv, doc) : send_copy(srv, http, doc, addr)))
 			json_object_del(hosts, addr);
 	}
@@ -334,6 +343,13 @@ copier_thread(void *arg)
 			send_copies(srv, http, doc, hosts);
 		pthread_mutex_lock(&srv->lock);
 		copier->tried_nr = doc_nr;
+		if (json_object_size(hosts) == 0)
+			copier->stored_nr = doc_nr;
+		if (!server_ms_in_office(srv) && copier->doc_nr == doc_nr) { /* a later term begins with its own document */
+			json_object_clear(hosts);
+			json_decref(copier->doc);
+			copier->doc = NULL;
+		}
 		pthread_cond_broadcast(&srv->changed);
 		if (copier->doc_nr == doc_nr && json_object_size(hosts) > 0)
 			copier_wait(copier, RETRY_NS);
@@ -344,16 +360,22 @@ copier_thread(void *arg)
 	json_decref(hosts);
 }
 
-void
+bool
 server_db_copy_await(struct server *srv)
 {
-	uint64_t doc_nr;
+	uint64_t doc_nr = 0;
+	bool     is_stored;
 
 	pthread_mutex_lock(&srv->lock);
-	doc_nr = srv->copier != NULL ? srv->copier->doc_nr : 0;
+	if (srv->copier != NULL) {
+		on_saved(srv->copier, srv->db->now); /* a new leader may not have changed anything yet */
+		doc_nr = srv->copier->doc_nr;
+	}
 	while (srv->copier != NULL && srv->copier->tried_nr < doc_nr)
 		pthread_cond_wait(&srv->changed, &srv->lock);
+	is_stored = srv->copier != NULL && srv->copier->stored_nr >= doc_nr;
 	pthread_mutex_unlock(&srv->lock);
+	return is_stored;
 }
 
 int

@@ -19,8 +19,8 @@
 int  server_db_copy_check(struct server *srv) MUST_CHECK;
 int  server_db_copy_start(struct server *srv) MUST_CHECK;
 void server_db_copy_stop(struct server *srv);
-/** Waits until each host in service has stored the present database, or has failed to. Without the lock. */
-void server_db_copy_await(struct server *srv);
+/** Waits until each host in service has stored the present database. False: one has failed to. Without the lock. */
+bool server_db_copy_await(struct server *srv);
 /** Stores "db", if the request has one. Answers {"uuid", "recovered_at", "replicas", "leads", "mgmt_svc", "disks_behind"}. */
 int  method_db_copy(struct server *srv, json_t *req, struct answer *a);
 
@@ -28,5 +28,7 @@ int  method_db_copy(struct server *srv, json_t *req, struct answer *a);
 json_t *server_db_read_local(struct server *srv);
 /** Is document @a newer than @b? Either may be NULL. */
 bool server_db_is_newer(const json_t *a, const json_t *b);
+/** Is @a a newer document of the same system as @b? */
+bool server_db_overtakes(const json_t *a, const json_t *b);
 /** Finds a host of the system @doc that leads a management service for it. Returns false if no such host answers. */
 bool server_db_find_leader(const struct server_config *cfg, const json_t *doc, char *ret_addr, size_t addr_bytes);

@@ -26,7 +26,7 @@
 static json_t *
 lasting_part(json_t *doc)
 {
-	static const char *const left_out[] = {"events", "tokens", "check", SERVER_DB_REPLICA_SET, "mgmt_svc_wanted"};
+	static const char *const left_out[] = {"events", "tokens", "check", "receipts", SERVER_DB_REPLICA_SET, "mgmt_svc_wanted"};
 	json_t                  *kept = json_copy(doc);
 
 	for (size_t i = 0; i < ARRAY_NR(left_out); i++)
@@ -120,13 +120,15 @@ struct update {
 	enum { UPDATE_RUNS, UPDATE_HANGS, UPDATE_DONE } state;
 	int  err;
 	bool lacks_attrs;
+	bool is_due; /**< the present round needs this disk, which is not so for a faulty one */
 };
 
 /** These are not part of struct server, because a thread that hangs outlives it. */
 static pthread_mutex_t round_lock = PTHREAD_MUTEX_INITIALIZER, state_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t  update_done = PTHREAD_COND_INITIALIZER;
 static struct update  *updates; /**< under round_lock, as the next */
-static char            last_warning[WARNING_BYTES];
+static json_t         *newest_doc;                  /**< that a leader has sent */
+static char            last_warning[WARNING_BYTES]; /**< written under both locks */
 
 static void
 update_run(void *arg)
@@ -158,12 +160,14 @@ update_start(const Mgmt__StorageDevice *dev, const json_t *description)
 	if (uuid_parse(dev->uuid, disk) != 0)
 		return false;
 	for (u = updates; u != NULL; u = u->next)
-		if (uuid_compare(u->disk, disk) == 0)
+		if (uuid_compare(u->disk, disk) == 0) {
+			u->is_due = true;
 			return false;
+		}
 	u = malloc(sizeof(*u));
 	if (u == NULL)
 		return false;
-	*u = (struct update){.next = updates, .description = json_deep_copy(description)};
+	*u = (struct update){.next = updates, .is_due = true, .description = json_deep_copy(description)};
 	uuid_copy(u->disk, disk);
 	snprintf(u->path, sizeof(u->path), "%s", dev->path);
 	if (plat_thread_create("describe", update_run, u, &u->thread) != 0) {
@@ -192,13 +196,16 @@ updates_collect(char warning[WARNING_BYTES])
 		if (u->state != UPDATE_DONE) {
 			ok = ok && u->state == UPDATE_HANGS;
 			u->state = UPDATE_HANGS;
+			if (u->is_due)
+				snprintf(warning, WARNING_BYTES, "%.200s has not stored the system database in time", u->path);
+			u->is_due = false;
 			link = &u->next;
 			continue;
 		}
 		if (u->err != 0 || u->lacks_attrs)
 			snprintf(warning, WARNING_BYTES, "%.200s lacks a part of the system database: %s", u->path,
 				 u->err != 0 ? strerror(u->err) : "the system attributes do not fit");
-		ok = ok && (u->err == 0 || u->err == EFBIG); /* another try would not fit either */
+		ok = ok && u->err == 0;
 		*link = u->next;
 		plat_thread_join(u->thread);
 		json_decref(u->description);
@@ -285,6 +292,37 @@ describe_engine(struct server_engine *eng, const struct ms_db *db)
 	return ok;
 }
 
+/**
+ * Returns the document to write. Requests overtake each other, because a leader gives up on a slow one, or is replaced. The host's
+ * own file is not remembered, because its last entry may never be committed. With round_lock.
+ */
+static json_t *
+choose_doc(struct server *srv, json_t *sent)
+{
+	json_t *doc = sent != NULL ? json_incref(sent) : server_db_read_local(srv);
+
+	if (server_db_overtakes(newest_doc, doc)) {
+		json_decref(doc);
+		return json_incref(newest_doc);
+	}
+	if (sent != NULL) {
+		json_decref(newest_doc);
+		newest_doc = json_incref(sent);
+	}
+	return doc;
+}
+
+json_t *
+server_description_trouble(void)
+{
+	json_t *text;
+
+	pthread_mutex_lock(&state_lock);
+	text = last_warning[0] != '\0' ? json_string(last_warning) : NULL;
+	pthread_mutex_unlock(&state_lock);
+	return text;
+}
+
 bool
 server_describe(struct server *srv, json_t *doc)
 {
@@ -294,13 +332,16 @@ server_describe(struct server *srv, json_t *doc)
 
 	pthread_mutex_lock(&round_lock);
 	(void)updates_collect(warning); /* a disk that hung may have answered since */
-	doc = doc != NULL ? json_incref(doc) : server_db_read_local(srv);
+	warning[0] = '\0';
+	doc = choose_doc(srv, doc);
 	ok = doc != NULL && ms_db_decode(doc, &db, NULL) == 0;
 	for (uint32_t i = 0; db != NULL && srv->engines != NULL && i < srv->cfg->engines_count; i++)
 		ok = describe_engine(&srv->engines[i], db) && ok;
 	ok = updates_collect(warning) && ok;
 	is_news = warning[0] != '\0' && strcmp(warning, last_warning) != 0;
-	strcpy(last_warning, warning);
+	pthread_mutex_lock(&state_lock);
+	strcpy(last_warning, !ok && db != NULL && warning[0] == '\0' ? "its engine or a disk did not answer in time" : warning);
+	pthread_mutex_unlock(&state_lock);
 	pthread_mutex_unlock(&round_lock);
 	if (is_news)
 		server_event(srv, &(struct server_event){"disk_description_outdated", SEVERITY_WARNING},

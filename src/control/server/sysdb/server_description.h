@@ -11,6 +11,8 @@ bool server_db_differs_in_events_only(json_t *a, json_t *b);
  * False: a disk in service has not acknowledged it. A disk or an engine that hangs costs a few seconds.
  */
 bool server_describe(struct server *srv, json_t *doc);
+/** Returns a new string that says why the last update has left a disk behind, or NULL. It does not wait for disks. */
+json_t *server_description_trouble(void);
 /** Both return NULL unless there is a valid description. */
 json_t *server_description_read(const char *path, const uuid_t disk);
 json_t *server_description_decode(const void *data, size_t bytes);

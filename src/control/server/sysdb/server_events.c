@@ -33,25 +33,23 @@ time_text(uint64_t ns, char *buf)
 static json_t *
 event_json(const struct server_event *e, const char *msg)
 {
-	static const char *const severities[] = {"NOTICE", "ERROR", "WARNING", "NOTICE"};
-	char                     host[256] = "", at[TIME_BYTES];
-	json_t                  *event;
+	char host[256] = "", at[TIME_BYTES];
 
 	(void)!gethostname(host, sizeof(host) - 1);
 	time_text(e->at_ns != 0 ? e->at_ns : plat_realtime_ns(), at);
-	event = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i}", "id", e->id, "timestamp", at, "type",
-			  e->state_change ? "STATE_CHANGE" : "INFO", "severity",
-			  severities[e->severity <= SEVERITY_NOTICE ? e->severity : 0], "msg", msg, "hostname", host, "proc_id",
-			  (int)getpid());
-	if (e->of_rank)
-		json_object_set_new(event, "rank", json_integer(e->rank));
-	if (e->incarnation != 0)
-		json_object_set_new(event, "incarnation", json_integer((json_int_t)e->incarnation));
-	if (e->hwid != NULL && e->hwid[0] != '\0')
-		json_object_set_new(event, "hw_id", json_string(e->hwid));
-	if (e->pool != NULL && e->pool[0] != '\0')
-		json_object_set_new(event, "pool_uuid", json_string(e->pool));
-	return event;
+	return ms_event_encode(&(struct ms_event){
+		.id = e->id,
+		.timestamp = at,
+		.type = e->state_change ? MS_EVENT_STATE_CHANGE : MS_EVENT_INFO,
+		.severity = e->severity == SEVERITY_ERROR || e->severity == SEVERITY_WARNING ? e->severity : SEVERITY_NOTICE,
+		.msg = msg,
+		.hostname = host,
+		.pid = (uint32_t)getpid(),
+		.rank = {e->of_rank, e->rank},
+		.incarnation = e->incarnation,
+		.hw_id = e->hwid,
+		.pool = e->pool,
+	});
 }
 
 char *
@@ -81,37 +79,44 @@ server_event_line(const json_t *event, char *buf, size_t bytes)
 
 /** Each target of a pool says that it is almost full. */
 static bool
-is_said(const json_t *events, const json_t *event)
+is_repeated(const struct ms_db *db, const struct ms_event *event)
 {
-	const char *id = db_str(event, "id");
-
-	if (strcmp(id, "pool_space_low") != 0)
+	if (strcmp(event->id, "pool_space_low") != 0)
 		return false;
-	for (size_t i = json_array_size(events); i-- > 0;) {
-		const json_t *old = json_array_get(events, i);
+	for (size_t i = db->events.n; i-- > 0;) {
+		const struct ms_event *old = &db->events.v[i];
 
-		if (strcmp(db_str(old, "id"), id) == 0 && strcmp(db_str(old, "pool_uuid"), db_str(event, "pool_uuid")) == 0)
-			return db_int(event, "kept_s") < db_int(old, "kept_s") + AGAIN_S;
+		if (strcmp(old->id, event->id) == 0 && strcmp(old->pool, event->pool) == 0)
+			return event->kept_s < old->kept_s + AGAIN_S;
 	}
 	return false;
 }
 
 bool
-server_event_add(json_t *events, json_t *event)
+server_event_add(struct ms_db *draft, const struct ms_event *event)
 {
-	json_object_set_new(event, "kept_s", json_integer((json_int_t)(plat_realtime_ns() / NSEC_PER_SEC)));
-	if (is_said(events, event))
+	struct ms_event kept = *event;
+
+	kept.kept_s = plat_realtime_ns() / NSEC_PER_SEC;
+	if (is_repeated(draft, &kept))
 		return false;
-	json_array_append(events, event);
-	while (json_array_size(events) > SERVER_EVENTS_MAX)
-		json_array_remove(events, 0);
+	if (draft->events.n < SERVER_EVENTS_MAX) {
+		MS_APPEND(draft, events, &kept);
+		return true;
+	}
+	/* This reuses the list, because thousands of events may be queued. */
+	MS_REMOVE(draft, events, draft->events.v);
+	*(struct ms_event *)ms_db_edit(draft, &draft->events.v[draft->events.n++]) = kept;
 	return true;
 }
 
 static void
-note_event(struct ms_db *draft, json_t *event)
+note_event(struct ms_db *draft, json_t *encoded)
 {
-	(void)server_event_add(draft->events, event);
+	struct ms_event event;
+
+	if (ms_event_decode(encoded, &event))
+		(void)server_event_add(draft, &event);
 }
 
 /** Who raises an event does not wait until it is durable. */
@@ -154,9 +159,10 @@ int
 method_event(struct server *srv, json_t *req, struct answer *a)
 {
 	json_t *event = json_object_get(req, "event");
+	struct ms_event decoded;
 	char    line[1536];
 
-	if (db_str(event, "id")[0] == '\0' || json_object_size(event) > 16)
+	if (!ms_event_decode(event, &decoded) || decoded.id[0] == '\0' || json_object_size(event) > 16)
 		return answer_fail(a, -DER_INVAL, "event: expected an object with an id");
 	server_say("%s", server_event_line(event, line, sizeof(line)));
 	keep(srv, event);
@@ -167,23 +173,22 @@ int
 method_events(struct server *srv, json_t *req, struct answer *a)
 {
 	const char *id = db_str(req, "pool");
-	json_t     *events = json_array(), *e;
+	json_t     *events = json_array();
 	const char *uuid = "";
 	uint64_t    last = db_int(req, "last");
-	size_t      i;
 
 	pthread_mutex_lock(&srv->lock);
 	if (server_change_is_due(srv)) /* If that fails, the queued events are only in the log. */
 		(void)!server_change_locked(srv, NULL, NULL, NULL);
 	if (id[0] != '\0')
 		uuid = ms_db_pool(srv->db->now, id) != NULL ? ms_db_pool(srv->db->now, id)->uuid : id;
-	json_array_foreach(srv->db->now->events, i, e) {
-		const struct ms_pool *pool = ms_db_pool(srv->db->now, db_str(e, "pool_uuid"));
+	MS_EACH(e, srv->db->now->events) {
+		const struct ms_pool *pool = ms_db_pool(srv->db->now, e->pool);
 		json_t       *copy;
 
-		if (id[0] != '\0' && strcmp(db_str(e, "pool_uuid"), uuid) != 0)
+		if (id[0] != '\0' && strcmp(e->pool, uuid) != 0)
 			continue;
-		copy = json_copy(e);
+		copy = ms_event_encode(e);
 		json_object_del(copy, "kept_s");
 		if (pool != NULL)
 			json_object_set_new(copy, "pool_label", json_string(pool->label));

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Events that an administrator wants to know of: in the log, in public DAOS's form, and the last ones in the system database,
- *
- *     {"id", "timestamp", "type", "severity", "msg", "hostname", "proc_id", "rank", "incarnation", "hw_id", "pool_uuid"}
- *
- * the last four only where they say something. Each is logged on its host, and sent to who leads the management service.
+ * Events that an administrator wants to know of: in the log, in public DAOS's form, and the last ones in the system database.
+ * Each is logged on its host, and sent to the leader of the management service.
  */
 #pragma once
 
@@ -12,7 +9,6 @@
 
 #define SERVER_EVENTS_MAX 200 /**< older ones are forgotten */
 
-enum server_severity { SEVERITY_ERROR = 1, SEVERITY_WARNING, SEVERITY_NOTICE }; /* ClusterEventReq.severity */
 struct server_event {
 	const char          *id;
 	enum server_severity severity;
@@ -26,10 +22,10 @@ struct server_event {
 
 /** Without the lock. */
 void server_event(struct server *srv, const struct server_event *event, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-/** "id: [swim_rank_dead] ts: [..] host: [..] ...". Returns @buf. */
+/** "id: [swim_rank_dead] ts: [..] host: [..] ...", from an encoded event. Returns @buf. */
 char *server_event_line(const json_t *event, char *buf, size_t bytes);
-/** Add it to the end of @events; false: it says again what the last one of its kind said a moment ago. @event borrowed. */
-bool  server_event_add(json_t *events, json_t *event);
+/** Appends @event to those of @draft. False: it repeats what the last one of its kind said a moment ago. */
+bool server_event_add(struct ms_db *draft, const struct ms_event *event);
 
 /** {"event"}: of another server */
 int method_event(struct server *srv, json_t *req, struct answer *a);

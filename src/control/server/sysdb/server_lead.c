@@ -53,8 +53,8 @@ static int
 take_doc(struct server *srv, json_t *doc)
 {
 	server_changes_drop(srv);
-	json_decref(srv->check_state);
-	srv->check_state = NULL;
+	ms_db_release(srv->check_draft);
+	srv->check_draft = NULL;
 	if (json_array_size(json_object_get(doc, "members")) > 0)
 		server_own_system_learn(srv, db_str(doc, "uuid"), NULL);
 	return server_db_take(srv->db, doc, stop_own_members, srv);
@@ -146,6 +146,16 @@ server_ms_is_missing(struct server *srv)
 
 	server_ms_hosts(srv, &set);
 	return srv->configured.is_first && set.index == 0 && !server_ms_is_here(srv);
+}
+
+bool
+server_ms_is_blank(struct server *srv)
+{
+	const struct ms_db *db = server_db_get(srv);
+	bool                is_blank = db->members.n == 0 && db->pools.n == 0;
+
+	ms_db_release(db);
+	return is_blank;
 }
 
 bool

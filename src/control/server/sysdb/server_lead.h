@@ -11,6 +11,11 @@
 	"this host has no system database, and waits for the other hosts of its system. If it had the only replica, see " \
 	"docs/operate/recover-services.md. `daos_server init` or `daos_server start --auto-format` begins a new, empty system"
 
+#define SERVER_MS_BLANK \
+	"no engine has joined the database of this host yet, so it does not know the pools. For a new system, run `dmg storage " \
+	"format`. If the host belonged to a system, do not format it: start the other hosts, or see " \
+	"docs/operate/recover-services.md"
+
 /** Writes an empty database if @cfg names this host first, and the host has no trace of a system. @why: CTL_WHY_BYTES */
 int server_ms_found(const struct server_config *cfg, char *why) MUST_CHECK;
 /**
@@ -20,6 +25,8 @@ int server_ms_found(const struct server_config *cfg, char *why) MUST_CHECK;
 int server_ms_open(struct server *srv, bool may_create) MUST_CHECK;
 /** Does the configuration expect the database here, although this host has none, and knows of no other place? */
 bool server_ms_is_missing(struct server *srv);
+/** Has no engine ever joined the database? A host that has lost its files makes such a one too. Without the lock. */
+bool server_ms_is_blank(struct server *srv);
 /** A configured replica that has no database yet starts to ask the others. */
 int  server_ms_start(struct server *srv) MUST_CHECK;
 /** Let another replica lead, if this one does. */

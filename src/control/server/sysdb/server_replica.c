@@ -509,7 +509,7 @@ server_ms_close(struct server *srv)
 	}
 	srv->ms = NULL;
 	server_changes_drop(srv);
-	json_decref(srv->check_state);
+	ms_db_release(srv->check_draft);
 	server_db_close(srv->db);
 	srv->db = NULL;
 }

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""`dmg` tells the truth: in its guards, in the status, and about hosts that have lost their files or disks."""
+import base64, ctypes, json, os, secrets, shutil
+import pytest
+from cluster import Cluster, wait_until
+from installed import Installed
+from test_membership import members, post
+from test_status import wait_healthy, wait_named
+
+
+def test_stop_and_exclude_keep_the_last_copy():
+    with Installed(disk='400MiB', targets=1) as c:
+        c.up().pool('tank', '300MB', '--properties=rd_fac:1')
+        c.cont('tank', 'weak', '--properties=rd_fac:0')
+        wait_healthy(c)
+        for verb in 'stop', 'exclude':
+            assert 'a container with rd_fac:0' in c.dmg('system', verb, '--ranks=2').err
+        c.daos('cont', 'destroy', 'tank', 'weak', check=True)
+        assert 'would lose the last copy' in c.dmg('system', 'exclude', '--ranks=1,2').err and c.joined() == 3
+        c.dmg('system', 'exclude', '--ranks=2', check=True)
+        assert c.dmg('system', 'exclude', '--ranks=1').rc == 1
+        c.dmg('system', 'exclude', '--ranks=1', '--force', check=True)
+        refused = c.dmg('pool', 'query', 'tank')
+        assert 'recover-service' in refused.err and 'management service' not in refused.err, refused
+
+
+def test_a_pool_that_refuses_clients_is_not_healthy():
+    """The engine reads a new secret at its start, while its server still issues tickets from the old one."""
+    with Installed(hosts=1, disk='300MiB', targets=1) as c:
+        c.up().pool('tank', '100MB')
+        wait_healthy(c)
+        key = c.server_yml(0).with_name('certs') / 'fabric.key'
+        old = key.read_text()
+        for text in secrets.token_hex(32), old:
+            key.write_text(text)
+            for verb in 'stop', 'start':
+                c.dmg('system', verb, check=True)
+            if text != old:
+                assert 'fabric.key' in wait_named(c, 'probe_failed', 'tank', 'rank 0')['advice'][0]
+                assert c.daos('cont', 'list', 'tank').rc == 1
+        wait_healthy(c)
+        c.dmg('pool', 'destroy', 'tank', check=True)  # a handle or a container would prevent that
+
+
+def description_of(path):
+    """It is the first zstd frame on the disk."""
+    with open(path, 'rb') as disk:
+        head = disk.read(4 << 20)
+    zstd, text, frame = ctypes.CDLL('libzstd.so.1'), ctypes.create_string_buffer(1 << 20), head[head.index(b'\x28\xb5\x2f\xfd'):]
+    size = zstd.ZSTD_decompress(text, len(text), frame, zstd.ZSTD_findFrameCompressedSize(frame, len(frame)))
+    return json.loads(text.raw[:size])
+
+
+def test_copies_of_the_database():
+    with Cluster(engines=2, targets=1, disk='256MiB') as c:
+        c.up()
+        database = c.dir / 'engine0/daos_system.json'
+        old = json.loads(database.read_text())['db']
+        assert 'warning' not in c.pool('tank', '100MB')
+        assert post('host/db-copy', {'db': old})['status'] == 0  # a request that was overtaken
+        assert [pool['label'] for pool in description_of(c.dir / 'disk0')['db']['pools']] == ['tank']
+
+        assert post('system/set-attr', {'attributes': {'large': base64.b64encode(os.urandom(1 << 20)).decode()}})['status'] == 0
+        wait_named(c, 'description_outdated', 'do not fit')
+        c.dmg('system', 'del-attr', 'large', check=True)
+        wait_healthy(c)
+
+        c.stop('server0')
+        shutil.rmtree(c.dir / 'engine0')
+        c.start_server(0)
+        for command in ('pool', 'list'), ('pool', 'query', 'tank'):
+            refused = c.dmg('-l', 'localhost:10001', *command)
+            assert refused.rc == 1 and 'does not know the pools' in refused.err, refused
+        assert 'does not know the pools' in post('attach-info', {})['error']
+
+
+def test_an_abandoned_replacement_binds_nobody():
+    with Installed(hosts=2, spares=1, disk='300MiB', targets=1) as c:
+        c.up().stop('server1')
+        wait_until('the rank is out', lambda: members(c)[1]['state'] != 'Joined')
+        join, systemctl = [*c.on_host(2), 'daos_server', 'join', c.token('storage')], (c.dir / 'bin/systemctl').read_text()
+        c.replace_program('systemctl', '[ "$1" != start ]')
+        with pytest.raises(AssertionError, match='systemctl'):
+            c.set_up_storage(2, *join[-2:], '--replace', '1')
+        assert (c.state_of(2) / 'engine0/daos_system.claim.json').exists() and c.address_of(2) not in c.db(0).read_text()
+        c.replace_program('systemctl', systemctl)
+        assert c.set_up(join, 'daos_server', lambda: c.start_again(2))['ranks'] == [2]
+
+        c.dmg('system', 'remove', '--ranks=1', '--force', check=True)
+        with pytest.raises(AssertionError, match='was removed from the system'):
+            c.set_up([*c.on_host(1), *join[-3:]], 'daos_server', lambda: c.start_server(1))
+
+
+def test_no_command_waits_for_erased_ranks():
+    def erase(i, *options):
+        c.dmg('system', 'stop', f'--ranks={i}', '--force', check=True)
+        c.dmg('-l', c.address_of(i), 'storage', 'format', '--force', *options, check=True)
+    with Installed(disk='600MiB', targets=1) as c:
+        c.env['DAOS_REBUILD_AFTER'] = '1h'
+        c.up().pool('tank', '150MB', '--properties=rd_fac:1')
+        for label in 'triple', 'other':
+            c.pool(label, '150MB', '--properties=rd_fac:2')
+        erase(2)
+        c.wait_joined(3)
+        wait_until('the rank is excluded', lambda: 'Disabled ranks: [2]' in c.dmg('pool', 'query', 'tank').out)
+        c.dmg('pool', 'extend', 'tank', '--ranks=3', '--wait', check=True)
+        erase(1, '--replace')
+        c.wait_joined(3)
+        assert 'on rank 0' in c.dmg('pool', 'recover-service', 'triple', check=True).out
+        wait_named(c, 'pool_unresponsive', 'other', 'no leader of its service', 'recover-service')
