@@ -77,7 +77,8 @@ can_join(const struct vos_ext *a, const struct vos_ext *b, const struct vos_read
 	uint32_t shared = VOS_EXT_HEAD_SHARED | VOS_EXT_TAIL_SHARED | VOS_EXT_PACKED;
 	uint64_t epoch = readers->epoch;
 
-	if (readers->by_epoch && a->epoch != b->epoch)
+	/* The lost copy of a record that straddles blocks has no checksum, so only its epoch can identify its bytes. */
+	if ((readers->by_epoch || (a->rsize & (a->rsize - 1)) != 0) && a->epoch != b->epoch)
 		return false;
 	return a->epoch <= epoch && b->epoch <= epoch && a->hi == b->lo && a->rsize == b->rsize &&
 	       vos_media_is(a->flags, VOS_MEDIA_DATA) && vos_media_is(b->flags, VOS_MEDIA_DATA) &&

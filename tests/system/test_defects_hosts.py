@@ -110,7 +110,9 @@ def test_a_backup_after_a_loss_equals_its_source():
     c = after_a_loss()
     c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True)
     c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True)
-    expect_right(cluster.tree(c.mount(cont='restored', name='restored')) == cluster.tree(c.mnt), 'the backup has other bytes')
+    restored, source = ({path.name: outcome(path.read_bytes) for path in mnt.iterdir()}
+                        for mnt in (c.mount(cont='restored', name='restored'), c.mnt))
+    expect_right(restored == source, 'the backup has other bytes')
 
 
 @pytest.mark.known_defect('backup-omits-weak-objects')
