@@ -81,6 +81,9 @@ planted += [(bug, [*past, '--nodes', '1', '--faults', 'none']) for bug in range(
 # Of membership.
 members = '--faults members --work keys --clients 2 --cache 65536 --seconds 200'.split()
 planted += [(55, members)]
+# Of partial failures.
+partial = '--faults partial --clients 3 --cache 65536 --seconds 150'.split()
+planted += [(bug, [*partial, '--rf', '1', '--nodes', '4']) for bug in (75, 76)]
 
 
 def disasters(host_nr: int, events: str) -> list[str]:
@@ -196,6 +199,9 @@ say(p.returncode == 0, 'with the default settings, all IO500 phases grow with th
 for options in ('--seeds 1..8', '--seeds 1..4 --nodes 2 --rf 1'):
     code, out = sim(*members, *options.split(), '--jobs', jobs)
     say(code == 0, f'dead and firewalled hosts leave the system, and no others, {options}: {last(out)}', out[-3000:])
+for options in '--seeds 1..6 --rf 1 --nodes 4', '--seeds 7..9 --rf 2 --nodes 5 --ec 2':
+    code, out = sim(*partial, *options.split(), '--jobs', jobs)
+    say(code == 0, f'calls complete while a link is broken or a thread is stuck, {options}: {last(out)}', out[-3000:])
 code, out = sim('--disasters', '--seeds', '1..20', '--jobs', jobs)
 say(code == 0, f'hosts die, boot late, lose disks and return with old ones, seeds 1..20: {last(out)}', out[-3000:])
 for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away --ec 2 --seeds 1..4':

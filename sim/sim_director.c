@@ -6,6 +6,7 @@
  */
 #include "sim.h"
 #include "sim_members.h"
+#include "sim_partial.h"
 
 #include <daos_errno.h>
 
@@ -124,7 +125,8 @@ director(void *arg)
 		sim_client_start(&sim.clients[i], sim_client_work);
 	sim_pools_start();
 	sim_equal_watch();
-	psim_sleep_ns(sim.opts.run_ns);
+	if (!sim_partial_run())
+		psim_sleep_ns(sim.opts.run_ns);
 	sim_log("faults stop");
 	sim_faults_stop();
 	sim.healing = true;

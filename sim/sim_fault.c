@@ -6,6 +6,7 @@
  */
 #include "sim.h"
 #include "sim_members.h"
+#include "sim_partial.h"
 
 #include <daos_errno.h>
 #include <string.h>
@@ -71,6 +72,7 @@ static const struct profile profiles[] = {
 	 {CRASHES(40, 40, 0, 0),
 	  LINKS(0, 60, 0, 0, 0), [SIM_F_CLOCK] = 60, [SIM_F_LOSE] = 40, [SIM_F_STALL] = 15, [SIM_F_BLACKOUT] = 60}},
 	{"members", {CRASHES(50, 80, 0, 0)}, .members = true},
+	{"partial", {0}}, /* sim_partial.c */
 	{"memory", {CRASHES(60, 0, 0, 0), [SIM_F_NO_MEMORY] = 8}},
 	{"full", {CRASHES(60, 60, 0, 0), [SIM_F_CLIENT_KILL] = 60}, .fills = true},
 	{"rot", {CRASHES(60, 60, 90, 0), [SIM_F_ROT] = 2}},
@@ -167,7 +169,7 @@ fate(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *ret_delay_ns
 	uint64_t     ns = psim_delay(LAN_NS) + bytes * BYTE_PS / 1000;
 
 	*ret_delay_ns = ns;
-	if (sim_members_firewall_drops(from, to))
+	if (sim_members_firewall_drops(from, to) || sim_partial_drops(from, to, bytes))
 		return NA_SIM_LOST;
 	if (from >= NODE_MAX || to >= NODE_MAX)
 		return NA_SIM_ARRIVES;

@@ -238,7 +238,7 @@ shrink(struct sim_opts opts, const struct report *report)
 			if (!still_fails(&opts, try, &at_s))
 				break;
 		}
-		for (struct sim_opts try = opts; opts.engine_nr > 1; try = opts) {
+		for (struct sim_opts try = opts; opts.engine_nr > (strcmp(opts.faults, "partial") == 0 ? 3 : 1); try = opts) {
 			try.engine_nr--;
 			if (!still_fails(&opts, try, &at_s))
 				break;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** What all workloads share: workers, their lives as threads of clients, and what errors are excused. */
 #include "sim.h"
+#include "sim_partial.h"
 
 #include <daos_errno.h>
 #include <stdio.h>
@@ -100,7 +101,7 @@ is_excused(int rc, uint64_t since_ns)
 {
 	if (sim_fault_ruins() || sim_fault_excuses(rc, since_ns) || (rc == -DER_RF && is_excluded_beyond_redundancy()))
 		return true;
-	return daos_rc_ask_again(rc) || rc == -DER_BUSY || rc == -DER_EXCLUDED;
+	return (daos_rc_ask_again(rc) && !sim_partial_in_use()) || rc == -DER_BUSY || rc == -DER_EXCLUDED;
 }
 
 bool
@@ -130,7 +131,7 @@ sim_work_check_stuck(uint64_t bound_ns)
 		const struct sim_worker *w = &workers[i];
 
 		SIM_CHECK(w->since_ns == 0 || psim_now() - w->since_ns < bound_ns,
-			  "worker %u (%s): %s does not end, %.3f s now, though faults are over", w->id, w->work->name,
+			  "worker %u (%s): %s does not end, %.3f s now, though nothing should hold it up", w->id, w->work->name,
 			  w->doing, (psim_now() - w->since_ns) / 1e9);
 	}
 }

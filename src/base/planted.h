@@ -83,7 +83,9 @@
 	X(D_PLANTED_NO_REVIVAL, "aggregation reclaims an extent whose overwrite was rolled back") \
 	X(D_PLANTED_BLIND_DIFF, "a list of changes ignores the rollbacks between its two states") \
 	X(D_PLANTED_SPLIT_IGNORED, "an engine accepts a change from a client that has not heard of the directory's split") \
-	X(D_PLANTED_WHOLE_REPLICA, "a read needs a replica in which all of its blocks are intact")
+	X(D_PLANTED_WHOLE_REPLICA, "a read needs a replica in which all of its blocks are intact") \
+	X(D_PLANTED_STALL_IGNORED, "the pool service ignores reports of broken paths") \
+	X(D_PLANTED_STALL_FLAPS, "an excluded rank returns while its path is still broken")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

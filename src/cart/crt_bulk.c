@@ -13,6 +13,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_path_internal.h"
 
 #define GATHER_BYTES (64u << 10)
 #define SMALL_BYTES  4096u
@@ -145,6 +146,8 @@ struct crt_xfer {
 	struct crt_rpc_priv   *rpc;
 	na_addr_t              peer;
 	na_addr_t              third; /* the peer, if it is not the one of the request; else none */
+	d_rank_t               via;   /* the relay that reaches the peer; CRT_NO_RANK: none is needed */
+	d_iov_t                name;  /* of the peer, for that relay */
 	enum na_rma_kind       kind;
 	const struct crt_bulk *remote;
 	uint32_t               seg_idx;
@@ -343,7 +346,12 @@ xfer_piece(struct crt_xfer *x)
 				  .awaited = x->third != NA_ADDR_NONE,
 				  .hint = x->third != NA_ADDR_NONE ? na_name_hint(x->remote->name, x->remote->name_bytes) : 0};
 	xfer_advance(x, bytes);
-	crt_rma_start(x->ctx, rma);
+	if (LIKELY(x->via == CRT_NO_RANK)) {
+		crt_rma_start(x->ctx, rma);
+	} else if ((x->rc = crt_rma_relay(x->ctx, rma, x->via, &x->name)) != 0) {
+		free(g.buf);
+		x->under_way--;
+	}
 }
 
 static void
@@ -411,6 +419,22 @@ xfer_iovs_copy(struct crt_xfer *x, const d_sg_list_t *sgl)
 	return 0;
 }
 
+static void
+xfer_route(struct crt_xfer *x, const struct crt_bulk_desc *d)
+{
+	const struct crt_rpc_priv *rpc = crt_priv(d->bd_rpc);
+
+	x->via = CRT_NO_RANK;
+	d_iov_set(&x->name, (void *)d->bd_remote->name, d->bd_remote->name_bytes);
+	if (UNLIKELY(rpc->server && rpc->carrier != NULL)) {
+		x->via = rpc->carrier->pub.cr_ep.ep_rank;
+		if (d->bd_remote->name == NULL)
+			x->name = crt_origin_name(rpc);
+	} else if (d->bd_remote->name != NULL && rpc->pub.cr_ep.ep_rank != CRT_NO_RANK) {
+		x->via = crt_route_find(x->ctx->crt, &x->name);
+	}
+}
+
 static int
 xfer_start(struct crt_ctx *ctx, const struct crt_bulk_desc *d, crt_bulk_cb_t cb, void *arg)
 {
@@ -420,7 +444,8 @@ xfer_start(struct crt_ctx *ctx, const struct crt_bulk_desc *d, crt_bulk_cb_t cb,
 	if (x == NULL)
 		return ctx->stopping ? -DER_CANCELED : -DER_NOMEM;
 	rc = xfer_iovs_copy(x, d->bd_local);
-	if (rc == 0 && d->bd_remote->name != NULL)
+	xfer_route(x, d);
+	if (rc == 0 && d->bd_remote->name != NULL && x->via == CRT_NO_RANK)
 		rc = na_addr_insert_name(ctx->ep, d->bd_remote->name, d->bd_remote->name_bytes,
 					 &x->third);
 	x->peer = x->third != NA_ADDR_NONE ? x->third : crt_priv(d->bd_rpc)->addr;

@@ -10,6 +10,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_path_internal.h"
 #include "platform/platform.h"
 
 #define SLOT_NR_FIRST 64
@@ -151,6 +152,10 @@ ctx_init(struct crt_ctx *ctx, struct crt *crt)
 	d_list_init(&ctx->st_sessions);
 	d_list_init(&ctx->rpc_pool);
 	d_list_init(&ctx->xfer_pool);
+	d_list_init(&ctx->paths);
+	d_list_init(&ctx->detoured);
+	d_list_init(&ctx->path_work.link);
+	ctx->path_next_ns = UINT64_MAX;
 }
 
 /** The lowest free index, or -DER_OVERFLOW. */
@@ -286,6 +291,7 @@ crt_context_destroy(crt_context_t ctx)
 	D_ASSERT(!ctx->progressing);
 	crt_bundles_flush(ctx);
 	ctx->stopping = true;
+	crt_paths_fini(ctx);
 	ctx_cancel_all(ctx);
 	crt_work_run(ctx);
 	na_ep_stop(ctx->ep);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_path_internal.h"
 #include "na/auth/na_secure.h"
 #include "platform/platform.h"
 
@@ -24,6 +25,7 @@ crt_free(struct crt *crt)
 	pthread_mutex_destroy(&crt->grp_lock);
 	crt_faults_fini(&crt->faults);
 	crt_subgroups_fini(crt);
+	crt_routes_fini(crt);
 	free(crt->learned);
 	free(crt->grp);
 	free(crt->wheres);
@@ -94,6 +96,8 @@ crt_init(const struct crt_attr *attr, struct crt **ret_crt)
 	crt->hlc = attr->hlc != NULL ? attr->hlc : &crt->own_hlc;
 	crt_faults_init(&crt->faults);
 	d_list_init(&crt->subgroups);
+	d_list_init(&crt->paths);
+	d_list_init(&crt->routes);
 	crt->psr.rank    = CRT_NO_RANK;
 	crt->self        = CRT_NO_RANK;
 	for (uint32_t i = 0; i < CRT_NEAR_NR; i++)

@@ -18,6 +18,7 @@
 #include "base/list.h"
 #include "cart/crt.h"
 #include "cart/crt_fault.h"
+#include "cart/crt_path.h"
 #include "cart/crt_wire.h"
 #include "na/na.h"
 
@@ -60,7 +61,6 @@ struct crt_where {
 #define CRT_NEAR_NR 16u
 
 struct crt {
-	bool             reconnects; /* crt_reconnect_after_cuts() */
 	struct crt_attr  attr; /* pointers in it are not kept */
 	struct na       *na;
 	struct hlc      *hlc; /* own_hlc, or another instance's */
@@ -89,6 +89,11 @@ struct crt {
 	uint32_t              learned_nr;
 	d_list_t              subgroups; /* struct crt_group */
 	struct crt_where     *wheres; /* [attr.ctx_nr_max] of the own contexts */
+
+	bool                   probes_paths; /* crt_paths_enable() */
+	struct crt_path_config path_config;
+	d_list_t               paths, routes; /* struct crt_path, struct crt_route; under grp_lock */
+	_Atomic uint32_t       path_nr, route_nr;
 };
 
 /* ---- contexts ---- */
@@ -166,6 +171,12 @@ struct crt_ctx {
 	struct crt_hook *hooks; /* [hook_nr] */
 	uint32_t         hook_nr;
 	uint64_t         hook_next_ns; /* earliest that one of them asked for */
+
+	/* crt_path.c, crt_relay.c */
+	d_list_t        paths;
+	d_list_t        detoured; /* QUEUED requests that have a carrier */
+	uint64_t        path_next_ns, path_told_ns;
+	struct crt_work path_work;
 
 	bool             stopping;
 	struct crt_stats stats;
@@ -270,6 +281,7 @@ struct crt_rpc_priv {
 	struct crt_opc_stats       *opc_stats; /* its context's; NULL: not counted */
 	uint64_t                    sent_ns;
 	struct crt_corpc           *corpc; /* part of a collective */
+	struct crt_rpc_priv         *carrier; /* the request in which it travels through a relay; NULL: none */
 	struct crt_work             work;
 	d_list_t                    link; /* peer's queue or flight, ctx->rpc_pool */
 	struct d_binheap_node       heap;
@@ -362,6 +374,9 @@ void crt_server_delayed(struct crt_rpc_priv *rpc);
 /** A large reply was read, or will never be. */
 void crt_server_reply_end(struct crt_rpc_priv *rpc);
 int  crt_reply_status(struct crt_rpc_priv *rpc, int status);
+int  crt_reply_locked(struct crt_rpc_priv *rpc);
+/** Decodes the body of a received request, and dispatches or refuses it. Takes the reference. */
+void crt_server_decode(struct crt_rpc_priv *rpc, char *body, size_t bytes);
 
 /* crt_internal_proto.c */
 extern const struct crt_proto crt_internal_proto;
@@ -385,6 +400,8 @@ struct crt_peer {
 	na_addr_t           addr;
 	uint32_t            incarnation; /* of the process that answered last; 0: not known */
 	uint32_t            inflight_nr;
+	uint32_t            urgent_nr; /* of those, the ones that took no credit */
+	struct crt_path    *path;      /* NULL: it is not being probed */
 	bool                resolving, kicking, pinging;
 	bool                is_cut;   /* NA_CUT_LASTS */
 	uint64_t            heard_ns; /* last reply */

@@ -19,6 +19,10 @@ CRT_RPC_DEFINE(crt_st_status, CRT_NO_FIELDS, CRT_ST_STATUS_OUT)
 CRT_RPC_DEFINE(crt_barrier, CRT_BARRIER_IN, CRT_BARRIER_OUT)
 CRT_RPC_DEFINE(crt_ctl, CRT_CTL_IN, CRT_CTL_OUT)
 CRT_RPC_DEFINE(crt_corpc, CRT_CORPC_IN, CRT_CORPC_OUT)
+CRT_RPC_DEFINE(crt_probe, CRT_PROBE_FIELDS, CRT_PROBE_FIELDS)
+CRT_RPC_DEFINE(crt_relay, CRT_RELAY_IN, CRT_RELAY_OUT)
+CRT_RPC_DEFINE(crt_relayed, CRT_RELAYED_IN, CRT_RELAY_OUT)
+CRT_RPC_DEFINE(crt_relay_rma, CRT_RELAY_RMA_IN, CRT_RELAY_OUT)
 
 static const struct crt_proto_rpc internal_rpcs[] = {
 #define CRT_INTERNAL_DEF(id, fmt, hdlr, flg, ops)                                                  \

@@ -25,7 +25,11 @@
 	X(ST_START, crt_st_start, crt_st_start_handler, 0, NULL)                                   \
 	X(ST_STATUS, crt_st_status, crt_st_status_handler, 0, NULL)                                \
 	X(CTL, crt_ctl, crt_ctl_handler, 0, NULL)                                                  \
-	X(BARRIER, crt_barrier, crt_barrier_handler, 0, NULL)
+	X(BARRIER, crt_barrier, crt_barrier_handler, 0, NULL)                                      \
+	X(PROBE, crt_probe, crt_probe_handler, 0, NULL)                                            \
+	X(RELAY, crt_relay, crt_relay_handler, 0, NULL)                                            \
+	X(RELAYED, crt_relayed, crt_relayed_handler, 0, NULL)                                      \
+	X(RELAY_RMA, crt_relay_rma, crt_relay_rma_handler, 0, NULL)
 
 enum crt_internal_rpc {
 #define CRT_INTERNAL_ENUM(id, format, handler, flags, ops) CRT_RPC_##id,
@@ -47,6 +51,24 @@ CRT_RPC_DECLARE(crt_uri, CRT_URI_IN, CRT_URI_OUT)
 /** Are you there? */
 #define CRT_PING_FIELDS(F)
 CRT_RPC_DECLARE(crt_ping, CRT_PING_FIELDS, CRT_PING_FIELDS)
+
+/** The reply repeats @data. @is_late: the sender has missed earlier replies. */
+#define CRT_PROBE_FIELDS(F) F(iov, data) F(bool, is_late)
+CRT_RPC_DECLARE(crt_probe, CRT_PROBE_FIELDS, CRT_PROBE_FIELDS)
+
+/** From a client to a relay. @body is the packed input or output of @opc, and @status is what the transport would have said. */
+#define CRT_RELAY_IN(F)  F(uint32_t, rank) F(uint32_t, tag) F(uint32_t, opc) F(uint64_t, timeout_ns) F(iov, body)
+#define CRT_RELAY_OUT(F) F(int32_t, status) F(iov, body)
+CRT_RPC_DECLARE(crt_relay, CRT_RELAY_IN, CRT_RELAY_OUT)
+
+/** From the relay to that rank. @user, @hlc, @life and the endpoint's @name are the client's. */
+#define CRT_RELAYED_IN(F) F(uint32_t, opc) F(uint64_t, user) F(uint64_t, hlc) F(uint32_t, life) F(iov, name) F(iov, body)
+CRT_RPC_DECLARE(crt_relayed, CRT_RELAYED_IN, CRT_RELAY_OUT)
+
+/** From a rank to a relay: read @read_bytes from the memory of the endpoint @name, or write @written there. */
+#define CRT_RELAY_RMA_IN(F) \
+	F(iov, name) F(uint64_t, remote) F(uint64_t, key) F(uint64_t, guard) F(uint64_t, read_bytes) F(iov, written)
+CRT_RPC_DECLARE(crt_relay_rma, CRT_RELAY_RMA_IN, CRT_RELAY_OUT)
 
 /** The highest of @versions that is registered for @mod_id. */
 #define CRT_QUERY_IN(F)  F(uint32_t, mod_id) F(u32s, versions)

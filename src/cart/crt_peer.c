@@ -4,8 +4,9 @@
  * and those that wait for the address or for a credit. A peer record lives as long as its context.
  *
  * Invariants, checked by peer_check_invariants():
- *  1. inflight_nr is the length of `flight`. It is at most attr.ep_credits, plus one ping.
- *  2. A request is QUEUED exactly while it is on its peer's `queue`. It is SENT or FETCHING exactly while it is on `flight`.
+ *  1. inflight_nr is the length of `flight`. It is at most attr.ep_credits, plus the pings and probes.
+ *  2. A request is QUEUED exactly while it is on its peer's `queue`, or takes a detour. It is SENT or FETCHING exactly while it
+ *     is on `flight`.
  *  3. Requests wait in the queue only while the address is being resolved or all credits are in use.
  */
 #define D_LOGFAC LOG_FAC_CART
@@ -21,7 +22,7 @@ peer_check_invariants(const struct crt_peer *peer)
 	uint32_t credits = peer->ctx->crt->attr.ep_credits;
 
 	D_ASSERT(d_list_empty(&peer->flight) == (peer->inflight_nr == 0));
-	D_ASSERT(peer->inflight_nr <= credits + 1ULL);
+	D_ASSERT(peer->inflight_nr <= (uint64_t)credits + peer->urgent_nr);
 	D_ASSERT(d_list_empty(&peer->queue) || peer->resolving || peer->inflight_nr >= credits);
 }
 

@@ -29,6 +29,7 @@
 #include <errno.h>
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_path_internal.h"
 #include "platform/platform.h"
 
 #define CRT_MUTE_POLL_NR 16
@@ -153,6 +154,10 @@ ctx_poll(struct crt_ctx *ctx, bool nested)
 	if (UNLIKELY(ctx->sleeping) && na_ep_busy(ctx->ep)) /* another thread's sleep, see invariant 4 */
 		crt_wake(ctx);
 	nr += crt_timeouts_fire(ctx);
+	if (UNLIKELY(ctx->path_next_ns != UINT64_MAX) && plat_now_ns() >= ctx->path_next_ns) {
+		crt_paths_tick(ctx);
+		nr++;
+	}
 	nr += crt_work_run(ctx);
 	if (ctx->hook_nr > 0 && !nested && (nr > 0 || plat_now_ns() >= ctx->hook_next_ns)) {
 		nr += crt_hooks_run(ctx);
@@ -174,10 +179,11 @@ static uint64_t
 next_timeout(struct crt_ctx *ctx)
 {
 	struct d_binheap_node *min = d_binheap_min(&ctx->timeouts);
+	uint64_t               next_ns = MIN_OF(ctx->hook_next_ns, ctx->path_next_ns);
 
 	if (min == NULL)
-		return ctx->hook_next_ns;
-	return MIN_OF(ctx->hook_next_ns, CONTAINER_OF(min, struct crt_rpc_priv, heap)->wake_ns);
+		return next_ns;
+	return MIN_OF(next_ns, CONTAINER_OF(min, struct crt_rpc_priv, heap)->wake_ns);
 }
 
 static void

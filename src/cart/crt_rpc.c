@@ -19,8 +19,8 @@
 #include <string.h>
 #include "base/log.h"
 #include "base/planted.h"
-#include "cart/crt_cut.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_path_internal.h"
 #include "na/na_cut.h"
 #include "cart/crt_print.h"
 #include "na/auth/na_ticket.h"
@@ -111,6 +111,8 @@ rpc_free(struct crt_rpc_priv *rpc)
 	D_ASSERT(d_list_empty(&rpc->link) && d_list_empty(&rpc->work.link));
 	D_ASSERT(ctx->rpc_nr > 0);
 	crt_corpc_detach(rpc);
+	if (UNLIKELY(rpc->carrier != NULL))
+		crt_rpc_put_locked(rpc->carrier);
 	if (rpc->server)
 		na_addr_put(ctx->ep, rpc->addr);
 	na_msg_put(ctx->ep, rpc->msg);
@@ -209,24 +211,6 @@ rpc_expire(struct crt_rpc_priv *rpc)
 		crt_req_complete(rpc, -DER_TIMEDOUT);
 }
 
-void
-crt_reconnect_after_cuts(struct crt *crt)
-{
-	crt->reconnects = true;
-}
-
-/** Returns false if the peer's requests have failed, because its connection was reset. */
-static bool
-peer_check_cut(struct crt_peer *peer)
-{
-	enum na_cut_state state = na_cut_check(peer->ctx->ep, peer->addr);
-
-	peer->is_cut = state == NA_CUT_LASTS;
-	if (state == NA_CUT_HEALED)
-		crt_peer_abort(peer, -DER_UNREACH);
-	return state != NA_CUT_HEALED;
-}
-
 /** Not expired yet, but unanswered for a while: see whether the peer is there. */
 static void
 rpc_check(struct crt_rpc_priv *rpc, uint64_t now)
@@ -234,13 +218,23 @@ rpc_check(struct crt_rpc_priv *rpc, uint64_t now)
 	struct crt_peer *peer = rpc->peer;
 
 	req_check_invariants(rpc);
-	if (peer->ctx->crt->reconnects && (peer->pinging || peer->is_cut) && !peer_check_cut(peer))
+	if (peer->ctx->crt->probes_paths && (peer->pinging || peer->is_cut) && !crt_peer_check_cut(peer) &&
+	    rpc->state == CRT_RPC_DONE)
 		return;
+	/* Servers hold some requests of clients on purpose, so a client waits for its ping first. */
+	if (now - peer->heard_ns >= CRT_CHECK_NS_MIN && (peer->ctx->crt->attr.server || peer->pinging))
+		crt_path_note(rpc);
 	rpc->wake_ns = MIN_OF(rpc->deadline_ns, now + (peer->is_cut ? NA_CUT_CHECK_NS : rpc->check_ns));
 	rpc->check_ns = MIN_OF(rpc->check_ns * 2, CRT_CHECK_NS_MAX);
 	d_binheap_update(&rpc->pub.cr_ctx->timeouts, &rpc->heap);
 	if (rpc->state == CRT_RPC_SENT && now - peer->heard_ns >= CRT_CHECK_NS_MIN)
 		crt_ping(peer);
+	/* A reset may have lost this lookup. Probes wait for it, so a path that works would look silent until its timeout. */
+	if (rpc->state == CRT_RPC_SENT && rpc->pub.cr_opc == CRT_INTERNAL_OPC(CRT_RPC_URI) && peer->ctx->crt->probes_paths &&
+	    peer->addr != NA_ADDR_NONE) {
+		rpc->check_ns = NSEC_PER_SEC;
+		crt_req_transmit(rpc);
+	}
 }
 
 int
@@ -322,7 +316,12 @@ crt_req_complete(struct crt_rpc_priv *rpc, int rc)
 	d_list_del(&rpc->link);
 	req_count(ctx, rpc, rc);
 	crt_work_add(ctx, &rpc->work, req_callback);
+	if (UNLIKELY(rc == -DER_UNREACH || rc == -DER_TIMEDOUT))
+		crt_path_note(rpc);
+	if (UNLIKELY(rpc->carrier != NULL))
+		crt_req_complete(rpc->carrier, -DER_CANCELED);
 	if (flew) {
+		peer->urgent_nr -= rpc->check_ns == 0;
 		peer->inflight_nr--;
 		crt_peer_kick(peer);
 	}
@@ -454,6 +453,8 @@ req_start(struct crt_rpc_priv *rpc)
 	rpc->state = CRT_RPC_QUEUED;
 	D_DEBUG("%s id %lx to rank %u tag %u: queued: %s\n", crt_rpc_name(rpc), rpc->id,
 		rpc->pub.cr_ep.ep_rank, rpc->pub.cr_ep.ep_tag, crt_rpc_text(rpc, true));
+	if (UNLIKELY(!d_list_empty(&ctx->paths)) && crt_detour_send(rpc))
+		return 0;
 	d_list_add_tail(&rpc->link, &rpc->peer->queue);
 	crt_peer_kick(rpc->peer);
 	return 0;
@@ -490,6 +491,7 @@ crt_req_send_urgent(struct crt_rpc_priv *rpc, struct crt_peer *peer, crt_cb_t cb
 	}
 	rpc->state = CRT_RPC_SENT;
 	peer->inflight_nr++;
+	peer->urgent_nr++;
 	d_list_add_tail(&rpc->link, &peer->flight);
 	crt_req_transmit(rpc);
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_path_internal.h"
 #include "cart/crt_print.h"
 #include "platform/platform.h"
 
@@ -43,6 +44,8 @@ crt_reply_status(struct crt_rpc_priv *rpc, int status)
 
 	if (rpc->corpc != NULL)
 		return crt_corpc_local_reply(rpc, status);
+	if (UNLIKELY(rpc->carrier != NULL))
+		return crt_relayed_reply(rpc, status);
 	rpc->replied = true;
 	if ((rpc->flags & CRT_RPC_NO_REPLY) || ctx->stopping)
 		return 0;
@@ -121,8 +124,8 @@ reply_encode_send(struct crt_rpc_priv *rpc, struct na_msg *msg)
 	return 0;
 }
 
-static int
-reply_locked(struct crt_rpc_priv *rpc)
+int
+crt_reply_locked(struct crt_rpc_priv *rpc)
 {
 	struct crt_ctx      *ctx = rpc->pub.cr_ctx;
 	struct crt_fault_hit hit;
@@ -134,6 +137,8 @@ reply_locked(struct crt_rpc_priv *rpc)
 		return -DER_ALREADY;
 	if (rpc->corpc != NULL)
 		return crt_corpc_local_reply(rpc, 0);
+	if (UNLIKELY(rpc->carrier != NULL))
+		return crt_relayed_reply(rpc, 0);
 	if ((rpc->flags & CRT_RPC_NO_REPLY) || ctx->stopping) {
 		rpc->replied = true;
 		return ctx->stopping ? -DER_CANCELED : 0;
@@ -159,7 +164,7 @@ crt_reply_send(crt_rpc_t *rpc)
 	int             rc;
 
 	pthread_mutex_lock(&ctx->lock);
-	rc = reply_locked(crt_priv(rpc));
+	rc = crt_reply_locked(crt_priv(rpc));
 	crt_unlock_sent(ctx);
 	return rc;
 }
@@ -250,8 +255,8 @@ request_fault(struct crt_rpc_priv *rpc)
 	}
 }
 
-static void
-request_decode(struct crt_rpc_priv *rpc, char *body, size_t bytes)
+void
+crt_server_decode(struct crt_rpc_priv *rpc, char *body, size_t bytes)
 {
 	struct crt_ctx *ctx = rpc->pub.cr_ctx;
 	d_iov_t         iov = {.iov_buf = body, .iov_len = bytes};
@@ -278,7 +283,7 @@ request_fetched(struct crt_rma *rma, int rc)
 	if (rc == 0 && (rpc->flags & CRT_RPC_NO_REPLY))
 		crt_msg_send_done(rpc, rpc->peer_id, CRT_ID_NONE);
 	if (rc == 0)
-		request_decode(rpc, rpc->in.buf, rpc->in.bytes);
+		crt_server_decode(rpc, rpc->in.buf, rpc->in.bytes);
 	else
 		request_refuse(rpc, rc);
 }
@@ -351,7 +356,7 @@ crt_server_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, const void 
 	D_DEBUG("%s id %lx from rank %u tag %u: arrived, %lu bytes of body%s\n", crt_rpc_name(rpc), rpc->peer_id,
 		hdr->src_rank, hdr->src_tag, hdr->body_bytes, hdr->flags & CRT_MSG_RMA ? ", to be read" : "");
 	if ((hdr->flags & CRT_MSG_RMA) == 0) {
-		request_decode(rpc, body, hdr->body_bytes);
+		crt_server_decode(rpc, body, hdr->body_bytes);
 		return;
 	}
 	memcpy(&remote, body, sizeof(remote));

@@ -12,7 +12,7 @@
 #include "base/hlc.h"
 #include "base/log.h"
 #include "base/rank_list.h"
-#include "cart/crt_cut.h"
+#include "cart/crt_path.h"
 #include "dc/dc_internal.h"
 #include "dc/dc_outage.h"
 #include "na/auth/na_secure.h"
@@ -96,7 +96,7 @@ client_net_init(struct client *cl, const struct client_attr *attr)
 			cl->att->provider, cl->att->interface, DP_RC(rc));
 		return rc;
 	}
-	crt_reconnect_after_cuts(cl->crt);
+	crt_paths_enable(cl->crt, NULL);
 	rc = crt_group_set(cl->crt, MAX_OF(cl->att->map_version, 1u), cl->att->member_nr,
 			   cl->att->members);
 	if (rc != 0)

@@ -24,6 +24,7 @@
 #include "base/planted.h"
 #include "base/uuid.h"
 #include "dtx/dtx_internal.h"
+#include "engine/engine_stall.h"
 #include "platform/platform.h"
 
 #define ASK_TIMEOUT_S 5
@@ -46,6 +47,7 @@ struct dtx_ask {
 	uint32_t          has;     /**< version under which the member has it; 0: not known to */
 	uint32_t          csum;
 	uint64_t          sent_ns; /**< by plat_boot_ns() */
+	uint64_t          first_ns; /**< sent_ns of the first copy */
 	uint64_t          next_ns; /**< not asked again before */
 };
 
@@ -311,6 +313,7 @@ ask_send(struct dtx_ask *ask, uint32_t version)
 	}
 	ask->version = version;
 	ask->sent_ns = plat_boot_ns();
+	ask->first_ns = ask->first_ns != 0 ? ask->first_ns : ask->sent_ns;
 	ask->answered = false;
 	crt_req_addref(ask->rpc); /* crt_req_send() takes one; the answer is read with the other */
 	(void)crt_req_send(ask->rpc, ask_answered, ask);
@@ -445,6 +448,17 @@ ask_missing(struct dtx_lead *lead, bool *ret_all)
 	return 0;
 }
 
+static void
+slow_members_note(struct dtx_lead *lead)
+{
+	for (uint32_t i = 0; i < lead->group.nr; i++) {
+		const struct dtx_ask *ask = ask_of(lead, &lead->group.others[i]);
+
+		if (ask->has == 0 && ask->first_ns != 0 && plat_boot_ns() - ask->first_ns >= DSS_SLOW_S * NSEC_PER_SEC)
+			dss_request_is_slow(lead->tgt->child->spc_pool->sp_engine, ask->to.rank);
+	}
+}
+
 /** Until all members have it under one version of the map. */
 MAY_YIELD static int
 collect(struct dtx_lead *lead)
@@ -460,7 +474,8 @@ collect(struct dtx_lead *lead)
 			return rc;
 		if (lead->tgt->stopping)
 			return -DER_SHUTDOWN;
-		(void)!ult_eventual_timedwait(&lead->answered, LOOK_NS, &value);
+		if (ult_eventual_timedwait(&lead->answered, LOOK_NS, &value) != 0)
+			slow_members_note(lead);
 	}
 }
 

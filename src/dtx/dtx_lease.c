@@ -142,6 +142,14 @@ dtx_hold(struct dtx_tgt *tgt)
 	}
 }
 
+bool
+dtx_start_holds(const struct ds_pool_child *child, const struct pool_map *map)
+{
+	const struct dtx_tgt *tgt = child->spc_dtx;
+
+	return plat_boot_ns() < tgt->opened_ns + LEASE_NS + DRIFT_NS && (tgt->hold_any_ns != 0 || pool_map_moved(map) != 0);
+}
+
 MAY_YIELD void
 dtx_answering(struct ds_pool_child *child, const struct dtx_member *leader, uint32_t life)
 {

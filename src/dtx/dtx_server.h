@@ -256,3 +256,5 @@ MAY_YIELD void dtx_forget_some(struct ds_pool_child *child);
  *  sm_init. */
 typedef bool (*dtx_settled_fn_t)(const struct dtx_id *id);
 void dtx_set_settled_fn(struct engine *eng, dtx_settled_fn_t fn);
+/** If the target returned to @map now, would writes wait for the leases that it may have granted before its start? */
+bool dtx_start_holds(const struct ds_pool_child *child, const struct pool_map *map);

@@ -408,8 +408,8 @@ input_fill(crt_rpc_t *rpc, void *arg)
 	return 0;
 }
 
-MAY_YIELD int
-dss_rpc_multicast(struct dss_xstream *dx, const struct dss_cast *cast)
+MAY_YIELD static int
+multicast(struct dss_xstream *dx, const struct dss_cast *cast, uint32_t direct_nr_max)
 {
 	struct cast_call call = {.tag = cast->tag,
 				 .opc = cast->opc,
@@ -419,7 +419,19 @@ dss_rpc_multicast(struct dss_xstream *dx, const struct dss_cast *cast)
 				 .done = cast->done,
 				 .arg = cast->arg};
 
-	if (cast->ranks->rl_nr <= dx->dx_engine->relay_nr_min)
+	if (cast->ranks->rl_nr <= direct_nr_max)
 		return cast_directly(dx, cast->ranks, &call);
 	return cast_over_relays(dx, cast->ranks, &call, cast->once);
+}
+
+MAY_YIELD int
+dss_rpc_multicast(struct dss_xstream *dx, const struct dss_cast *cast)
+{
+	return multicast(dx, cast, dx->dx_engine->relay_nr_min);
+}
+
+MAY_YIELD int
+dss_rpc_multicast_directly(struct dss_xstream *dx, const struct dss_cast *cast)
+{
+	return multicast(dx, cast, UINT32_MAX);
 }

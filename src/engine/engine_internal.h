@@ -7,6 +7,7 @@
 #include "drpc/drpc.h"
 #include "engine/engine.h"
 #include "engine/engine_sched.h"
+#include "engine/engine_stall.h"
 
 #define ENGINE_RELAY_NR_MIN   24  /**< the default of engine_attr.relay_nr_min */
 #define ENGINE_MOD_MAX        256 /**< module ids are one byte of the opcode */
@@ -45,6 +46,8 @@ struct engine_xs {
 	uint32_t             tags; /**< one DSS_HAS_*; 0 for a helper */
 	bool                 bio_open;
 	char                 name[16];
+	uint64_t             step_nr;  /**< the watchdog's: what the scheduler had done at its last tick, */
+	uint32_t             still_nr; /**< and for how many ticks that has not changed */
 };
 
 struct engine_module {
@@ -76,6 +79,14 @@ struct engine_dev {
 	struct bio_dev *spare;      /**< is going to take its place; NULL: none */
 };
 #define ENGINE_RETIRED_MAX 32
+
+/** engine_stall.c */
+struct engine_stall {
+	_Atomic(dss_paths_fn_t) paths_fn;
+	_Atomic uint64_t        slow_peer; /**< 1 + the rank of dss_request_is_slow(), until that is published */
+	uint64_t                stuck_tick_nr;
+	struct d_tm_node       *tm_silent, *tm_lossy, *tm_slow;
+};
 
 struct engine {
 	char                *name, *sys_name, *storage_path, *drpc_dir;
@@ -123,7 +134,8 @@ struct engine {
 	uint64_t                     meta_cache_bytes; /**< of each target, for pages of heaps */
 	bool                         meta_cache_guards;
 	struct engine_watch *watch;   /**< of xstream 1 */
-	bool                 is_set_up;
+	struct engine_stall          stall;
+	_Atomic bool                 is_set_up;
 	bool                 cut_off; /**< a ULT of xstream 1 asks whether we are a member */
 };
 
@@ -176,6 +188,12 @@ MAY_YIELD int  engine_drpc_stop(void *eng);
 /* engine_watch.c; on the monitoring xstream */
 int  engine_watch_start(void *eng) MUST_CHECK;
 int  engine_watch_stop(void *eng);
+
+/* engine_stall.c */
+/** Before the first context exists. */
+void engine_stall_init(struct engine *eng);
+/** Sets the metrics that `dmg status` reads. On the monitoring xstream, every second. */
+void engine_stall_publish(struct engine *eng);
 
 /* engine_metrics.c */
 void engine_metrics_start(struct engine *eng);

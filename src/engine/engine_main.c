@@ -9,6 +9,7 @@
  */
 #define D_LOGFAC LOG_FAC_SERVER
 #include <daos_errno.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
 #include "base/descriptors.h"
@@ -20,6 +21,7 @@
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "engine/engine_options.h"
+#include "engine/engine_stall.h"
 
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2 };
 
@@ -127,6 +129,37 @@ report_failed_start(const struct engine_options *opts, int rc)
 	(void)fclose(f);
 }
 
+/** The stuck thread may hold the lock of the log. The alarm then ends the process. */
+static void
+exit_stuck(const struct engine_options *opts, const char *xstream)
+{
+	sigset_t alarms;
+
+	sigemptyset(&alarms);
+	sigaddset(&alarms, SIGALRM);
+	pthread_sigmask(SIG_UNBLOCK, &alarms, NULL);
+	alarm(1);
+	D_CRIT("%s: xstream %s is stuck; the engine exits, so that daos_server restarts it", opts->name, xstream);
+	_exit(EXIT_FAILED);
+}
+
+/** Returns the signal that stops the engine. Until then, this thread is its watchdog. */
+static int
+await_stop(const struct engine_options *opts, struct engine *eng, const sigset_t *signals)
+{
+	for (;;) {
+		int         sig = sigtimedwait(signals, NULL, &(struct timespec){.tv_sec = 1});
+		const char *stuck = sig < 0 && errno == EAGAIN ? engine_watchdog_tick(eng) : NULL;
+
+		if (stuck != NULL)
+			exit_stuck(opts, stuck);
+		if (sig == SIGHUP)
+			(void)d_log_file_reopen();
+		else if (sig > 0)
+			return sig;
+	}
+}
+
 MAY_YIELD static int
 run(const struct engine_options *opts, const sigset_t *signals)
 {
@@ -146,8 +179,7 @@ run(const struct engine_options *opts, const sigset_t *signals)
 		engine_stop(eng);
 		return EXIT_FAILED;
 	}
-	while (sigwait(signals, &sig) == 0 && sig == SIGHUP)
-		(void)d_log_file_reopen();
+	sig = await_stop(opts, eng, signals);
 	D_NOTE("%s: signal %d", opts->name, sig);
 	engine_stop(eng);
 	return EXIT_OK;

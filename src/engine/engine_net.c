@@ -148,6 +148,8 @@ engine_nets_open(struct engine *eng, const struct engine_attr *attr)
 {
 	int rc = attr->secondary_nr < ENGINE_NET_MAX ? instance_open(eng, &attr->fabric) : -DER_INVAL;
 
+	if (rc == 0)
+		engine_stall_init(eng);
 	for (uint32_t i = 0; i < attr->secondary_nr && rc == 0; i++)
 		rc = instance_open(eng, &attr->secondary[i]);
 	return rc;

@@ -424,6 +424,7 @@ engine_setup(struct engine *eng, d_rank_t rank)
 	}
 	rc = engine_xs_call(eng->xss[DSS_TAG_SYS], sys_setup, eng);
 	if (rc == 0) {
+		eng->is_set_up = true;
 		engine_metrics_serving(eng, rank);
 		D_NOTE("%s: rank %u is set up", eng->name, rank);
 	}

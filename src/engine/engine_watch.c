@@ -104,6 +104,7 @@ watch_tick(void *arg)
 		look_for_long(eng, eng->xss[i], &watch->xss[i]);
 		publish(eng->xss[i], &watch->xss[i]);
 	}
+	engine_stall_publish(eng);
 	if (watch->tick_nr++ % LOOK_EACH == 0) {
 		engine_metrics_look(eng);
 		for (uint32_t i = 0; i < eng->dev_nr; i++)

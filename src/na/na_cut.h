@@ -15,3 +15,15 @@ enum na_cut_state {
 enum na_cut_state na_cut_check(struct na_ep *ep, na_addr_t addr);
 /** The peer has answered. */
 void na_cut_forget(struct na_ep *ep, na_addr_t addr);
+
+/** What TCP says of the connections to a peer. All is zero for other transports. */
+struct na_loss {
+	uint64_t sent_nr, resent_nr; /**< Segments since the previous sample. The first number includes the second. */
+	bool     is_cut;             /**< The peer's host acknowledges nothing at present. */
+};
+struct na_loss na_loss_sample(struct na_ep *ep, na_addr_t addr);
+/**
+ * Packets to the peer's host are being lost, so a reset may be lost too. The half-open connection would keep its peer from
+ * connecting again. The next samples therefore turn on TCP's keep-alive for all connections of the process to that host.
+ */
+void na_loss_guard(struct na_ep *ep, na_addr_t addr);

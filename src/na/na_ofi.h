@@ -88,7 +88,7 @@ struct ofi_addr {
 	uint64_t           blocked_ns, probe_ns;
 	uint64_t           sent_ns; /* of the last message to this peer; 0: none */
 	struct ofi_cut    *cut;     /* NULL, or its host does not acknowledge: na_ofi_cut.c */
-	uint64_t           scanned_ns; /* when na_cut_check() has last looked at its sockets */
+	struct ofi_sockets *sockets; /* NULL, or the connections that na_ofi_cut.c has found */
 	uint32_t           probe_nr;
 	uint32_t           sent_bytes; /* of sends under way, each with OFI_PACED_EXTRA */
 	pid_t              pid;      /* shm: of the peer */
@@ -142,6 +142,7 @@ struct ofi_ep {
 	uint32_t           unposted; /* receives that could not be posted */
 	enum ofi_cq_state  cq_state;
 	uint64_t           young_ns; /* last time the address table grew or a peer was blocked */
+	uint64_t           scan_ns;  /* na_ofi_cut.c searches no descriptors before then */
 	uint64_t           active_ns; /* last event; without a descriptor */
 };
 

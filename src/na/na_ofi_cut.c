@@ -7,7 +7,9 @@
  * refuses a second connection of a process for as long as it has the first. libfabric offers neither a reset nor a socket's
  * descriptor, so this file finds the sockets among the descriptors of the process. To libfabric, a reset looks like the peer's.
  *
- * tests/system/test_outage.py cuts the network.
+ * An engine has many descriptors and many peers. So each search is followed by a pause that grows with their number.
+ *
+ * tests/system/test_outage.py and test_partial_failures.py cut the network.
  */
 #define D_LOGFAC LOG_FAC_NA
 #include "na/na_cut.h"
@@ -16,7 +18,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <netinet/tcp.h>
+#include <linux/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -28,15 +30,29 @@
 #define SCAN_NS     NSEC_PER_SEC
 #define PROBE_NS    NSEC_PER_SEC
 #define SOCKET_NR   32u
+#define KEEP_ALIVE_S  2
+#define FEW_FD_NR     512u
+#define ADDR_PAUSE_NS (500 * NSEC_PER_USEC) /* for each descriptor, until the same peer's sockets are searched again */
+#define EP_PAUSE_NS   (20 * NSEC_PER_USEC)  /* the same for any peer of the endpoint, beyond FEW_FD_NR */
+
+struct cut_socket {
+	int      fd;
+	uint64_t cookie;             /* tells the socket from a later one with the same descriptor */
+	uint32_t sent_nr, resent_nr; /* segments, at the last sample */
+};
+
+struct ofi_sockets {
+	uint64_t          scan_ns;    /* of the next search */
+	bool              is_guarded; /* na_loss_guard() */
+	uint32_t          nr;
+	struct cut_socket v[SOCKET_NR];
+};
 
 struct ofi_cut {
-	int      probe_fd; /* -1: none */
-	uint64_t probe_ns; /* when that probe began */
-	uint32_t socket_nr;
-	struct cut_socket {
-		int      fd;
-		uint64_t cookie; /* tells the socket from a later one with the same descriptor */
-	} sockets[SOCKET_NR];
+	int               probe_fd; /* -1: none */
+	uint64_t          probe_ns; /* when that probe began */
+	uint32_t          socket_nr;
+	struct cut_socket sockets[SOCKET_NR];
 };
 
 static uint64_t
@@ -89,15 +105,20 @@ leads_to(int fd, const struct ofi_ep *e, const struct ofi_addr *a)
 	       memcmp(&near, &self, e->name_bytes) == 0;
 }
 
+static bool
+info_get(const struct cut_socket *sock, struct tcp_info *ret_info)
+{
+	socklen_t len = sizeof(*ret_info);
+
+	*ret_info = (struct tcp_info){0};
+	return getsockopt(sock->fd, IPPROTO_TCP, TCP_INFO, ret_info, &len) == 0 && cookie_of(sock->fd) == sock->cookie;
+}
+
 /** The host of a peer that is merely slow or stopped still acknowledges. Probes count what could not even be sent. */
 static bool
-is_unacknowledged(int fd)
+is_unacknowledged(const struct tcp_info *info)
 {
-	struct tcp_info info = {0};
-	socklen_t       len = sizeof(info);
-
-	return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
-	       (info.tcpi_retransmits >= LOST_NR_MIN || info.tcpi_probes >= LOST_NR_MIN);
+	return info->tcpi_retransmits >= LOST_NR_MIN || info->tcpi_probes >= LOST_NR_MIN;
 }
 
 static void
@@ -126,21 +147,71 @@ socket_note(struct ofi_addr *a, struct cut_socket sock)
 	close(fd);
 }
 
+/** If there are too many sockets, those that are unacknowledged displace others. */
 static void
-sockets_scan(const struct ofi_ep *e, struct ofi_addr *a)
+socket_add(struct ofi_sockets *found, const struct ofi_sockets *known, struct cut_socket sock)
 {
-	DIR           *dir = opendir("/proc/self/fd");
-	struct dirent *entry;
+	struct tcp_info info;
 
-	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+	if (!info_get(&sock, &info))
+		return;
+	sock.sent_nr = info.tcpi_data_segs_out;
+	sock.resent_nr = info.tcpi_total_retrans;
+	for (uint32_t i = 0; i < known->nr; i++)
+		if (known->v[i].cookie == sock.cookie && known->v[i].fd == sock.fd && known->v[i].sent_nr <= sock.sent_nr)
+			sock = known->v[i];
+	if (found->nr < SOCKET_NR)
+		found->v[found->nr++] = sock;
+	else if (is_unacknowledged(&info))
+		found->v[sock.cookie % SOCKET_NR] = sock;
+}
+
+static void
+socket_guard(const struct ofi_addr *a, const struct cut_socket *sock)
+{
+	struct sockaddr_storage peer = sockaddr_of(a->name, a->name_bytes), far = {0};
+	int                     fd;
+
+	if (getpeername(sock->fd, (struct sockaddr *)&far, &(socklen_t){sizeof(far)}) != 0 || far.ss_family != peer.ss_family)
+		return;
+	ofi_port_set(&far, 0);
+	ofi_port_set(&peer, 0);
+	if (memcmp(&far, &peer, a->name_bytes) != 0 || (fd = socket_hold(sock)) < 0)
+		return;
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){INT_MAX}, sizeof(int)); /* Only a reset ends it. */
+	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){KEEP_ALIVE_S}, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEP_ALIVE_S}, sizeof(int));
+	close(fd);
+}
+
+/** Brings a->sockets up to date, unless a pause forbids that. */
+static void
+sockets_scan(struct ofi_ep *e, struct ofi_addr *a, uint64_t now_ns)
+{
+	DIR               *dir;
+	struct dirent *entry;
+	uint64_t           fd_nr = 0;
+	struct ofi_sockets known;
+
+	if (a->sockets == NULL)
+		a->sockets = calloc(1, sizeof(*a->sockets));
+	if (a->sockets == NULL || now_ns < MAX_OF(a->sockets->scan_ns, e->scan_ns) || (dir = opendir("/proc/self/fd")) == NULL)
+		return;
+	known = *a->sockets;
+	for (a->sockets->nr = 0; (entry = readdir(dir)) != NULL; fd_nr++) {
 		struct cut_socket sock = {.fd = (int)strtol(entry->d_name, NULL, 10)};
 
 		sock.cookie = entry->d_name[0] == '.' ? 0 : cookie_of(sock.fd);
-		if (sock.cookie != 0 && leads_to(sock.fd, e, a) && is_unacknowledged(sock.fd))
-			socket_note(a, sock);
+		if (sock.cookie != 0 && leads_to(sock.fd, e, a))
+			socket_add(a->sockets, &known, sock);
+		if (sock.cookie != 0 && known.is_guarded)
+			socket_guard(a, &sock);
 	}
-	if (dir != NULL)
-		closedir(dir);
+	closedir(dir);
+	a->sockets->is_guarded = false;
+	a->sockets->scan_ns = now_ns + MAX_OF(SCAN_NS, fd_nr * ADDR_PAUSE_NS);
+	e->scan_ns = fd_nr > FEW_FD_NR ? now_ns + fd_nr * EP_PAUSE_NS : 0;
 }
 
 /** A refusal also comes from the peer's host. The result of an old probe says nothing about the network now. */
@@ -182,7 +253,9 @@ sockets_reset(const struct ofi_ep *e, const struct ofi_addr *a)
 	if (ofi_name_to_uri(e->na, a->name, a->name_bytes, uri, sizeof(uri)) == 0)
 		D_INFO("the host of %s is reachable again: reconnecting\n", uri);
 	for (uint32_t i = 0; i < a->cut->socket_nr; i++) {
-		int fd = socket_hold(&a->cut->sockets[i]);
+		const struct cut_socket *sock = &a->cut->sockets[i];
+		struct tcp_info          info;
+		int                      fd = info_get(sock, &info) && is_unacknowledged(&info) ? socket_hold(sock) : -1;
 
 		if (fd < 0)
 			continue;
@@ -194,13 +267,21 @@ sockets_reset(const struct ofi_ep *e, const struct ofi_addr *a)
 	}
 }
 
-void
-ofi_cut_free(struct ofi_addr *a)
+static void
+cut_end(struct ofi_addr *a)
 {
 	if (a->cut != NULL && a->cut->probe_fd >= 0)
 		close(a->cut->probe_fd);
 	free(a->cut);
 	a->cut = NULL;
+}
+
+void
+ofi_cut_free(struct ofi_addr *a)
+{
+	cut_end(a);
+	free(a->sockets);
+	a->sockets = NULL;
 }
 
 /** Returns NULL unless @addr is a peer that libfabric reaches through the kernel's IP stack. */
@@ -223,16 +304,19 @@ na_cut_check(struct na_ep *ep, na_addr_t addr)
 
 	if (a == NULL)
 		return NA_CUT_NONE;
-	if (now_ns - a->scanned_ns >= SCAN_NS) {
-		a->scanned_ns = now_ns;
-		sockets_scan(e, a);
+	sockets_scan(e, a, now_ns);
+	for (uint32_t i = 0; a->sockets != NULL && i < a->sockets->nr; i++) {
+		struct tcp_info info;
+
+		if (info_get(&a->sockets->v[i], &info) && is_unacknowledged(&info))
+			socket_note(a, a->sockets->v[i]);
 	}
 	if (a->cut == NULL)
 		return NA_CUT_NONE;
 	if (!probe_gets_through(a, now_ns))
 		return NA_CUT_LASTS;
 	sockets_reset(e, a);
-	ofi_cut_free(a);
+	cut_end(a);
 	e->young_ns = now_ns;
 	return NA_CUT_HEALED;
 }
@@ -241,5 +325,37 @@ void
 na_cut_forget(struct na_ep *ep, na_addr_t addr)
 {
 	if (ip_endpoint_of(ep, addr) != NULL)
-		ofi_cut_free(ofi_addr_of(addr));
+		cut_end(ofi_addr_of(addr));
+}
+
+struct na_loss
+na_loss_sample(struct na_ep *ep, na_addr_t addr)
+{
+	struct ofi_ep   *e = ip_endpoint_of(ep, addr);
+	struct ofi_addr *a = e == NULL ? NULL : ofi_addr_of(addr);
+	struct na_loss   loss = {0};
+
+	for (uint32_t i = 0; a != NULL && a->sockets != NULL && i < a->sockets->nr; i++) {
+		struct cut_socket *sock = &a->sockets->v[i];
+		struct tcp_info    info;
+
+		/* A reset clears the counters. */
+		if (!info_get(sock, &info) || info.tcpi_data_segs_out < sock->sent_nr || info.tcpi_total_retrans < sock->resent_nr)
+			continue;
+		loss.sent_nr += info.tcpi_data_segs_out - sock->sent_nr;
+		loss.resent_nr += info.tcpi_total_retrans - sock->resent_nr;
+		loss.is_cut |= is_unacknowledged(&info);
+		sock->sent_nr = info.tcpi_data_segs_out;
+		sock->resent_nr = info.tcpi_total_retrans;
+	}
+	if (a != NULL)
+		sockets_scan(e, a, plat_now_ns());
+	return loss;
+}
+
+void
+na_loss_guard(struct na_ep *ep, na_addr_t addr)
+{
+	if (ip_endpoint_of(ep, addr) != NULL && ofi_addr_of(addr)->sockets != NULL)
+		ofi_addr_of(addr)->sockets->is_guarded = true;
 }

@@ -493,6 +493,8 @@ part_send(struct obj_part *part)
 	if (op->bulk != NULL && (op->kind->changes || op->obj->ec.data_nr != 0) &&
 	    crt_rank_is_near(client_crt(op->obj->cl), where.rank))
 		obj_grp_approach(op->obj, part->grp, rpc->cr_ctx);
+	if (op->bulk != NULL && part->sent && part->rc != 0 && part->rc != -DER_OVERLOAD_RETRY && part->rc != -DER_STALE)
+		obj_grp_test_paths(op->obj, part->grp, rpc->cr_ctx);
 	part->sent = true;
 	op->ref++;
 	(void)crt_req_send(rpc, part_answered, part); /* errors come to part_answered() */

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <daos_errno.h>
+#include "cart/crt_path.h"
 #include "dc/dc.h"
 #include "placement/placement.h"
 
@@ -100,7 +101,8 @@ full_member(const struct pl_layout *lo, uint32_t grp, uint32_t nr)
 	return NULL;
 }
 
-/** A member on this machine comes first. Of others each client and object has a favourite, so that all are used. */
+/** A member on this machine comes first. Of others each client and object has a favourite, so that all are used.
+ *  The first try avoids members that do not answer. */
 static const struct pl_shard *
 reader_member(const struct dc_obj *obj, uint32_t grp, uint32_t turn)
 {
@@ -112,6 +114,8 @@ reader_member(const struct dc_obj *obj, uint32_t grp, uint32_t turn)
 			first = nr;
 	if (first == UINT32_MAX)
 		first = (uint32_t)(obj_client_of(obj->cl)->uuid[0] + obj->oid.lo);
+	for (uint32_t i = 1; turn == 0 && i < nr; i++)
+		first += crt_rank_is_suspect(client_crt(obj->cl), full_member(obj->layout, grp, first % nr)->rank);
 	return nr == 0 ? NULL : full_member(obj->layout, grp, (first + turn) % nr);
 }
 
@@ -188,22 +192,37 @@ obj_grp_catches_up(struct dc_obj *obj, uint32_t grp)
 	return found;
 }
 
-void
-obj_grp_approach(struct dc_obj *obj, uint32_t grp, crt_context_t ctx)
+static void
+members_visit(struct dc_obj *obj, uint32_t grp, crt_context_t ctx, void (*fn)(crt_context_t ctx, const crt_endpoint_t *ep))
 {
-	crt_endpoint_t eps[OBJ_EC_SLOT_MAX];
+	crt_endpoint_t eps[2 * OBJ_EC_SLOT_MAX];
 	uint32_t       nr = 0;
 
 	pthread_mutex_lock(&obj->lock);
 	for (uint32_t i = 0; obj->layout != NULL && grp < obj->layout->grp_nr && i < obj->layout->grp_size; i++) {
 		const struct pl_shard *shard = &obj->layout->shards[grp * obj->layout->grp_size + i];
+		const struct pl_shard *next = pl_shard_next(obj->layout, grp * obj->layout->grp_size + i);
 
+		if (next != NULL && (next->status & PO_ST_SERVES) != 0 && nr < ARRAY_NR(eps))
+			eps[nr++] = (crt_endpoint_t){.ep_rank = next->rank, .ep_tag = OBJ_TAG_OF_TGT(next->tgt_idx)};
 		if ((shard->status & PO_ST_SERVES) != 0 && nr < ARRAY_NR(eps))
 			eps[nr++] = (crt_endpoint_t){.ep_rank = shard->rank, .ep_tag = OBJ_TAG_OF_TGT(shard->tgt_idx)};
 	}
 	pthread_mutex_unlock(&obj->lock);
 	for (uint32_t i = 0; nr > 1 && i < nr; i++)
-		crt_ep_approach(ctx, &eps[i]);
+		fn(ctx, &eps[i]);
+}
+
+void
+obj_grp_approach(struct dc_obj *obj, uint32_t grp, crt_context_t ctx)
+{
+	members_visit(obj, grp, ctx, crt_ep_approach);
+}
+
+void
+obj_grp_test_paths(struct dc_obj *obj, uint32_t grp, crt_context_t ctx)
+{
+	members_visit(obj, grp, ctx, crt_path_test);
 }
 
 int

@@ -6,3 +6,5 @@
 
 /** Is a returning target catching up with the replicas of group @grp? It still has what it stored before it left. */
 bool obj_grp_catches_up(struct dc_obj *obj, uint32_t grp);
+/** Probes the paths to all members. One that cannot reach this client's memory so learns of a detour. */
+void obj_grp_test_paths(struct dc_obj *obj, uint32_t grp, crt_context_t ctx);

@@ -8,6 +8,7 @@
  *                      "epoch"   uint32_t: the last epoch whose recovery is complete (pool_svc_recover.c); absent: 0
  *                      "rebuild" struct pool_record_df; absent in pools that earlier releases left
  *                      "losses"  the accepted losses (pool_losses.h); absent: none
+ *                      "stalls"  the broken paths that keep ranks excluded (pool_svc_stall.c); absent: none
  *   props   by number  property number -> value (base/prop_table.h)
  *   attrs   by name    attribute -> value
  *   hdls    by UUID    handle -> struct pool_hdl_df, followed by the credential it was made with
@@ -54,6 +55,7 @@ struct pool_record_df {
 _Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df) == 16, "stored");
 
 #define POOL_KEY_REBUILD "rebuild"
+#define POOL_KEY_STALLS  "stalls"
 #define POOL_KVS_POOL   "pool"
 #define POOL_KVS_PROPS  "props"
 #define POOL_KVS_ATTRS  "attrs"

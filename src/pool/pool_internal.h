@@ -32,6 +32,10 @@ struct pool_module {
 	struct ult_eventual            heal_over;        /**< set when the last has ended after that */
 	struct ult_timer               sampler;          /**< on xstream 0 (pool_metrics.h) */
 
+	/* pool_tgt_paths.c */
+	uint64_t report_ns; /**< the next report is not sent before then */
+	uint32_t report_nr;
+
 	/* pool_tgt_make.c */
 	struct ult_mutex      making[16];    /**< by UUID; taken before start_stop */
 	struct pool_destroyed destroyed[64]; /**< the last ones, a ring */

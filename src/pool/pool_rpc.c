@@ -65,6 +65,7 @@ POOL_SVC_RPC_DEFINE(pool_svc_resign, POOL_SVC_RESIGN_IN, POOL_SVC_RESIGN_OUT)
 CRT_RPC_DEFINE(pool_tgt_old_ids, POOL_TGT_IDS_IN, POOL_TGT_IDS_OUT)
 POOL_SVC_RPC_DEFINE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
 CRT_RPC_DEFINE(pool_tgt_heal, POOL_TGT_HEAL_IN, POOL_TGT_HEAL_OUT)
+CRT_RPC_DEFINE(pool_tgt_paths, POOL_TGT_PATHS_IN, POOL_TGT_PATHS_OUT)
 
 static const struct crt_proto_rpc pool_rpcs[POOL_RPC_NR] = {
 #define POOL_CLIENT_RPC(id, fn, msg) [POOL_##id] = {.format = &msg##_format},

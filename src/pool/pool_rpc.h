@@ -43,7 +43,8 @@
 	ENG(TGT_IDS, tgt_ids, pool_tgt_old_ids)                                                    \
 	ENG(SVC_STATE, svc_state, pool_svc_state)                                                  \
 	SVC(WITNESS, witness, pool_witness) \
-	ENG(TGT_PROBE, tgt_probe, pool_tgt_probe)
+	ENG(TGT_PROBE, tgt_probe, pool_tgt_probe) \
+	ENG(TGT_PATHS, tgt_paths, pool_tgt_paths)
 
 enum pool_rpc {
 #define POOL_RPC_ID(id, fn, msg) POOL_##id,
@@ -280,6 +281,16 @@ CRT_RPC_DECLARE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
 #define POOL_TGT_IDS_IN(F)  F(uuid, pool) F(uint32_t, version) F(uint32_t, forget) F(uint64_t, before)
 #define POOL_TGT_IDS_OUT(F) F(int32_t, rc) F(uint64_t, needed) F(uint64_t, old)
 CRT_RPC_DECLARE(pool_tgt_old_ids, POOL_TGT_IDS_IN, POOL_TGT_IDS_OUT)
+
+enum pool_paths_op {
+	POOL_PATHS_REPORT,  /**< The paths are suspect. Only the leader of the service takes note. */
+	POOL_PATHS_FORWARD, /**< The receiver passes that report on to the replicas of the service. */
+	POOL_PATHS_TEST,    /**< The receiver probes the paths that begin at its rank, and replies with their present states. */
+};
+/** Only engines send this. @paths: the words of an array of struct pool_path (pool_stall_plan.h). */
+#define POOL_TGT_PATHS_IN(F)  F(uuid, pool) F(uint32_t, op) F(u32s, paths)
+#define POOL_TGT_PATHS_OUT(F) F(int32_t, rc) F(u32s, paths)
+CRT_RPC_DECLARE(pool_tgt_paths, POOL_TGT_PATHS_IN, POOL_TGT_PATHS_OUT)
 
 /** Formats by request, with NULL handlers: what a client registers and the server's table copies. */
 extern const struct crt_proto pool_proto_client;

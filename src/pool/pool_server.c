@@ -7,6 +7,7 @@
 #include "base/text_parse.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_stall.h"
 
 #define REBUILD_AFTER_S     300u /**< an engine or a host has started again by then */
 #define REBUILD_AFTER_S_MAX (30u * 86400)
@@ -142,6 +143,8 @@ pool_init(struct engine *eng)
 	if (rc == 0)
 		dss_rank_news_set(eng, pool_rank_news);
 	if (rc == 0)
+		dss_paths_fn_set(eng, pool_paths_report);
+	if (rc == 0)
 		dss_dev_failed_set(eng, pool_disk_failed);
 	if (rc == 0)
 		pool_svc_sampler_start(pm);
@@ -160,6 +163,7 @@ pool_fini(struct engine *eng)
 
 	D_ASSERT(d_list_empty(&pm->pools));
 	dss_rank_news_set(eng, NULL);
+	dss_paths_fn_set(eng, NULL);
 	dss_dev_failed_set(eng, NULL);
 	ult_timer_cancel(&pm->sampler);
 	dss_module_set_data(eng, CRT_MOD_POOL, NULL);

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_stall.h"
 
 /* ---- transactions ---- */
 
@@ -246,6 +247,8 @@ load(struct pool_svc *svc, struct rdb_tx *tx)
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? -DER_DF_INVAL : rc;
 	rc = pool_map_unpack(value.iov_buf, value.iov_len, &svc->ps_map);
+	if (rc == 0)
+		rc = pool_stall_load(svc, tx);
 	return rc != 0 ? rc : pool_record_load(svc, tx);
 }
 
@@ -264,6 +267,7 @@ svc_step_down(struct rsvc *rsvc)
 	free(svc->ps_record);
 	svc->ps_record = NULL;
 	svc->ps_dying.rl_nr = 0;
+	pool_stall_free(svc);
 }
 
 static uint32_t

@@ -10,6 +10,7 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_stall.h"
 
 struct outlook {
 	struct pool_svc       *svc;
@@ -247,6 +248,22 @@ say_faulty(struct outlook *o, d_rank_list_t *members)
 	}
 }
 
+/** Such a rank is removed from @members too. */
+static void
+say_stalled(struct outlook *o, d_rank_list_t *members)
+{
+	for (uint32_t i = 0; i < pool_map_rank_nr(o->map); i++) {
+		d_rank_t                rank = pool_map_domain(o->map, i)->rank;
+		const struct pool_path *cause = pool_stall_cause(o->svc, rank);
+		char                    why[96];
+
+		if (cause == NULL || !d_rank_list_del(members, rank))
+			continue;
+		pool_path_describe(cause, why, sizeof(why));
+		say(o, "Rank %u has excluded targets, because %s. They return when that path works again", rank, why);
+	}
+}
+
 static void
 say_rebuild_error(struct outlook *o)
 {
@@ -330,6 +347,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		o.members = members;
 		o.lost = pool_lost_sizes(map, o.redun_fac, NULL);
 		say_faulty(&o, members);
+		say_stalled(&o, members);
 		if (copying)
 			say_copying(&o);
 		else

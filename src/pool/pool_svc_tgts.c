@@ -40,12 +40,11 @@ ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_ranks)
 
 	if (ranks == NULL)
 		return -DER_NOMEM;
-	for (uint32_t i = 0; i < pool_map_rank_nr(map); i++) {
-		const struct pool_domain *dom = pool_map_domain(map, i);
-
-		if (all || dom_is_in(map, dom))
-			ranks->rl_ranks[nr++] = dom->rank;
-	}
+	/* Excluded ranks come last. A multicast then never has one of them relay to a rank in service, which it may not reach. */
+	for (int is_out = 0; is_out <= all; is_out++)
+		for (uint32_t i = 0; i < pool_map_rank_nr(map); i++)
+			if (dom_is_in(map, pool_map_domain(map, i)) != is_out)
+				ranks->rl_ranks[nr++] = pool_map_domain(map, i)->rank;
 	D_ASSERT(nr <= ranks->rl_nr);
 	ranks->rl_nr = nr;
 	*ret_ranks = ranks;

@@ -7,8 +7,13 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "object/obj_lease.h"
+#include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "rebuild/rebuild_target.h"
+
+#define LEASES_LOOK_NS (100 * NSEC_PER_MSEC)
+#define LEASES_NS_MAX  (6 * NSEC_PER_SEC)
 
 MAY_YIELD static int
 job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uint32_t status)
@@ -26,6 +31,38 @@ job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uin
 	return rc;
 }
 
+MAY_YIELD static bool
+has_old_leases(struct ds_pool_child *child)
+{
+	uuid_t           at = {0};
+	struct vos_cont *cont;
+	bool             found = false;
+
+	while (!found && rebuild_next_cont(child, at, &cont) == 0 && cont != NULL) {
+		found = obj_leases_pass_scan(child, at, cont) != 0;
+		vos_cont_close(cont);
+	}
+	return found;
+}
+
+/**
+ * A restarted target delays writes until the leases of its earlier life have expired. It spends that time out of service, where
+ * nobody waits for it, unless further nodes have failed. The leases' own rules keep the data safe, whenever this returns.
+ */
+MAY_YIELD static void
+old_leases_await(struct ds_pool_child *child)
+{
+	struct pool_map *map = ds_pool_map_get(child->spc_pool);
+	uint64_t         until_ns = plat_boot_ns() + LEASES_NS_MAX;
+	uint32_t         failed_nr;
+	bool             may_wait = pool_exclusion_fits(map, &(d_rank_list_t){0}, 1, &failed_nr) && !pool_map_has_history(map);
+
+	while (may_wait && (dtx_start_holds(child, map) || has_old_leases(child)))
+		may_wait = dtx_pause(child, LEASES_LOOK_NS) && plat_boot_ns() < until_ns && !ds_pool_is_stopping(child->spc_pool) &&
+			   child->spc_pool->sp_map_version == pool_map_version(map);
+	pool_map_decref(map);
+}
+
 MAY_YIELD static int
 job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 {
@@ -35,6 +72,8 @@ job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 	switch (job->what) {
 	case POOL_HEAL_RETURN:
 		rc = (status & (PO_ST_FAILED | PO_COMP_ST_NEW)) != 0 ? dtx_target_return(child, job->epoch) : 0;
+		if (rc == 0 && status == PO_COMP_ST_DOWN)
+			old_leases_await(child);
 		return rc == 0 && D_PLANTED(D_PLANTED_EMPTIED_FIRST) && job->epoch != DAOS_EPOCH_MAX ? rebuild_clean(child) : rc;
 	case POOL_HEAL_FILL:
 		if (status == PO_COMP_ST_UP || (child->spc_pool->sp_moving && (status & PO_ST_HAS_ALL) != 0))

@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "platform/platform.h"
+#include "pool/pool_stall.h"
 #include "rdb/rdb.h"
 #include "rebuild/rebuild_svc.h"
 
@@ -302,12 +303,14 @@ rebuild_probe(struct rebuild_driver *driver)
 	uint64_t      now_ns = plat_boot_ns();
 	d_rank_list_t ranks;
 
+	pool_stall_wake(driver->svc);
 	if (driver->probed_ns != 0 && now_ns < driver->probed_ns + (is_urgent ? REBUILD_WATCH_NS : RETIRED_NS))
 		return;
 	ranks = list_alloc(driver);
 	for (uint32_t r = 0; r < driver->rank_nr && ranks.rl_ranks != NULL; r++) {
 		driver->ranks[r].presence = REBUILD_ABSENT;
-		if (may_return(driver->map, r, PO_ST_FAILED) && now_ns >= driver->engines[r].shunned_ns)
+		if (may_return(driver->map, r, PO_ST_FAILED) && now_ns >= driver->engines[r].shunned_ns &&
+		    pool_stall_cause(driver->svc, pool_map_domain(driver->map, r)->rank) == NULL)
 			ranks.rl_ranks[ranks.rl_nr++] = pool_map_domain(driver->map, r)->rank;
 	}
 	(void)!rebuild_ask(driver, &ranks, POOL_HEAL_PROBE, 0);

@@ -136,15 +136,15 @@ message_give(enum crt_internal_rpc id, const uint8_t *body, size_t bytes)
 	struct na_msg      *msg = na_msg_get(t.ctx->ep);
 	size_t              name_bytes;
 	const void         *name = na_ep_name(t.ctx->ep, &name_bytes);
-	struct crt_hdr_wire hdr  = {.magic      = CRT_WIRE_MAGIC,
-				    .version    = CRT_WIRE_VERSION,
-				    .kind       = CRT_MSG_REQUEST,
-				    .name_bytes = name_bytes,
-				    .rpc_id     = 77,
-				    .opc        = CRT_INTERNAL_OPC(id),
-				    .src_rank   = 0,
-				    .dst_rank   = 1,
-				    .body_bytes = bytes};
+	struct crt_hdr_wire hdr = {.magic = CRT_WIRE_MAGIC,
+				   .version = CRT_WIRE_VERSION,
+				   .kind = CRT_MSG_REQUEST,
+				   .name_bytes = name_bytes,
+				   .rpc_id = 77,
+				   .opc = CRT_INTERNAL_OPC(id),
+				   .src_rank = id == CRT_RPC_RELAY ? CRT_NO_RANK : 0,
+				   .dst_rank = 1,
+				   .body_bytes = bytes};
 
 	if (id == CRT_RPC_SWIM)
 		hdr.flags = CRT_MSG_NO_REPLY;

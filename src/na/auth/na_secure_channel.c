@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "na/auth/na_secure_int.h"
+#include "na/na_cut.h"
 #include "platform/platform.h"
 
 #define CHANNEL_NR_MAX 32768u
@@ -24,6 +25,7 @@
 #define PROBE_NS       NSEC_PER_SEC          /**< The interval of HELLOs or probes to a peer that is awaited. */
 #define CALL_NS        (10 * NSEC_PER_SEC)   /**< The timeout for the reply to a HELLO. */
 #define RMA_NS         (120 * NSEC_PER_SEC)  /**< The timeout for the reply to an RMA. */
+#define RMA_CUT_NS     (3 * NSEC_PER_SEC)    /**< The same, if the peer's host acknowledges no packet. */
 
 static bool
 has_id(const struct d_hash_node *node, const void *key, size_t key_bytes)
@@ -410,6 +412,8 @@ channel_probe(struct secure_ep *g, struct secure_channel *ch, uint64_t now_ns)
 		secure_hello_send(g, ch);
 		return 0;
 	}
+	if (now_ns - ch->heard_ns >= RMA_CUT_NS && na_loss_sample(&g->ep, ch->addr).is_cut)
+		return -DER_UNREACH;
 	probe = na_msg_get(g->ep.inner);
 	if (probe == NULL)
 		return 0;

@@ -10,7 +10,6 @@ AVOIDABLE = {
     'library-misses-the-first-quota': 'After the first quota is set, libraries connect again, and the usage is recounted.',
     'moment-lacks-its-last-second': 'The folders that an undo restores rest for 2 s before their moment.',
     'old-image-is-believed': 'An old image lacks at least 3 s.',
-    'partial-failure-stops-io': 'A partial failure of the network ends after its seconds, even if clients still wait.',
     'quota-usage-drifts': 'If a mount or the gateway was killed, the usage is recounted before the files are deleted.',
     'two-mounts-create-one-name': 'A mount is not paused while it competes for a name.',
     'faults-leave-metadata': 'The container is destroyed before the metadata is measured.',

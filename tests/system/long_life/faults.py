@@ -4,15 +4,13 @@ import collections, contextlib, enum, os, shutil, signal, time
 from cluster import daemon_of, wait_until
 from defects import paused
 from hosts import sh
+from partial import CLIENTS, losing_packets, stop_thread
 from .system import address
-
-CLIENTS = '10.0.0.100'
 
 
 class Effect(enum.Enum):
     """What the manual promises while a fault lasts."""
     FAILOVER = 'Clients go on after a pause.'
-    PARTIAL = 'The same, although some hosts can still reach the failed one.'
     OUTAGE = 'Clients may wait, and commands may fail.'
     CLIENT = 'Only one client is concerned.'
 
@@ -62,19 +60,25 @@ def cut_host(life, host, dice):
     yield from separated([host], all_but(life, host))
 
 
-@fault(Effect.PARTIAL)
+@fault(Effect.FAILOVER)
 def cut_link(life, host, dice):
     yield from separated([host], [dice.choice(all_but(life, host))])
 
 
-@fault(Effect.PARTIAL)
+@fault(Effect.FAILOVER)
 def cut_one_direction(life, host, dice):
     yield from dropped([(host, address(dice.choice(all_but(life, host))))])
 
 
-@fault(Effect.PARTIAL)
+@fault(Effect.FAILOVER)
 def cut_from_clients(life, host, dice):
     yield from dropped([(host, CLIENTS)])
+
+
+@fault(Effect.FAILOVER)
+def lose_packets(life, host, dice):
+    with losing_packets(host):
+        yield
 
 
 @fault(Effect.OUTAGE, ['host_down'])
@@ -90,6 +94,15 @@ def kill_engine(life, host, dice):
     """Its server restarts it."""
     joins = life.system.join_nr()[host]
     wait_until('the host has an engine', lambda: life.system.signal_engine(host, signal.SIGKILL))
+    yield
+    wait_until('the engine joins again', lambda: life.system.join_nr()[host] > joins, 400)
+
+
+@fault(Effect.FAILOVER)
+def stick_thread(life, host, dice):
+    """The thread never continues, so the engine has to end itself."""
+    joins = life.system.join_nr()[host]
+    stop_thread(life.system.engine_pid(host), dice.choice(['daos_sys', 'daos_mon', 'daos_tgt_0']))
     yield
     wait_until('the engine joins again', lambda: life.system.join_nr()[host] > joins, 400)
 

@@ -37,7 +37,7 @@ class Life:
     # ---- faults ----
 
     def promises_service(self, fault):
-        return fault.effect != Effect.OUTAGE and not (fault.effect == Effect.PARTIAL and self.avoids('partial-failure-stops-io'))
+        return fault.effect != Effect.OUTAGE
 
     def inject(self, dice, hosts):
         fault, host, seconds = self.fault, dice.choice(hosts), dice.choice(self.options.fault_seconds)

@@ -40,3 +40,5 @@ save_file = executable('save_file', files('../../../examples/save_file.c'), incl
 foreach name, provider : {'tcp': 'ofi+tcp', 'net': 'ofi+net', 'shm': 'ofi+shm'}
   test('cart/example_' + name, find_program('save_file_test.sh'), args: [save_file, provider], suite: 'cart', protocol: 'exitcode')
 endforeach
+test('cart/relay', executable('crt_relay_test', 'crt_relay_test.c', include_directories: inc, link_with: cart_many_util,
+  dependencies: [cart_dep, cmocka_dep]), suite: 'cart', protocol: 'exitcode', timeout: 120)

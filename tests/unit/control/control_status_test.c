@@ -168,6 +168,9 @@ test_a_link_is_reported_once_and_only_to_an_engine_that_runs(void **state)
 	links[1] = (struct status_link){.from = &hosts[2], .to = &engines[0], .kind = STATUS_LINK_SMALL_ONLY};
 	expect_report("critical mtu_too_small", "between a and c");
 	for (size_t i = 0; i < 2; i++)
+		links[i] = (struct status_link){&hosts[i], &engines[2], i == 0 ? STATUS_LINK_SLOW : STATUS_LINK_LOSSY};
+	expect_report("warning slow_requests", "from b to rank 2 on c are slow: packets are lost");
+	for (size_t i = 0; i < 2; i++)
 		links[i] = (struct status_link){&hosts[i], &engines[2], STATUS_LINK_CLOSED, 11, 10, 12};
 	expect_report("critical port_closed", "ports 10-12 of c");
 	engines[2].process = STATUS_PROCESS_STOPPED;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "container/cont_tgt_history.h"
 #include "jumptime.h"
+#include "engine/engine_stall.h"
 #include "placement/pl_class.h"
 
 #define MAP_NS   (2 * NSEC_PER_MSEC) /**< until the service has told its map */
@@ -127,6 +128,11 @@ dss_module_set_data(struct engine *eng, enum crt_mod_id mod, void *data)
 {
 	assert_int_equal(mod, CRT_MOD_DTX);
 	eng->module = data;
+}
+
+void
+dss_request_is_slow(struct engine *eng, d_rank_t rank)
+{
 }
 
 bool

@@ -11,6 +11,10 @@ test('pool/plan',
   executable('pool_plan_test', 'pool_plan_test.c', include_directories: inc, dependencies: [pool_dep, cmocka_dep]),
   suite: 'pool', protocol: 'exitcode', timeout: 60)
 
+test('pool/stall',
+  executable('pool_stall_test', 'pool_stall_test.c', include_directories: inc, dependencies: [pool_dep, cmocka_dep]),
+  suite: 'pool', protocol: 'exitcode', timeout: 60)
+
 test('pool/moves',
   executable('pool_moves_test', 'pool_moves_test.c', include_directories: inc, dependencies: [pool_dep, cmocka_dep]),
   suite: 'pool', protocol: 'exitcode', timeout: 60)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "jumptime.h"
+#include "engine/engine_stall.h"
 #include "platform/platform.h"
 #include "rebuild/rebuild_svc.h"
 
@@ -453,6 +454,12 @@ sw_rank_up(d_rank_t rank, bool lost)
 }
 
 /* ---- the service's life ---- */
+
+MAY_YIELD int
+dss_rpc_multicast_directly(struct dss_xstream *dx, const struct dss_cast *cast)
+{
+	return dss_rpc_multicast(dx, cast);
+}
 
 int
 rsvc_lookup_leader(struct engine *e, enum rsvc_class_id id, const uuid_t uuid, struct rsvc **ret_svc, struct rsvc_hint *hint)

@@ -345,6 +345,12 @@ rdb_resign(struct rdb *rdb)
 	(void)rdb;
 }
 
+struct rdb_status
+rdb_status(struct rdb *rdb)
+{
+	return (struct rdb_status){.voter_nr = 1};
+}
+
 void
 rdb_fence(struct rdb *rdb)
 {

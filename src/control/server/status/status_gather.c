@@ -281,15 +281,30 @@ add_link(struct status_facts *f, struct status_link link, const json_t *to)
 		f->links[f->link_nr++] = link;
 }
 
+/** Only the most telling report of an engine counts. */
+static void
+read_engine_link(struct status_facts *f, struct status_link link, const json_t *engine)
+{
+	static const char *const keys[] = {[STATUS_LINK_SMALL_ONLY] = "small_mtu_peer",
+					   [STATUS_LINK_SILENT] = "silent_peer",
+					   [STATUS_LINK_LOSSY] = "lossy_peer",
+					   [STATUS_LINK_SLOW] = "slow_peer"};
+
+	link.kind = STATUS_LINK_SMALL_ONLY;
+	while (link.kind < STATUS_LINK_SLOW && json_object_get(engine, keys[link.kind]) == NULL)
+		link.kind++;
+	add_link(f, link, json_object_get(engine, keys[link.kind]));
+}
+
 static void
 read_links(struct check *c, size_t host_idx)
 {
-	struct status_link link = {.from = &c->facts.hosts[host_idx], .kind = STATUS_LINK_SMALL_ONLY};
+	struct status_link link = {.from = &c->facts.hosts[host_idx]};
 	json_t            *item;
 	size_t             i;
 
 	json_array_foreach(host_list(c, host_idx, "engines"), i, item)
-		add_link(&c->facts, link, json_object_get(item, "small_mtu_peer"));
+		read_engine_link(&c->facts, link, item);
 	link.kind = STATUS_LINK_CLOSED;
 	json_array_foreach(host_list(c, host_idx, "closed_ports"), i, item) {
 		link.port = (uint32_t)db_int(item, "port");

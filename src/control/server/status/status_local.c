@@ -134,8 +134,8 @@ add_metric(const struct d_tm_visit *visit, void *arg)
 	if (strstr(visit->path, "/scrubber/damaged") != NULL)
 		json_object_set_new(engine, "damaged",
 				    json_integer((json_int_t)db_int(engine, "damaged") + (json_int_t)metric.value));
-	else if (strcmp(visit->name, "small_mtu_peer") == 0 && metric.value > 0)
-		json_object_set_new(engine, "small_mtu_peer", json_integer((json_int_t)metric.value - 1));
+	else if (strstr(visit->path, "net/") != NULL && strstr(visit->name, "_peer") != NULL && metric.value > 0)
+		json_object_set_new(engine, visit->name, json_integer((json_int_t)metric.value - 1));
 	return 0;
 }
 

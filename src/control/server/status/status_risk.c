@@ -61,6 +61,9 @@ engine_is_sound(const struct status_facts *f, const struct status_engine *eng)
 	for (size_t i = 0; i < f->disk_nr; i++)
 		if (f->disks[i].engine == eng && f->disks[i].fault != BIO_FAULT_NONE)
 			return false;
+	for (size_t i = 0; i < f->link_nr; i++)
+		if (f->links[i].to == eng)
+			return false;
 	return engine_serves(f, eng);
 }
 

@@ -245,13 +245,36 @@ link_is_repeated(const struct status_facts *f, const struct status_link *link)
 }
 
 static void
+check_slow_link(struct verdict *v, const struct status_link *link)
+{
+	static const char *const reasons[] = {[STATUS_LINK_SILENT] = "it does not respond",
+					      [STATUS_LINK_LOSSY] = "packets are lost",
+					      [STATUS_LINK_SLOW] = "writes have waited for more than 10 s"};
+	const char              *from = link->from->name, *to = link->to->host->name;
+
+	/* An earlier kind names the cause better. But lost packets can make a port look closed. */
+	for (const struct status_link *other = v->facts->links; other < v->facts->links + v->facts->link_nr; other++)
+		if (other->to == link->to && other->kind < link->kind &&
+		    (other->kind != STATUS_LINK_CLOSED || link->kind != STATUS_LINK_LOSSY))
+			return;
+	add_problem(v, WARNING, "slow_requests", json_sprintf("rank %u", link->to->rank),
+		    "Requests from %s to rank %u on %s are slow: %s.", from, link->to->rank, to, reasons[link->kind]);
+	if (link->kind == STATUS_LINK_SLOW)
+		add_advice(v, "Check the disks and the load of %s, and its network to the clients.", to);
+	else
+		add_advice(v, "Check the cables, switch ports and firewalls between %s and %s.", from, to);
+}
+
+static void
 check_link(struct verdict *v, const struct status_link *link)
 {
 	const char *from = link->from->name, *to = link->to->host->name;
 
 	if (link->to->process != STATUS_PROCESS_SERVING || link_is_repeated(v->facts, link))
 		return;
-	if (link->kind == STATUS_LINK_CLOSED) {
+	if (link->kind >= STATUS_LINK_SILENT) {
+		check_slow_link(v, link);
+	} else if (link->kind == STATUS_LINK_CLOSED) {
 		add_problem(v, CRITICAL, "port_closed", json_sprintf("rank %u", link->to->rank),
 			    "Host %s cannot connect to port %u of rank %u on %s.", from, link->port, link->to->rank, to);
 		add_advice(v, "Open the TCP ports %u-%u of %s in all firewalls, for storage hosts and for clients.",

@@ -93,7 +93,7 @@ struct status_disk {
 struct status_link {
 	const struct status_host   *from;
 	const struct status_engine *to;
-	enum { STATUS_LINK_CLOSED, STATUS_LINK_SMALL_ONLY } kind;
+	enum { STATUS_LINK_CLOSED, STATUS_LINK_SMALL_ONLY, STATUS_LINK_SILENT, STATUS_LINK_LOSSY, STATUS_LINK_SLOW } kind;
 	uint32_t port, first_port, last_port; /**< of STATUS_LINK_CLOSED: the closed port, and all ports of the engine */
 };
 

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Detours. A client that cannot reach a rank sends its requests through another one, until a direct probe returns.
+ *
+ *     client ── RELAY {rank, tag, opcode, body} ──▶ relay ── RELAYED {user, name, opcode, body} ──▶ rank
+ *
+ * The rank handles the body as a request of the client, with the user whom the relay has authenticated. The client therefore gains
+ * no right, and the layers above see only a longer delay. crt_relay_rma.c carries the bulk transfers of such requests.
+ */
+#define D_LOGFAC LOG_FAC_CART
+#include <string.h>
+#include "base/log.h"
+#include "cart/crt_path_internal.h"
+#include "platform/platform.h"
+
+#define PROOF_NR         2u /**< A rank that was only busy answers the direct probe before the second of these. */
+#define PROOF_NS         (500 * NSEC_PER_MSEC)
+#define PROOF_TIMEOUT_NS (3 * NSEC_PER_SEC)
+#define TIMEOUT_NS_MAX   (600 * NSEC_PER_SEC)
+
+/** CART's other requests concern one connection, or are for servers only. */
+static bool
+may_be_relayed(crt_opcode_t opc)
+{
+	return CRT_OPC_MOD(opc) != CRT_MOD_INTERNAL || opc == CRT_INTERNAL_OPC(CRT_RPC_PROTO_QUERY);
+}
+
+/** Decoded values point into their body, so @rpc needs a copy of its own. */
+static int
+output_decode(struct crt_rpc_priv *rpc, const d_iov_t *body)
+{
+	d_iov_t copy = {.iov_buf = d_arena_alloc(&rpc->arena, body->iov_len + 1), .iov_len = body->iov_len};
+
+	if (copy.iov_buf == NULL)
+		return -DER_NOMEM;
+	if (body->iov_len > 0)
+		memcpy(copy.iov_buf, body->iov_buf, body->iov_len);
+	return crt_output_unpack(&rpc->pub, &copy);
+}
+
+/* ---- at the client ---- */
+
+bool
+crt_detour_is_open(const struct crt_path *path)
+{
+	return path->detour.proof_nr >= PROOF_NR;
+}
+
+static struct crt_rpc_priv *
+relay_alloc(const struct crt_peer *to, d_rank_t via, crt_opcode_t opc, uint64_t timeout_ns)
+{
+	struct crt_rpc_priv *relay = crt_internal_alloc(to->ctx, CRT_RPC_RELAY);
+
+	if (relay == NULL)
+		return NULL;
+	*(struct crt_relay_in *)relay->pub.cr_input =
+		(struct crt_relay_in){.rank = to->key.rank, .tag = to->key.tag, .opc = opc, .timeout_ns = timeout_ns};
+	relay->pub.cr_ep = (crt_endpoint_t){.ep_rank = via};
+	relay->timeout_ns = timeout_ns;
+	return relay;
+}
+
+/** A relay's own trouble is no final result of the request. */
+static int
+relay_result(const struct crt_cb_info *info)
+{
+	int rc = info->cci_rc;
+
+	if (rc != 0)
+		return rc == -DER_TIMEDOUT || rc == -DER_CANCELED ? rc : -DER_UNREACH;
+	rc = ((const struct crt_relay_out *)info->cci_rpc->cr_output)->status;
+	return rc > 0 ? -DER_PROTO : rc;
+}
+
+static d_rank_t
+relay_choose(struct crt_path *path)
+{
+	struct crt *crt = path->peer->ctx->crt;
+	d_rank_t    via = CRT_NO_RANK;
+
+	pthread_mutex_lock(&crt->grp_lock);
+	for (uint32_t i = 0; i < crt->grp_nr && via == CRT_NO_RANK; i++) {
+		d_rank_t rank = crt->grp[path->detour.try_nr++ % crt->grp_nr].rank;
+
+		if (crt_path_to_rank(path->peer->ctx, rank) == NULL)
+			via = rank;
+	}
+	pthread_mutex_unlock(&crt->grp_lock);
+	return via;
+}
+
+/** The peer keeps its address, because the check for the end of a cut needs it. */
+static int
+direct_abort(struct d_hash_node *node, void *arg)
+{
+	struct crt_peer *peer = CONTAINER_OF(node, struct crt_peer, node);
+
+	if (peer->key.rank == *(d_rank_t *)arg)
+		crt_peer_abort(peer, -DER_UNREACH);
+	return 0;
+}
+
+static void
+proof_count(struct crt_path *path, int rc)
+{
+	struct crt_detour *detour = &path->detour;
+
+	detour->next_ns = plat_now_ns() + PROOF_NS;
+	if (crt_detour_is_open(path)) /* If this relay has failed, the search for another one gets the full time. */
+		path->late_ns = plat_now_ns();
+	if (rc != 0) {
+		detour->via = CRT_NO_RANK;
+		detour->proof_nr = 0;
+	} else if (!crt_detour_is_open(path) && ++detour->proof_nr == PROOF_NR) {
+		D_WARN("rank %u cannot be reached from this host, so its requests go through rank %u; check the network\n",
+		       path->peer->key.rank, detour->via);
+		d_hash_foreach(&path->peer->ctx->peers, direct_abort, &path->peer->key.rank);
+	}
+}
+
+static void
+proof_done(const struct crt_cb_info *info)
+{
+	struct crt_peer *peer = info->cci_arg;
+
+	pthread_mutex_lock(&peer->ctx->lock);
+	if (peer->path != NULL && peer->path->detour.via == info->cci_rpc->cr_ep.ep_rank)
+		proof_count(peer->path, relay_result(info));
+	pthread_mutex_unlock(&peer->ctx->lock);
+}
+
+void
+crt_detour_tend(struct crt_path *path, uint64_t now_ns)
+{
+	struct crt_detour   *detour = &path->detour;
+	struct crt_rpc_priv *proof = NULL;
+
+	if (now_ns < detour->next_ns)
+		return;
+	if (detour->via == CRT_NO_RANK)
+		detour->via = relay_choose(path);
+	if (detour->via != CRT_NO_RANK)
+		proof = relay_alloc(path->peer, detour->via, CRT_INTERNAL_OPC(CRT_RPC_PING), PROOF_TIMEOUT_NS);
+	detour->next_ns = proof == NULL ? now_ns + PROOF_NS : UINT64_MAX;
+	if (proof != NULL)
+		crt_req_send_locked(proof, proof_done, path->peer);
+}
+
+static void
+detour_done(const struct crt_cb_info *info)
+{
+	const struct crt_relay_out *out = info->cci_rpc->cr_output;
+	struct crt_rpc_priv        *rpc = info->cci_arg;
+	struct crt_ctx             *ctx = rpc->pub.cr_ctx;
+	int                         rc = relay_result(info);
+
+	pthread_mutex_lock(&ctx->lock);
+	rpc->carrier = NULL;
+	if (rpc->state != CRT_RPC_DONE) {
+		rpc->hlc = crt_priv(info->cci_rpc)->hlc;
+		crt_req_complete(rpc, rc != 0 ? rc : output_decode(rpc, &out->body));
+	}
+	crt_rpc_put_locked(rpc);
+	pthread_mutex_unlock(&ctx->lock);
+}
+
+bool
+crt_detour_send(struct crt_rpc_priv *rpc)
+{
+	struct crt_path     *path = crt_path_to_rank(rpc->pub.cr_ctx, rpc->peer->key.rank);
+	struct crt_rpc_priv *relay;
+
+	if (path == NULL || !crt_detour_is_open(path) || !may_be_relayed(rpc->pub.cr_opc) || (rpc->flags & CRT_RPC_NO_REPLY))
+		return false;
+	relay = relay_alloc(rpc->peer, path->detour.via, rpc->pub.cr_opc, rpc->timeout_ns);
+	if (relay == NULL)
+		return false;
+	if (crt_input_pack(&rpc->pub, &relay->pub, &((struct crt_relay_in *)relay->pub.cr_input)->body) != 0) {
+		crt_rpc_put_locked(relay);
+		return false;
+	}
+	d_list_add_tail(&rpc->link, &rpc->pub.cr_ctx->detoured);
+	rpc->refs++;
+	rpc->carrier = relay;
+	crt_req_send_locked(relay, detour_done, rpc);
+	return true;
+}
+
+/* ---- at the relay ---- */
+
+static void
+forward_done(const struct crt_cb_info *info)
+{
+	const struct crt_relayed_out *out = info->cci_rpc->cr_output;
+	crt_rpc_t                    *rpc = info->cci_arg;
+	struct crt_relay_out         *reply = rpc->cr_output;
+
+	reply->status = info->cci_rc == 0 ? out->status : info->cci_rc == -DER_TIMEDOUT ? -DER_TIMEDOUT : -DER_UNREACH;
+	if (reply->status == 0)
+		reply->body = out->body;
+	crt_reply_send(rpc);
+	crt_req_decref(rpc);
+}
+
+static int
+forward(struct crt_rpc_priv *rpc)
+{
+	const struct crt_relay_in *in = rpc->pub.cr_input;
+	struct crt_ctx            *ctx = rpc->pub.cr_ctx;
+	struct crt_peer           *peer = crt_peer_find(ctx, in->rank, in->tag);
+	struct crt_rpc_priv       *next;
+	char                       uri[NA_URI_BYTES_MAX];
+
+	/* A context keeps each peer for ever, so a client must not be able to invent them. */
+	if (!ctx->crt->attr.server || rpc->pub.cr_ep.ep_rank != CRT_NO_RANK || in->tag >= ctx->crt->attr.ctx_nr_max ||
+	    crt_group_uri(ctx->crt, in->rank, uri, sizeof(uri)) != 0)
+		return -DER_UNREACH;
+	/* The relay's own requests need credits too. */
+	if (peer != NULL && peer->inflight_nr > ctx->crt->attr.ep_credits / 2 && may_be_relayed(in->opc))
+		return -DER_OVERLOAD_RETRY;
+	next = crt_internal_alloc(ctx, CRT_RPC_RELAYED);
+	if (next == NULL)
+		return -DER_UNREACH;
+	*(struct crt_relayed_in *)next->pub.cr_input = (struct crt_relayed_in){.opc = in->opc,
+									       .user = rpc->user,
+									       .hlc = rpc->hlc,
+									       .life = rpc->incarnation,
+									       .name = crt_origin_name(rpc),
+									       .body = in->body};
+	next->pub.cr_ep = (crt_endpoint_t){.ep_rank = in->rank, .ep_tag = in->tag};
+	next->timeout_ns = MIN_OF(in->timeout_ns, TIMEOUT_NS_MAX);
+	rpc->refs++;
+	crt_req_send_locked(next, forward_done, &rpc->pub);
+	return 0;
+}
+
+void
+crt_relay_handler(crt_rpc_t *rpc)
+{
+	int rc;
+
+	pthread_mutex_lock(&rpc->cr_ctx->lock);
+	rc = forward(crt_priv(rpc));
+	crt_unlock_sent(rpc->cr_ctx);
+	if (rc == 0)
+		return;
+	((struct crt_relay_out *)rpc->cr_output)->status = rc;
+	crt_reply_send(rpc);
+}
+
+/* ---- at the rank ---- */
+
+int
+crt_relayed_reply(struct crt_rpc_priv *rpc, int status)
+{
+	struct crt_relayed_out *out = rpc->carrier->pub.cr_output;
+
+	rpc->replied = true;
+	out->status = status != 0 ? status : crt_output_pack(&rpc->pub, &rpc->carrier->pub, &out->body);
+	if (out->status != 0)
+		out->body = (d_iov_t){0};
+	return crt_reply_locked(rpc->carrier);
+}
+
+static int
+unwrap(struct crt_rpc_priv *carrier)
+{
+	const struct crt_relayed_in *in = carrier->pub.cr_input;
+	const struct crt_proto_rpc  *def;
+	struct crt_rpc_priv         *rpc;
+	int                          rc;
+
+	if (carrier->pub.cr_ep.ep_rank == CRT_NO_RANK || !(may_be_relayed(in->opc) || in->opc == CRT_INTERNAL_OPC(CRT_RPC_PING)))
+		return -DER_NO_PERM;
+	rc = crt_proto_find(carrier->pub.cr_ctx->crt, in->opc, &def);
+	if (rc != 0 || def->handler == NULL)
+		return rc != 0 ? rc : -DER_UNREG;
+	rpc = crt_rpc_alloc(carrier->pub.cr_ctx, def, in->opc);
+	if (rpc == NULL)
+		return -DER_NOMEM;
+	crt_route_set(carrier->pub.cr_ctx->crt, &in->name, carrier->pub.cr_ep.ep_rank);
+	carrier->refs++;
+	rpc->carrier = carrier;
+	rpc->server = true;
+	rpc->flags = 0;
+	rpc->user = in->user;
+	rpc->hlc = in->hlc;
+	rpc->incarnation = in->life;
+	rpc->pub.cr_ep = (crt_endpoint_t){.ep_rank = CRT_NO_RANK};
+	crt_server_decode(rpc, in->body.iov_buf, in->body.iov_len);
+	return 0;
+}
+
+void
+crt_relayed_handler(crt_rpc_t *rpc)
+{
+	int rc;
+
+	pthread_mutex_lock(&rpc->cr_ctx->lock);
+	rc = unwrap(crt_priv(rpc));
+	crt_unlock_sent(rpc->cr_ctx);
+	if (rc == 0)
+		return;
+	((struct crt_relayed_out *)rpc->cr_output)->status = rc;
+	crt_reply_send(rpc);
+}

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * One end of each broken path has to leave. That is the problem of the smallest vertex cover, and this is its greedy solution:
+ *
+ *  1. If the system xstreams of the two ranks have trouble too, the link is at fault, and the ends are the whole ranks.
+ *  2. The end with more blame leaves: one that works with no other node, or else one that has trouble with more ranks. If the pool
+ *     cannot spare that end, nobody leaves, because the stall would go on without the other one.
+ *  3. With equal blame, the end leaves that costs less: in failed nodes, then in an election, and then in targets.
+ *
+ * A leader whose own rank has left hands the service over, because the ranks in service have to reach it.
+ */
+#include "pool/pool_stall_plan.h"
+
+#include "engine/engine.h"
+#include "placement/pool_history.h"
+#include "pool/pool_rules.h"
+
+#define ISOLATED UINT32_MAX
+
+static uint32_t
+serving_nr(const struct pool_map *map, struct pool_end end)
+{
+	const struct pool_domain *dom = pool_map_find_rank(map, end.rank);
+	uint32_t                  nr = 0;
+
+	for (uint32_t t = 0; dom != NULL && t < dom->tgt_nr; t++)
+		if (end.tag == DSS_TAG_SYS || end.tag == DSS_XS_OF_TGT(t))
+			nr += (pool_map_target(map, dom->tgt_first + t)->status & PO_ST_FAILED) == 0;
+	return nr;
+}
+
+bool
+pool_end_serves(const struct pool_map *map, struct pool_end end)
+{
+	return serving_nr(map, end) > 0;
+}
+
+bool
+pool_path_matters(const struct pool_map *map, const struct pool_path *path, d_rank_t leader)
+{
+	struct pool_end service = {leader, DSS_TAG_SYS};
+
+	return path->from.rank != path->to.rank && (pool_end_serves(map, path->from) || pool_end_equal(path->from, service)) &&
+	       (pool_end_serves(map, path->to) || pool_end_equal(path->to, service));
+}
+
+/** Returns NULL unless @end is an end of @path. */
+static const struct pool_end *
+other_end(const struct pool_path *path, struct pool_end end)
+{
+	return pool_end_equal(path->from, end) ? &path->to : pool_end_equal(path->to, end) ? &path->from : NULL;
+}
+
+/** Rule 1. Lost packets are always the link's fault. */
+static struct pool_path
+path_widen(const struct pool_stall_facts *facts, const struct pool_path *path)
+{
+	struct pool_path link = {{path->from.rank, DSS_TAG_SYS}, {path->to.rank, DSS_TAG_SYS}, path->state};
+
+	for (uint32_t i = 0; i < facts->path_nr; i++) {
+		const struct pool_end *other = other_end(&facts->paths[i], link.from);
+
+		if (other != NULL && pool_end_equal(*other, link.to) && crt_path_is_suspect(facts->paths[i].state))
+			return link;
+	}
+	return path->state == CRT_PATH_LOSSY ? link : *path;
+}
+
+/** Does one of the first @nr paths show trouble between @end and @rank? */
+static bool
+has_trouble(const struct pool_stall_facts *facts, uint32_t nr, struct pool_end end, d_rank_t rank)
+{
+	for (uint32_t i = 0; i < nr; i++) {
+		const struct pool_end *other = other_end(&facts->paths[i], end);
+
+		if (other != NULL && other->rank == rank && crt_path_is_suspect(facts->paths[i].state))
+			return true;
+	}
+	return false;
+}
+
+/** Rule 2. Only third ranks count, because the trouble with @opponent is common to both. */
+static uint32_t
+blame_of(const struct pool_stall_facts *facts, struct pool_end end, d_rank_t opponent)
+{
+	uint32_t trouble_nr = 0;
+	bool     works = false;
+
+	for (uint32_t i = 0; i < facts->path_nr; i++) {
+		const struct pool_path *path = &facts->paths[i];
+		const struct pool_end  *other = other_end(path, end);
+
+		if (other == NULL || other->rank == opponent || path->state == CRT_PATH_UNKNOWN ||
+		    !pool_path_matters(facts->map, path, facts->leader))
+			continue;
+		if (crt_path_is_suspect(path->state))
+			trouble_nr += !has_trouble(facts, i, end, other->rank);
+		else
+			works |= pool_map_node(facts->map, other->rank) != pool_map_node(facts->map, end.rank);
+	}
+	return trouble_nr > 0 && !works ? ISOLATED : trouble_nr;
+}
+
+struct candidate {
+	struct pool_stall_action action;
+	uint32_t                 costs[4]; /**< The first one that differs decides. */
+};
+
+static bool
+is_cheaper(const struct candidate *a, const struct candidate *b)
+{
+	for (size_t i = 0; i < ARRAY_NR(a->costs); i++)
+		if (a->costs[i] != b->costs[i])
+			return a->costs[i] < b->costs[i];
+	return false;
+}
+
+static void
+consider(const struct pool_stall_facts *facts, struct pool_stall_action action, uint32_t blame, struct candidate *best)
+{
+	bool             leads = pool_end_equal(action.victim, (struct pool_end){facts->leader, DSS_TAG_SYS});
+	d_rank_list_t    ranks = {.rl_ranks = &action.victim.rank, .rl_nr = 1};
+	uint32_t         tgt_nr = serving_nr(facts->map, action.victim), failed_nr;
+	bool             fits = pool_exclusion_fits(facts->map, &ranks, facts->redun_fac, &failed_nr);
+	struct candidate candidate = {action, {ISOLATED - blame, failed_nr, leads, tgt_nr}};
+
+	/* With a history, any target may have the last copy of some group. */
+	if ((leads && !facts->may_resign) || (tgt_nr > 0 && (!fits || pool_map_has_history(facts->map))))
+		return;
+	if (tgt_nr == 0)
+		candidate.action.verb = POOL_STALL_RESIGN;
+	if (best->action.verb == POOL_STALL_WAIT || is_cheaper(&candidate, best))
+		*best = candidate;
+}
+
+struct pool_stall_action
+pool_stall_next(const struct pool_stall_facts *facts)
+{
+	struct candidate best = {.action.verb = POOL_STALL_WAIT};
+
+	for (const struct pool_path *path = facts->paths; path < facts->paths + facts->path_nr; path++) {
+		struct pool_path wide;
+		uint32_t         from_blame, to_blame;
+
+		if (!crt_path_is_broken(path->state) || !pool_path_matters(facts->map, path, facts->leader))
+			continue;
+		wide = path_widen(facts, path);
+		from_blame = blame_of(facts, wide.from, wide.to.rank);
+		to_blame = blame_of(facts, wide.to, wide.from.rank);
+		if (to_blame >= from_blame)
+			consider(facts, (struct pool_stall_action){POOL_STALL_EXCLUDE, wide.to, *path}, to_blame, &best);
+		if (from_blame >= to_blame)
+			consider(facts, (struct pool_stall_action){POOL_STALL_EXCLUDE, wide.from, *path}, from_blame, &best);
+	}
+	return best.action;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Decides which targets leave a pool because a path between two ranks is broken. These functions do no I/O, and read no clock. */
+#pragma once
+
+#include "cart/crt_path.h"
+#include "placement/pool_map.h"
+
+/** One xstream of a rank. The system xstream stands for the whole rank, because no target works without it. */
+struct pool_end {
+	d_rank_t rank;
+	uint32_t tag;
+};
+struct pool_path {
+	struct pool_end from, to;
+	uint32_t        state; /**< enum crt_path_state */
+};
+_Static_assert(sizeof(struct pool_path) == 20, "sent and stored");
+
+static inline bool
+pool_end_equal(struct pool_end a, struct pool_end b)
+{
+	return a.rank == b.rank && a.tag == b.tag;
+}
+
+struct pool_stall_facts {
+	const struct pool_map  *map;
+	const struct pool_path *paths; /**< The suspect paths, and those from witnesses to their ends. */
+	uint32_t                path_nr;
+	d_rank_t                leader;     /**< Of the pool service. */
+	bool                    may_resign; /**< Another replica could lead. */
+	uint32_t                redun_fac;  /**< So many nodes may be out of service, and every container is still readable. */
+};
+
+struct pool_stall_action {
+	enum { POOL_STALL_WAIT, POOL_STALL_EXCLUDE, POOL_STALL_RESIGN } verb;
+	struct pool_end  victim;
+	struct pool_path cause;
+};
+
+/** Is the end's target, or any target of the rank that it stands for, in service? */
+bool pool_end_serves(const struct pool_map *map, struct pool_end end);
+/** Do requests depend on the path? That holds between targets in service, and between them and the service's @leader. */
+bool pool_path_matters(const struct pool_map *map, const struct pool_path *path, d_rank_t leader);
+/** Returns one step. The caller asks again under the new map. */
+struct pool_stall_action pool_stall_next(const struct pool_stall_facts *facts);

@@ -1,0 +1,495 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The service ends stalls. While engines report suspect paths, one ULT has these tested in rounds, together with the paths from a
+ * few witnesses to their ends. pool_stall_next() decides on the results.
+ *
+ * The service stores the *cause* of an exclusion before it changes the map. The rank's targets stay out until that path is good in
+ * both directions, whoever leads or restarts meanwhile.
+ */
+#define D_LOGFAC LOG_FAC_POOL
+#include <daos_errno.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "platform/platform.h"
+#include "pool/pool_internal.h"
+#include "pool/pool_stall.h"
+
+#define ROUND_NS        (250 * NSEC_PER_MSEC)
+#define IDLE_ROUND_NS   NSEC_PER_SEC /**< While only causes are tested. */
+#define TEST_TIMEOUT_S  1
+#define WANTED_NS       (5 * NSEC_PER_SEC)     /**< A path is tested for so long after its last report. */
+#define FRESH_NS        (3 * NSEC_PER_SEC)     /**< A result counts for so long. */
+#define HEARING_NS      (1500 * NSEC_PER_MSEC) /**< By then a witness knows whether its own path is late. */
+#define LOSS_HEARING_NS (3 * NSEC_PER_SEC)     /**< It needs so much longer to notice lost packets. */
+#define RECONNECT_NS    (5 * NSEC_PER_SEC)
+#define WITNESS_NR      3u
+#define TRIAL_NR_MAX    (4 + 6 * WITNESS_NR) /**< That one report adds. */
+
+/** A path under test. */
+struct trial {
+	struct pool_path path;
+	uint64_t         wanted_ns, result_ns;
+	uint64_t         reported_ns;   /**< Of the last report; 0: there was none lately. */
+	uint64_t         heard_ns;      /**< By then its witnesses have been heard. */
+	bool             is_untestable; /**< Its engine is of an earlier release. */
+};
+
+struct cause_df {
+	d_rank_t         rank;
+	struct pool_path path;
+};
+_Static_assert(sizeof(struct cause_df) == 24, "stored");
+
+/** Only the ULT removes trials, and changes causes. */
+struct pool_stalls {
+	struct cause_df *causes;
+	uint32_t         cause_nr, trial_nr;
+	bool             has_ult;
+	uint64_t         round_ns; /**< When the last round began. */
+	struct trial     trials[POOL_PATH_NR_MAX];
+	struct pool_path room[POOL_PATH_NR_MAX]; /**< The ULT's, for a request or for facts. */
+};
+
+static d_rank_t
+self_of(const struct pool_svc *svc)
+{
+	return crt_rank_self(dss_crt(svc->ps_rsvc.rs_engine));
+}
+
+void
+pool_path_describe(const struct pool_path *path, char *buf, size_t buf_bytes)
+{
+	if (path->state == CRT_PATH_LOSSY)
+		snprintf(buf, buf_bytes, "packets are lost between rank %u and rank %u", path->from.rank, path->to.rank);
+	else if (path->to.tag == DSS_TAG_SYS)
+		snprintf(buf, buf_bytes, "rank %u gets no reply from rank %u", path->from.rank, path->to.rank);
+	else
+		snprintf(buf, buf_bytes, "rank %u gets no reply from target %u of rank %u", path->from.rank,
+			 path->to.tag - DSS_TAG_TGT0, path->to.rank);
+}
+
+/* ---- trials ---- */
+
+static struct trial *
+trial_find(struct pool_stalls *stalls, struct pool_end from, struct pool_end to)
+{
+	for (struct trial *trial = stalls->trials; trial < stalls->trials + stalls->trial_nr; trial++)
+		if (pool_end_equal(trial->path.from, from) && pool_end_equal(trial->path.to, to))
+			return trial;
+	return NULL;
+}
+
+/** Returns NULL if there is no room. */
+static struct trial *
+trial_want(struct pool_stalls *stalls, struct pool_end from, struct pool_end to)
+{
+	struct trial *trial = trial_find(stalls, from, to);
+
+	if (trial == NULL && stalls->trial_nr < POOL_PATH_NR_MAX) {
+		trial = &stalls->trials[stalls->trial_nr++];
+		*trial = (struct trial){.path = {from, to}};
+	}
+	if (trial != NULL)
+		trial->wanted_ns = plat_now_ns();
+	return trial;
+}
+
+/** A host may lose only the packets that it sends, so the end's rank also probes the witness. */
+static void
+witness_ask(struct pool_stalls *stalls, d_rank_t rank, struct pool_end end)
+{
+	struct pool_end witness = {rank, DSS_TAG_SYS}, whole = {end.rank, DSS_TAG_SYS};
+
+	(void)trial_want(stalls, witness, end);
+	(void)trial_want(stalls, witness, whole);
+	(void)trial_want(stalls, whole, witness);
+}
+
+/** The witnesses are the leader and the ranks that follow it in the map, from nodes that are not involved. */
+static void
+witnesses_ask(struct pool_svc *svc, const struct pool_path *path)
+{
+	const struct pool_map    *map = svc->ps_map;
+	const struct pool_domain *own = pool_map_find_rank(map, self_of(svc));
+	uint32_t                  first = own == NULL ? 0 : (uint32_t)(own - pool_map_domain(map, 0)), nr = 0;
+
+	for (uint32_t i = 0; i < pool_map_rank_nr(map) && nr < WITNESS_NR; i++) {
+		const struct pool_domain *dom = pool_map_domain(map, (first + i) % pool_map_rank_nr(map));
+
+		if (dom->node == pool_map_node(map, path->from.rank) || dom->node == pool_map_node(map, path->to.rank) ||
+		    (dom != own && !pool_rank_counts(map, dom->rank)))
+			continue;
+		witness_ask(svc->ps_stalls, dom->rank, path->from);
+		witness_ask(svc->ps_stalls, dom->rank, path->to);
+		nr++;
+	}
+}
+
+void
+pool_stall_suspect(struct pool_svc *svc, const struct pool_path *path)
+{
+	struct pool_end from = {path->from.rank, DSS_TAG_SYS}, to = {path->to.rank, DSS_TAG_SYS};
+	struct trial   *trial;
+
+	if (!pool_path_matters(svc->ps_map, path, self_of(svc)) || D_PLANTED(D_PLANTED_STALL_IGNORED))
+		return;
+	if (svc->ps_stalls == NULL && (svc->ps_stalls = calloc(1, sizeof(*svc->ps_stalls))) == NULL)
+		return;
+	trial = trial_find(svc->ps_stalls, path->from, path->to);
+	/* A path is judged only with all its witnesses, and the other half of the room is for the causes. */
+	if ((trial == NULL || trial->reported_ns == 0) && svc->ps_stalls->trial_nr + TRIAL_NR_MAX > POOL_PATH_NR_MAX / 2)
+		return;
+	trial = trial_want(svc->ps_stalls, path->from, path->to);
+	/* A path that is broken at its first report may be left over from an earlier fault. Probes from both ends reconnect it. */
+	if (trial->reported_ns == 0)
+		trial->heard_ns = plat_now_ns() + (crt_path_is_broken(path->state) ? RECONNECT_NS : HEARING_NS);
+	trial->reported_ns = plat_now_ns();
+	(void)trial_want(svc->ps_stalls, path->to, path->from);
+	(void)trial_want(svc->ps_stalls, from, to);
+	(void)trial_want(svc->ps_stalls, to, from);
+	witnesses_ask(svc, path);
+	pool_stall_wake(svc);
+}
+
+static void
+trials_expire(struct pool_stalls *stalls)
+{
+	uint64_t now_ns = plat_now_ns();
+	uint32_t nr = 0;
+
+	for (struct trial *trial = stalls->trials; trial < stalls->trials + stalls->trial_nr; trial++) {
+		if (now_ns >= trial->result_ns + FRESH_NS)
+			trial->path.state = CRT_PATH_UNKNOWN;
+		if (now_ns >= trial->reported_ns + WANTED_NS)
+			trial->reported_ns = 0;
+		if (now_ns < trial->wanted_ns + WANTED_NS)
+			stalls->trials[nr++] = *trial;
+	}
+	stalls->trial_nr = nr;
+}
+
+static int
+results_take(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
+{
+	const struct pool_tgt_paths_out *out = rc == 0 ? rpc->cr_output : NULL;
+	struct pool_stalls              *stalls = arg;
+
+	for (uint32_t i = 0; i < stalls->trial_nr; i++)
+		if (stalls->trials[i].path.from.rank == rank)
+			stalls->trials[i].is_untestable = rc == -DER_UNREG;
+	for (uint32_t i = 0; out != NULL && i < out->paths.nr / POOL_PATH_WORD_NR; i++) {
+		const struct pool_path *path = (const struct pool_path *)out->paths.v + i;
+		struct trial           *trial = trial_find(stalls, path->from, path->to);
+
+		if (trial != NULL && path->from.rank == rank && path->state < CRT_PATH_STATE_NR) {
+			trial->path.state = path->state;
+			trial->result_ns = plat_now_ns();
+		}
+	}
+	return 0;
+}
+
+/** A rank that does not answer the leader's probes would only delay the round. */
+static bool
+may_answer(struct pool_svc *svc, d_rank_t rank)
+{
+	const struct trial *own =
+		trial_find(svc->ps_stalls, (struct pool_end){self_of(svc), DSS_TAG_SYS}, (struct pool_end){rank, DSS_TAG_SYS});
+
+	return own == NULL || (own->path.state != CRT_PATH_LATE && own->path.state != CRT_PATH_SILENT);
+}
+
+MAY_YIELD static void
+trials_run(struct pool_svc *svc)
+{
+	struct pool_stalls      *stalls = svc->ps_stalls;
+	struct pool_tgt_paths_in in = {.op = POOL_PATHS_TEST};
+	d_rank_list_t            ranks = {0};
+	struct dss_cast          cast = {.ranks = &ranks,
+					 .tag = DSS_TAG_SYS,
+					 .opc = POOL_OPC(POOL_TGT_PATHS),
+					 .in = &in,
+					 .in_bytes = sizeof(in),
+					 .timeout_s = TEST_TIMEOUT_S,
+					 .done = results_take,
+					 .arg = stalls};
+
+	for (uint32_t i = 0; i < stalls->trial_nr; i++) {
+		d_rank_t rank = stalls->trials[i].path.from.rank;
+
+		stalls->room[i] = stalls->trials[i].path;
+		if (d_rank_list_find(&ranks, rank) < 0 && may_answer(svc, rank))
+			(void)!d_rank_list_append(&ranks, rank);
+	}
+	in.paths = (struct crt_u32_array){.nr = stalls->trial_nr * POOL_PATH_WORD_NR, .v = (uint32_t *)stalls->room};
+	(void)!dss_rpc_multicast_directly(dss_self(), &cast);
+	free(ranks.rl_ranks);
+}
+
+/* ---- causes ---- */
+
+MAY_YIELD int
+pool_stall_load(struct pool_svc *svc, struct rdb_tx *tx)
+{
+	struct rdb_path path = pool_path(POOL_KVS_POOL);
+	d_iov_t         key, value = {0};
+	int             rc;
+
+	d_iov_set(&key, POOL_KEY_STALLS, strlen(POOL_KEY_STALLS));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	if (value.iov_len == 0 || value.iov_len % sizeof(struct cause_df) != 0)
+		return -DER_DF_INVAL;
+	svc->ps_stalls = calloc(1, sizeof(*svc->ps_stalls));
+	if (svc->ps_stalls == NULL || (svc->ps_stalls->causes = malloc(value.iov_len)) == NULL)
+		return -DER_NOMEM;
+	memcpy(svc->ps_stalls->causes, value.iov_buf, value.iov_len);
+	svc->ps_stalls->cause_nr = value.iov_len / sizeof(struct cause_df);
+	return 0;
+}
+
+/** Stores the causes without @removed, and with @added. Either may be NULL. */
+MAY_YIELD static int
+causes_change(struct pool_svc *svc, const struct cause_df *removed, const struct cause_df *added)
+{
+	struct pool_stalls *stalls = svc->ps_stalls;
+	struct cause_df    *causes = calloc(stalls->cause_nr + 1, sizeof(*causes));
+	struct rdb_path     path = pool_path(POOL_KVS_POOL);
+	struct rdb_tx      *tx;
+	d_iov_t             key, value;
+	uint32_t            nr = 0;
+	int                 rc;
+
+	if (causes == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < stalls->cause_nr; i++)
+		if (&stalls->causes[i] != removed && (added == NULL || memcmp(&stalls->causes[i], added, sizeof(*added)) != 0))
+			causes[nr++] = stalls->causes[i];
+	if (added != NULL)
+		causes[nr++] = *added;
+	d_iov_set(&key, POOL_KEY_STALLS, strlen(POOL_KEY_STALLS));
+	d_iov_set(&value, causes, nr * sizeof(*causes));
+	rc = pool_tx_begin(svc, true, &tx);
+	if (rc == 0)
+		rc = pool_tx_end(svc, tx, true, nr == 0 ? rdb_tx_delete(tx, &path, &key) : rdb_tx_update(tx, &path, &key, &value));
+	if (rc != 0) {
+		free(causes);
+		return rc;
+	}
+	free(stalls->causes);
+	stalls->causes = causes;
+	stalls->cause_nr = nr;
+	return 0;
+}
+
+const struct pool_path *
+pool_stall_cause(const struct pool_svc *svc, d_rank_t rank)
+{
+	/* After further failures, the rank may have the last copy of some data. */
+	if (svc->ps_stalls == NULL || svc->ps_verdict.current != POOL_DATA_SERVED || D_PLANTED(D_PLANTED_STALL_FLAPS))
+		return NULL;
+	for (uint32_t i = 0; i < svc->ps_stalls->cause_nr; i++)
+		if (svc->ps_stalls->causes[i].rank == rank)
+			return &svc->ps_stalls->causes[i].path;
+	return NULL;
+}
+
+static bool
+waits_to_return(const struct pool_map *map, d_rank_t rank)
+{
+	const struct pool_target *tgt;
+
+	for (uint32_t t = 0; (tgt = pool_map_find(map, rank, t)) != NULL; t++)
+		if ((tgt->status & PO_ST_FAILED) != 0 && !tgt->held)
+			return true;
+	return false;
+}
+
+static bool
+has_passed(const struct trial *trial)
+{
+	return trial != NULL && (trial->path.state == CRT_PATH_GOOD || trial->is_untestable);
+}
+
+/** A cause also ends if the other end has left the pool, so that a dead rank keeps nobody out. */
+static bool
+cause_lasts(struct pool_svc *svc, const struct cause_df *cause)
+{
+	struct pool_end     other = cause->path.from.rank == cause->rank ? cause->path.to : cause->path.from;
+	const struct trial *there, *back;
+
+	if (!waits_to_return(svc->ps_map, cause->rank) || (!pool_end_serves(svc->ps_map, other) && other.rank != self_of(svc)))
+		return false;
+	there = trial_want(svc->ps_stalls, cause->path.from, cause->path.to);
+	back = trial_want(svc->ps_stalls, cause->path.to, cause->path.from);
+	return !has_passed(there) || !has_passed(back);
+}
+
+MAY_YIELD static void
+causes_review(struct pool_svc *svc)
+{
+	for (uint32_t i = svc->ps_stalls->cause_nr; i-- > 0;)
+		if (!cause_lasts(svc, &svc->ps_stalls->causes[i]) && causes_change(svc, &svc->ps_stalls->causes[i], NULL) == 0)
+			pool_svc_heal(svc);
+}
+
+/* ---- acting ---- */
+
+static void
+exclusion_announce(struct pool_svc *svc, const struct pool_stall_action *action)
+{
+	struct dss_ras event = {
+		.id = "pool_stall_excluded", .sev = DSS_RAS_ERROR, .state_change = true, .pool = svc->ps_rsvc.rs_uuid};
+	char target[32] = "", why[96];
+
+	if (action->victim.tag != DSS_TAG_SYS)
+		snprintf(target, sizeof(target), "target %u of ", action->victim.tag - DSS_TAG_TGT0);
+	pool_path_describe(&action->cause, why, sizeof(why));
+	dss_ras(svc->ps_rsvc.rs_engine, &event, "%srank %u was excluded, because %s; map version %u", target, action->victim.rank,
+		why, pool_map_version(svc->ps_map));
+}
+
+MAY_YIELD static int
+victim_exclude(struct pool_svc *svc, const struct pool_map *map, const struct pool_stall_action *action)
+{
+	struct pool_end  victim = action->victim;
+	struct pool_map *after;
+	uint32_t         failed_nr;
+	int              rc;
+
+	(void)pool_exclusion_fits(map, &(d_rank_list_t){.rl_ranks = &victim.rank, .rl_nr = 1}, 0, &failed_nr);
+	/* In a pool that has shrunk, the first absent node can already be one too many for an erasure code. */
+	if (pool_map_nodes_with(map, PO_ST_SERVES | PO_COMP_ST_DOWN) < failed_nr + MAX_OF(svc->ps_data_nr, 1u))
+		return -DER_RF;
+	rc = causes_change(svc, NULL, &(struct cause_df){victim.rank, action->cause});
+	if (rc != 0)
+		return rc;
+	if (victim.tag == DSS_TAG_SYS)
+		return pool_svc_rank_exclude(svc, map, victim.rank, PO_ST_SERVES | PO_COMP_ST_NEW, PO_COMP_ST_DOWN);
+	rc = pool_map_exclude(map, &pool_map_find(map, victim.rank, victim.tag - DSS_TAG_TGT0)->id, 1, PO_COMP_ST_DOWN, &after);
+	return rc != 0 ? rc : pool_svc_commit(svc, &(struct pool_commit){.version = pool_map_version(map)}, after);
+}
+
+/** A broken path counts only as suspect until its witnesses have been heard. Returns false if none is broken then. */
+static bool
+paths_gather(struct pool_svc *svc, struct pool_stall_facts *facts)
+{
+	struct pool_stalls *stalls = svc->ps_stalls;
+	bool                any_broken = false;
+
+	trials_expire(stalls);
+	for (uint32_t i = 0; i < stalls->trial_nr; i++) {
+		const struct trial *trial = &stalls->trials[i];
+		uint64_t            heard_ns = trial->heard_ns + (trial->path.state == CRT_PATH_LOSSY ? LOSS_HEARING_NS : 0);
+
+		stalls->room[i] = trial->path;
+		if (!crt_path_is_broken(trial->path.state))
+			continue;
+		if (trial->reported_ns == 0 || stalls->round_ns < heard_ns)
+			stalls->room[i].state = CRT_PATH_LATE;
+		else
+			any_broken |= pool_path_matters(facts->map, &trial->path, facts->leader);
+	}
+	facts->paths = stalls->room;
+	facts->path_nr = stalls->trial_nr;
+	return any_broken;
+}
+
+MAY_YIELD static void
+stall_judge(struct pool_svc *svc, const struct pool_map *map)
+{
+	struct pool_stall_facts  facts = {.map = map, .leader = self_of(svc)};
+	struct pool_stall_action action;
+	struct pool_factors      factors;
+	uint64_t                 policy;
+
+	if (!paths_gather(svc, &facts) || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
+		return;
+	facts.redun_fac = (policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0 ? factors.lowest : 0;
+	facts.may_resign = rdb_status(svc->ps_rsvc.rs_rdb).voter_nr > 1;
+	action = pool_stall_next(&facts);
+	if (action.verb == POOL_STALL_RESIGN) {
+		rdb_resign(svc->ps_rsvc.rs_rdb);
+	} else if (action.verb == POOL_STALL_EXCLUDE && victim_exclude(svc, map, &action) == 0) {
+		exclusion_announce(svc, &action);
+		pool_svc_greet(svc); /* The rebuild's driver sends the map, so this ULT does not wait for the silent rank. */
+	}
+}
+
+/* ---- the ULT ---- */
+
+/** Returns the pause before the next round, or 0 if nothing is left to test. */
+MAY_YIELD static uint64_t
+stall_round(struct pool_svc *svc)
+{
+	struct pool_stalls *stalls = svc->ps_stalls;
+	struct pool_map    *map;
+
+	stalls->round_ns = plat_now_ns();
+	trials_run(svc);
+	map = pool_map_addref(svc->ps_map);
+	stall_judge(svc, map);
+	pool_map_decref(map);
+	causes_review(svc);
+	if (stalls->trial_nr + stalls->cause_nr > 0)
+		return stalls->trial_nr > 2 * stalls->cause_nr ? ROUND_NS : IDLE_ROUND_NS;
+	pool_stall_free(svc);
+	return 0;
+}
+
+struct tester {
+	struct engine *eng;
+	uuid_t         pool;
+	uint64_t       term;
+};
+
+MAY_YIELD static void
+stall_ult(void *arg)
+{
+	struct tester      *tester = arg;
+	struct pool_module *pm = pool_module_of(tester->eng);
+	uint64_t            pause_ns = ROUND_NS;
+	int                 stopped;
+
+	do {
+		struct rsvc_hint hint;
+		struct rsvc     *rsvc;
+		int              rc = rsvc_lookup_leader(tester->eng, RSVC_CLASS_POOL, tester->pool, &rsvc, &hint);
+
+		if (rc == 0) {
+			pause_ns = rsvc->rs_term == tester->term ? stall_round(CONTAINER_OF(rsvc, struct pool_svc, ps_rsvc)) : 0;
+			rsvc_put_leader(rsvc);
+		} else if (rc != -DER_INPROGRESS) { /* Otherwise the service is still becoming the leader. */
+			pause_ns = 0;
+		}
+	} while (pause_ns != 0 && ult_eventual_timedwait(&pm->heal_stop, pause_ns, &stopped) == -DER_TIMEDOUT);
+	free(tester);
+	pool_heal_left(pm);
+}
+
+void
+pool_stall_wake(struct pool_svc *svc)
+{
+	struct pool_module *pm = pool_module_of(svc->ps_rsvc.rs_engine);
+	struct tester      *tester;
+
+	if (svc->ps_stalls == NULL || svc->ps_stalls->has_ult || pm->heal_stopping || (tester = malloc(sizeof(*tester))) == NULL)
+		return;
+	*tester = (struct tester){.eng = svc->ps_rsvc.rs_engine, .term = svc->ps_rsvc.rs_term};
+	uuid_copy(tester->pool, svc->ps_rsvc.rs_uuid);
+	svc->ps_stalls->has_ult = dss_ult_create(tester->eng, DSS_TAG_SYS, ULT_POOL_GENERIC, stall_ult, tester, NULL) == 0;
+	if (svc->ps_stalls->has_ult)
+		pm->heal_nr++;
+	else
+		free(tester);
+}
+
+void
+pool_stall_free(struct pool_svc *svc)
+{
+	if (svc->ps_stalls != NULL)
+		free(svc->ps_stalls->causes);
+	free(svc->ps_stalls);
+	svc->ps_stalls = NULL;
+}

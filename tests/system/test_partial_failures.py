@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""I/O continues while a host has failed in part (docs/internals/partial-failures.md)."""
+import concurrent.futures, contextlib, mmap, os, signal, time
+import pytest
+import cluster
+from cluster import wait_until
+from installed import Installed
+from partial import CLIENTS, dropping, losing_packets, stop_thread
+
+PAUSE_LIMIT_S = 30
+HOSTS = range(4)
+FILES = [(f'{kind}/f{n}', size) for kind, sizes in (('replicated', [4096, 4096, 65536] * 4), ('coded', [1 << 20] * 2))
+         for n, size in enumerate(sizes)]
+
+
+class System(Installed):
+    def boot(self, name):
+        """`dmg status` reads the engines' metrics, whose files have the same name on all hosts."""
+        super().boot(name)
+        self.run(*self.with_folders_of(name), 'mount', '-nt', 'tmpfs', 'none', '/dev/shm', check=True)
+
+    def query(self):
+        return self.dmg('-j', 'pool', 'query', 'tank', '--health-only', check=True).json['response']
+
+    def exclusions(self):
+        return [line for i in HOSTS for line in (self.dir / f'engine{i}.log').read_text().splitlines() if 'was excluded' in line]
+
+    def others(self):
+        """The ranks that do not lead the pool's service."""
+        return sorted(set(HOSTS) - {self.query()['svc_ldr']})
+
+    def use_file(self, name, size):
+        data, back = os.urandom(size), mmap.mmap(-1, size)
+        with open(os.open(self.mnt / name, os.O_RDWR | os.O_CREAT | os.O_DIRECT), 'r+b', buffering=0) as file:
+            file.write(data)
+            os.fsync(file.fileno())
+            assert os.preadv(file.fileno(), [back], 0) == size and back[:] == data
+
+    def use_files(self, limit=PAUSE_LIMIT_S):
+        """Writes and reads on all targets at once. Returns the seconds that this took, which `pytest -s` shows."""
+        begin = time.monotonic()
+        list(self.threads.map(self.use_file, *zip(*FILES), timeout=limit))
+        print(f'the files took {time.monotonic() - begin:.1f} s')
+        return time.monotonic() - begin
+
+    def use_new_container(self):
+        self.cont('tank', 'new')
+        self.daos('cont', 'create-snap', 'tank', 'new', check=True, timeout=PAUSE_LIMIT_S)
+        self.daos('cont', 'destroy', 'tank', 'new', check=True, timeout=PAUSE_LIMIT_S)
+
+    def await_health(self):
+        wait_until('the system is healthy', lambda: self.dmg('status').rc == 0, 90)
+        self.use_files()
+
+
+@cluster.shared
+def system():
+    c = System(hosts=len(HOSTS))
+    c.up().pool('tank', '1200MB', '--properties=rd_fac:1')
+    c.cont()
+    c.mnt, c.threads = c.mount(), concurrent.futures.ThreadPoolExecutor(len(FILES))
+    for kind, oclass in ('replicated', 'RP_2G1'), ('coded', 'EC_2P1G1'):
+        (c.mnt / kind).mkdir()
+        cluster.store(c.mnt)
+        c.daos('fs', 'set-attr', '--path', c.mnt / kind, '--oclass', oclass, check=True)
+    c.use_files(120)
+    return c
+
+
+@contextlib.contextmanager
+def excluding(c, nr):
+    """Expects so many exclusions, and that all targets return afterwards. One more would be a target that has flapped."""
+    before = len(c.exclusions())
+    yield
+    c.await_health()
+    assert len(c.exclusions()) == before + nr, c.exclusions()
+
+
+def await_exclusion(c):
+    def excluded():
+        c.use_files()
+        return c.query()['disabled_ranks']
+    [rank] = wait_until('a rank is excluded', excluded)
+    return rank
+
+
+def test_two_hosts_cannot_reach_each_other():
+    c, (_, a, b) = system(), system().others()
+    with excluding(c, 1), dropping(a, f'ip saddr {c.address_of(b)}'), dropping(b, f'ip saddr {c.address_of(a)}'):
+        assert await_exclusion(c) in (a, b)
+        c.use_new_container()
+        assert 'gets no reply from' in c.dmg('status').out
+
+
+def test_a_host_does_not_hear_the_leader_of_the_service():
+    c, deaf = system(), system().others()[-1]
+    with excluding(c, 1), dropping(deaf, f'ip saddr {c.address_of(c.query()["svc_ldr"])}'):
+        assert await_exclusion(c) == deaf
+        c.use_new_container()
+
+
+def test_a_host_loses_packets():
+    c, lossy = system(), system().others()[-1]
+    with excluding(c, 1), losing_packets(lossy):
+        assert await_exclusion(c) == lossy
+        c.use_files()
+        assert f'Rank {lossy} has excluded targets' in c.dmg('status').out
+
+
+@pytest.mark.parametrize('thread', ['daos_tgt_0', 'daos_sys'])
+def test_a_thread_is_stuck(thread):
+    c, host = system(), system().query()['svc_ldr']
+    joins = c.join_nr()[host]
+    stop_thread(c.engine_pid(host), thread)
+    c.use_files()
+    wait_until('the engine is restarted', lambda: c.join_nr()[host] > joins)
+    assert f'xstream {thread} is stuck' in (c.dir / f'engine{host}.log').read_text()
+    c.await_health()
+
+
+def test_a_client_cannot_reach_a_host():
+    c = system()
+    with excluding(c, 0), dropping(c.query()['svc_ldr'], f'ip saddr {CLIENTS} tcp dport != 10001'):
+        c.use_files()
+        c.use_files()
+        c.use_new_container()
+
+
+def test_a_last_copy_stays_and_the_slow_rank_is_named():
+    c, lossy = system(), system().others()[-1]
+    c.cont('tank', 'scratch', '--properties', 'rd_fac:0')
+
+    def is_named():
+        c.use_files(300)
+        return 'are slow: ' in c.dmg('status').out
+    with excluding(c, 0):
+        with dropping(lossy, f'ip saddr != {CLIENTS} tcp dport != 10001 tcp sport != 10001 numgen random mod 100 < 30'):
+            wait_until('the status names the rank', is_named, 90)
+        wait_until('the paths are good', lambda: 'are slow: ' not in c.dmg('status').out)
+        c.daos('cont', 'destroy', 'tank', 'scratch', check=True)
+
+
+def test_a_host_without_power_is_excluded_before_swim_reports_it():
+    c, host = system(), system().others()[-1]
+    before = c.exclusions()
+    with dropping(host, ''):
+        c.use_files()
+    [line] = set(c.exclusions()) - set(before)
+    assert f'rank {host} was excluded, because' in line
+    c.await_health()
+
+
+def test_a_restarted_engine_returns_after_its_old_leases():
+    c, host = system(), system().others()[-1]
+    joins = c.join_nr()[host]
+    os.kill(c.engine_pid(host), signal.SIGKILL)
+    killed = time.monotonic()
+    wait_until('the rank is back', lambda: c.use_files() and c.join_nr()[host] > joins and c.query()['state'] == 'Ready')
+    assert time.monotonic() - killed > 5, 'the rank is in service while it has to delay writes'
+    c.await_health()
