@@ -55,7 +55,7 @@ def connections(port, nr, source='127.0.0.1'):
 
 def test_5000_agents_are_connected_at_once():
     with Cluster() as c:
-        c.start_server()
+        c.up()
         with connections(PORT, 5000) as agents:
             for s in agents:
                 s.sendall(b'POST /v1/attach-info HTTP/1.1\r\nHost: server\r\nContent-Length: 2\r\n\r\n{}')
