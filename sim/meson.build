@@ -15,7 +15,7 @@ daos_sim = executable('daos_sim', sim_commit_h, 'sim_bugs.c', 'sim_cli.c', 'sim_
   'sim_work_past.c', 'sim_members.c', '../src/control/server/members/server_members.c',
   'sim_io500.c', 'sim_rot.c', 'sim_tally.c',
   'sim_partial.c',
-  include_directories: inc, link_args: [sim_wraps, '-Wl,--wrap=dc_req_create',
+  include_directories: inc, link_args: [sim_wraps, '-Wl,--wrap=dc_req_create,--wrap=engine_devs_find',
     '-Wl,--wrap=vos_dtx_end,--wrap=pl_obj_layout,--wrap=pl_dims,--wrap=pl_first_draw_of'],
   dependencies: [engine_dep, rdb_dep, rsvc_dep, mgmt_dep, pool_dep, container_dep, rebuild_dep, client_dep, dfs_dep,
     boost_context_dep, jansson_dep])

@@ -114,6 +114,8 @@ struct sim_engine {
 	uint32_t              node;
 	enum sim_engine_state state;
 	struct bio_ram       *disk;
+	struct bio_ram       *second_disk;       /**< only with the event `disk` of a disaster */
+	bool                  lacks_second_disk; /**< it is absent when the engine starts */
 	struct engine        *eng;  /**< of its node; NULL: none */
 	char                  name[16], uri[NA_URI_BYTES_MAX];
 	struct psim_thread   *main; /**< waits for jobs */

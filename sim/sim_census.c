@@ -65,9 +65,17 @@ part_nr(const struct value *value)
 }
 
 static bool
+is_absent(uint32_t tgt)
+{
+	return (hosts.partial >> tgt / sim.opts.tgt_nr & hosts.absent_tgts[tgt / sim.opts.tgt_nr] >> tgt % sim.opts.tgt_nr & 1) !=
+	       0;
+}
+
+/** Only the set of all engines includes the disks that running engines lack. */
+static bool
 is_among(uint32_t tgt, uint32_t engines)
 {
-	return (engines >> tgt / sim.opts.tgt_nr & 1) != 0;
+	return (engines >> tgt / sim.opts.tgt_nr & 1) != 0 && (engines == ~0u || !is_absent(tgt));
 }
 
 /* ---- looking into a target ---- */
@@ -171,8 +179,8 @@ MAY_YIELD static int
 target_look(void *arg)
 {
 	const struct sim_engine *se = arg;
-	struct ds_pool_child    *child = ds_pool_child_lookup(sim.pools[0].uuid);
 	uint32_t                 tgt = se->rank * sim.opts.tgt_nr + dss_self()->dx_tgt_id;
+	struct ds_pool_child    *child = is_absent(tgt) ? NULL : ds_pool_child_lookup(sim.pools[0].uuid);
 	struct vos_cont         *cont = NULL;
 	int                      rc;
 
@@ -233,6 +241,18 @@ bool
 census_has(const struct value *value, uint32_t engines)
 {
 	return !values_may_be_absent(value) && parts_suffice(value, parts_with(value, engines, copy_is_established));
+}
+
+static bool
+copy_is_current(const struct copy *copy, uint32_t floor)
+{
+	return copy->version >= floor || copy_is_established(copy, floor);
+}
+
+bool
+census_has_anywhere(const struct value *value, uint32_t engines)
+{
+	return !values_may_be_absent(value) && parts_suffice(value, parts_with(value, engines, copy_is_current));
 }
 
 bool
@@ -421,10 +441,6 @@ census_watch(void)
 	if (!map_is_current())
 		return;
 	migration_watch(sim_newest_map());
-	if (in_service == hosts_living() && !pool_map_has_history(sim_newest_map()))
-		memset(hosts.outlasted_by, 0, sizeof(hosts.outlasted_by));
-	FOR_EACH_ENGINE(se, hosts_living() & ~in_service)
-		hosts.outlasted_by[se->rank] |= hosts_running() & in_service;
 	if (pool_map_version(sim_newest_map()) != census_map_version)
 		sim_log("map version %u: engines in service %x%s", pool_map_version(sim_newest_map()), in_service,
 			pool_map_is_copying(sim_newest_map()) ? ", data is being copied" : "");

@@ -152,7 +152,7 @@ episode_run(void)
 		if (psim_below(8) == 0)
 			values_set_load(VALUES_WRITE, EVENT_THINK_NS);
 	}
-	if (hosts_running() != hosts_living() && psim_below(2) == 0) {
+	if ((hosts_running() & ~hosts.partial) != hosts_living() && psim_below(2) == 0) {
 		events_hold();
 		judge_outage();
 	}

@@ -32,15 +32,16 @@
 struct hosts {
 	uint32_t dead;      /**< engines that never return */
 	uint32_t hung;      /**< engines whose disks do not answer */
+	uint32_t partial;   /**< engines whose second disks are faulty or absent */
 	uint32_t destroyed; /**< engines that have died, lost their disks or got older ones in this episode */
 	uint32_t rewound;   /**< engines that have got older disks in this episode */
 	uint32_t missed;    /**< engines without which something may have been written in this episode */
 	uint32_t tolerance; /**< hosts whose loss every value survived when this episode began */
 	bool     troubled;  /**< an event has struck in this episode, so calls may time out */
-	bool     has_hung;  /**< a disk has hung in this episode, so calls may get its errors */
+	bool     has_hung;  /**< a disk has hung or failed in this episode, so calls may get its errors */
 	bool     full;      /**< the pool was filled in this episode */
 
-	uint32_t outlasted_by[DISASTER_ENGINE_MAX]; /**< the engines that have served in this episode while this one was excluded */
+	uint32_t absent_tgts[DISASTER_ENGINE_MAX];  /**< of a partial engine: a bit for each target on its second disk */
 	uint64_t back_ns[DISASTER_ENGINE_MAX];      /**< when a stopped engine boots */
 	uint64_t rebuild_after_ns;                  /**< DAOS_REBUILD_AFTER */
 	uint64_t transfer_delay_ns; /**< is added to each bulk transfer between engines, so that copying takes time */
@@ -131,6 +132,8 @@ void values_probe(enum values_probe probe);
 void values_forget_doubts(void);
 /** From now on the value may read as any of its versions, also in snapshots. */
 void values_give_up(struct value *value);
+/** The same only for the snapshots that exist now. */
+void values_give_up_past(const struct value *value);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
 /** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */
@@ -166,7 +169,9 @@ void census_destroy(const struct sim_engine *se, bool rewound);
 bool census_may_have(const struct value *value, uint32_t engines);
 /** Returns whether members of the value's group on @engines certainly hold enough to read the current version. */
 bool census_has(const struct value *value, uint32_t engines);
-/** The same for the newest version that they have. That may be a write whose call has failed, and whose other cells are lost. */
+/** The same for all targets of @engines, also those that have left the group. */
+bool census_has_anywhere(const struct value *value, uint32_t engines);
+/** census_has() for their newest version. That may be a write whose call has failed, and whose other cells are lost. */
 bool census_has_newest(const struct value *value, uint32_t engines);
 /** Returns whether running members on different hosts hold all replicas and cells of the current version. */
 bool census_is_redundant(const struct value *value);
@@ -188,6 +193,7 @@ enum disaster_event {
 	DISASTER_FULL,
 	DISASTER_CLOCK,
 	DISASTER_ROT,
+	DISASTER_DISK,
 	DISASTER_EVENT_NR
 };
 extern const char *const disaster_event_names[DISASTER_EVENT_NR];

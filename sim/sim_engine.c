@@ -12,12 +12,14 @@
 #include "container/cont_server.h"
 #include "dtx/dtx_server.h"
 #include "engine/engine_internal.h"
+#include "engine/engine_known.h"
 #include "mgmt/mgmt_server.h"
 #include "object/obj_server.h"
 #include "pool/pool_server.h"
 #include "rdb/rdb.h"
 #include "rebuild/rebuild_module.h"
 #include "rsvc/rsvc.h"
+#include "sim_disaster.h"
 #include "sim_tally.h"
 
 #define DISK_BYTES       (512ull << 20)
@@ -79,12 +81,47 @@ engine_gone(uint32_t node, void *arg)
 	sim_engine_died(se);
 }
 
-static void
-disk_format(struct sim_engine *se)
+static struct bio_dev_attr
+disk_attr(const struct sim_engine *se, struct bio_ram *disk)
 {
-	struct bio_dev_attr attr = {.kind = BIO_RAM, .path = se->name, .size_bytes = bio_ram_bytes(se->disk), .ram = se->disk, .roles = BIO_ROLE_WAL | BIO_ROLE_META | BIO_ROLE_DATA};
+	return (struct bio_dev_attr){.kind = BIO_RAM,
+				     .path = disk == se->disk ? se->name : "a second disk",
+				     .size_bytes = bio_ram_bytes(disk),
+				     .roles = BIO_ROLE_WAL | BIO_ROLE_META | BIO_ROLE_DATA,
+				     .ram = disk};
+}
+
+static void
+disk_format(struct sim_engine *se, struct bio_ram *disk)
+{
+	struct bio_dev_attr attr = disk_attr(se, disk);
 
 	SIM_CHECK(bio_dev_format(&attr, sim.system, false) == 0, "%s cannot be formatted", se->name);
+}
+
+static struct bio_ram *
+disk_create(struct sim_engine *se, uint64_t bytes)
+{
+	struct bio_ram *disk;
+
+	if (bio_ram_create(bytes, &disk) != 0)
+		abort();
+	bio_sim_attach(disk, se->node);
+	disk_format(se, disk);
+	return disk;
+}
+
+__typeof__(engine_devs_find) __real_engine_devs_find, __wrap_engine_devs_find;
+
+/** Simulated disks have no paths that the engine could search. */
+int
+__wrap_engine_devs_find(const struct engine_attr *attr, uint32_t timeout_s, struct engine_found **ret_found, uint32_t *ret_nr)
+{
+	int rc = __real_engine_devs_find(attr, timeout_s, ret_found, ret_nr);
+
+	if (rc == 0 && sim.engines[attr->instance_idx].lacks_second_disk)
+		(*ret_found)[1].result = ENGINE_FOUND_ABSENT;
+	return rc;
 }
 
 void
@@ -103,10 +140,9 @@ sim_engines_init(void)
 		se->rank = i;
 		se->node = 1 + i;
 		snprintf(se->name, sizeof(se->name), "engine %u", i);
-		if (bio_ram_create(disk_bytes, &se->disk) != 0)
-			abort();
-		bio_sim_attach(se->disk, se->node);
-		disk_format(se);
+		se->disk = disk_create(se, disk_bytes);
+		if (sim.opts.scenario == SIM_SCENARIO_DISASTERS && (sim.opts.event_mask >> DISASTER_DISK & 1) != 0)
+			se->second_disk = disk_create(se, disk_bytes);
 	}
 }
 
@@ -198,12 +234,10 @@ jobs_run(struct sim_engine *se)
 static struct engine_attr
 engine_attr_of(struct sim_engine *se, struct engine_bdev *bdev)
 {
-	*bdev = (struct engine_bdev){.attr = {.kind = BIO_RAM,
-					      .path = se->name,
-					      .size_bytes = bio_ram_bytes(se->disk),
-					      .roles = BIO_ROLE_WAL | BIO_ROLE_META | BIO_ROLE_DATA,
-					      .ram = se->disk}};
-	bdev->has_limits = true; /* of none: errors of reading pass here, and a device that is given up would stay so */
+	/* There is no limit: errors of reading pass here, and a device that is given up would stay so. */
+	bdev[0] = (struct engine_bdev){.attr = disk_attr(se, se->disk), .has_limits = true};
+	if (se->second_disk != NULL)
+		bdev[1] = (struct engine_bdev){.attr = disk_attr(se, se->second_disk), .has_limits = true};
 	return (struct engine_attr){
 		.name = se->name,
 		.sys_name = "daos_server",
@@ -212,7 +246,7 @@ engine_attr_of(struct sim_engine *se, struct engine_bdev *bdev)
 		.first_core = -1,
 		.numa_node = -1,
 		.bdevs = bdev,
-		.bdev_nr = 1,
+		.bdev_nr = se->second_disk == NULL ? 1 : 2,
 		.guarded_cache_bytes = (uint64_t)sim.opts.cache_kib << 10,
 		.shelves_always = sim.opts.cache_kib != 0,
 		.relay_nr_min = sim.opts.scale ? 0 : sim.relay_nr_min,
@@ -227,8 +261,8 @@ static void
 engine_main(void *arg)
 {
 	struct sim_engine *se = arg;
-	struct engine_bdev bdev;
-	struct engine_attr attr = engine_attr_of(se, &bdev);
+	struct engine_bdev bdev[2];
+	struct engine_attr attr = engine_attr_of(se, bdev);
 	struct engine     *eng = NULL;
 	int                rc;
 
@@ -240,8 +274,8 @@ engine_main(void *arg)
 		return;
 	}
 	SIM_CHECK(rc == 0, "%s does not start: " DF_RC, se->name, DP_RC(rc));
-	if (sim.opts.scenario != SIM_SCENARIO_NONE) /* as under daos_server */
-		bio_dev_set_time_limit(eng->devs[0].dev, ENGINE_IO_TIMEOUT_S);
+	for (uint32_t i = 0; i < attr.bdev_nr - se->lacks_second_disk && sim.opts.scenario != SIM_SCENARIO_NONE; i++)
+		bio_dev_set_time_limit(eng->devs[i].dev, ENGINE_IO_TIMEOUT_S); /* as under daos_server */
 	dss_rank_set(eng, se->rank);
 	sim_seal_garble(eng);
 	ds_mgmt_set_resolver(eng, sim.opts.scenario == SIM_SCENARIO_DISASTERS ? sim_arbiter_resolver() : &sim_resolver, NULL);
@@ -287,9 +321,13 @@ sim_engine_start(struct sim_engine *se)
 	D_ASSERT(se->state == SIM_ENGINE_DOWN);
 	se->state = SIM_ENGINE_STARTING;
 	se->stop_wanted = false;
+	if (se->disk_lost && se->second_disk != NULL) {
+		bio_sim_empty(se->second_disk);
+		disk_format(se, se->second_disk);
+	}
 	if (se->disk_lost) {
 		bio_sim_empty(se->disk);
-		disk_format(se);
+		disk_format(se, se->disk);
 		se->disk_lost = false;
 	}
 	se->start_nr++;
@@ -310,5 +348,7 @@ sim_engine_kill(struct sim_engine *se, bool power_loss)
 {
 	D_ASSERT(se->state != SIM_ENGINE_DOWN);
 	bio_sim_set_power_loss(se->disk, power_loss);
+	if (se->second_disk != NULL)
+		bio_sim_set_power_loss(se->second_disk, power_loss);
 	psim_node_kill(se->node);
 }

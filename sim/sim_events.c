@@ -5,6 +5,8 @@
  */
 #include "sim_disaster.h"
 
+#include "engine/engine_internal.h"
+
 #define LARGE_BYTES       1400 /* a path with a wrong MTU drops messages from about this size on */
 #define BRIEF_HANG_NS_MAX (15 * SIM_SEC)
 #define CLOCK_STEP_NS_MAX (12 * 3600 * SIM_SEC)
@@ -16,9 +18,10 @@ const char *const disaster_event_names[DISASTER_EVENT_NR] = {
 	[DISASTER_ROT] = "rot",       [DISASTER_AWAY] = "away",     [DISASTER_DIE] = "die",   [DISASTER_BLACKOUT] = "blackout",
 	[DISASTER_LOSE] = "lose",     [DISASTER_REWIND] = "rewind", [DISASTER_HANG] = "hang", [DISASTER_SLOW] = "slow",
 	[DISASTER_ONEWAY] = "oneway", [DISASTER_LARGE] = "large",   [DISASTER_FULL] = "full", [DISASTER_CLOCK] = "clock",
+	[DISASTER_DISK] = "disk",
 };
 
-static struct bio_ram *images[DISASTER_ENGINE_MAX];
+static struct bio_ram *images[DISASTER_ENGINE_MAX], *second_images[DISASTER_ENGINE_MAX];
 static uint32_t        images_with_replica; /**< engines whose images hold a replica of the pool's service */
 static uint32_t        replicas_rewound;    /**< engines that have got such an image back */
 
@@ -77,7 +80,8 @@ host_may_be_rewound(uint32_t engines)
 		return false;
 	if ((engines & images_with_replica) != 0 && (replicas_rewound & ~engines) != 0)
 		return false;
-	return (engines & service) == 0 || (hosts_have_quorum(hosts_living() & ~engines) && host_runs(service & ~engines));
+	return (engines & service) == 0 ||
+	       (hosts_have_quorum(hosts_living() & ~engines) && host_runs(service & ~engines) && (service & hosts.partial) == 0);
 }
 
 /** Returns when a host boots: before it is excluded, around the start of its rebuild, or only when the episode ends. */
@@ -109,10 +113,20 @@ engines_stop(uint32_t engines, bool power_loss, uint64_t back_ns)
 	}
 }
 
+/** The engines are stopped. */
+static void
+second_disks_return(uint32_t engines)
+{
+	FOR_EACH_ENGINE(se, engines)
+		se->lacks_second_disk = false;
+	hosts.partial &= ~engines;
+}
+
 static void
 engines_destroy(uint32_t engines, bool rewound, uint64_t back_ns)
 {
 	engines_stop(engines, true, back_ns);
+	second_disks_return(engines);
 	FOR_EACH_ENGINE(se, engines) {
 		census_destroy(se, rewound);
 		se->svc_gone = true;
@@ -171,6 +185,8 @@ events_save_images(void)
 		FOR_EACH_ENGINE(se, hosts_engines_of(host) & hosts_living()) {
 			bio_ram_destroy(images[se->rank]);
 			images[se->rank] = bio_sim_image_save(se->disk);
+			bio_ram_destroy(second_images[se->rank]);
+			second_images[se->rank] = se->second_disk == NULL ? NULL : bio_sim_image_save(se->second_disk);
 			images_with_replica |= hosts_service_engines() & 1u << se->rank;
 		}
 	}
@@ -188,6 +204,8 @@ strike_rewind(void)
 	FOR_EACH_ENGINE(se, engines) {
 		sim_log("%s gets an older image of its disk", se->name);
 		bio_sim_image_restore(se->disk, images[se->rank]);
+		if (se->second_disk != NULL)
+			bio_sim_image_restore(se->second_disk, second_images[se->rank]);
 		sim_raft_forget(se);
 	}
 	hosts.missed |= engines;
@@ -214,6 +232,49 @@ strike_hang(void)
 	hosts_sleep(psim_between(SIM_SEC, BRIEF_HANG_NS_MAX));
 	FOR_EACH_ENGINE(se, engines)
 		hosts_set_disk(se, 0, false);
+	return engines;
+}
+
+static int
+second_disk_look(struct engine *eng, void *ret_tgts)
+{
+	*(uint32_t *)ret_tgts = 0;
+	for (uint32_t t = 0; t < sim.opts.tgt_nr; t++)
+		*(uint32_t *)ret_tgts |= (uint32_t)dss_dev_serves(eng, 1, sim.pools[0].uuid, t) << t;
+	return 0;
+}
+
+static int
+second_disk_fail(struct engine *eng, void *arg)
+{
+	bio_dev_set_faulty(eng->devs[1].dev);
+	return 0;
+}
+
+static bool
+host_has_its_shards(uint32_t engines)
+{
+	return host_runs(engines) && (engines & (hosts.partial | (hosts.destroyed & ~hosts_in_service()))) == 0 &&
+	       sim_pool_map(&sim.engines[__builtin_ctz(engines)]) != NULL;
+}
+
+/** One of an engine's two disks fails, or is absent after a power cut. Each start lacks it until the episode ends. */
+static uint32_t
+strike_disk(void)
+{
+	uint32_t engines = host_pick(host_has_its_shards);
+
+	engines &= -engines;
+	FOR_EACH_ENGINE(se, engines) {
+		(void)!sim_engine_do(se, second_disk_look, &hosts.absent_tgts[se->rank]);
+		se->lacks_second_disk = hosts.has_hung = true;
+		hosts.partial |= engines;
+		if (psim_below(2) == 0)
+			(void)!sim_engine_do(se, second_disk_fail, NULL);
+		else
+			engines_stop(engines, true, psim_now() + psim_between(SIM_SEC / 2, 30 * SIM_SEC + hosts.rebuild_after_ns));
+		census_freeze(se);
+	}
 	return engines;
 }
 
@@ -295,6 +356,8 @@ strike_by_kind(enum disaster_event event)
 		return strike_rewind();
 	case DISASTER_HANG:
 		return strike_hang();
+	case DISASTER_DISK:
+		return strike_disk();
 	case DISASTER_SLOW:
 		return strike_slow();
 	case DISASTER_ONEWAY:
@@ -338,14 +401,15 @@ events_hold(void)
 		hosts.back_ns[se->rank] = DISASTER_NEVER;
 }
 
-/** A host whose disk hangs is switched off and on. */
+/** A host whose disk hangs or has failed is switched off and on. */
 void
 events_end(void)
 {
 	uint64_t within_ns = psim_below(2) == 0 ? 2 * SIM_SEC : 40 * SIM_SEC;
 
 	events_hold();
-	engines_stop(hosts.hung, true, DISASTER_NEVER);
+	engines_stop(hosts.hung | hosts.partial, true, DISASTER_NEVER);
+	second_disks_return(hosts.partial);
 	FOR_EACH_ENGINE(se, hosts_living())
 		if (se->state == SIM_ENGINE_DOWN)
 			hosts.back_ns[se->rank] = psim_now() + psim_below(within_ns);

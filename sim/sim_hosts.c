@@ -179,6 +179,8 @@ hosts_set_disk(struct sim_engine *se, uint32_t slow_x, bool hangs)
 	struct bio_sim_policy policy = {.read_ns = 80000, .write_ns = 40000, .flush_ns = 200000, .slow_x = slow_x, .hangs = hangs};
 
 	bio_sim_set_policy(se->disk, &policy);
+	if (se->second_disk != NULL)
+		bio_sim_set_policy(se->second_disk, &policy);
 	hosts.has_hung |= hangs;
 	hosts.hung = (hosts.hung & ~(1u << se->rank)) | (uint32_t)hangs << se->rank;
 }

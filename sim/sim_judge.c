@@ -57,41 +57,27 @@ insist_on(const char *(*check)(void))
 
 /* ---- the truth ---- */
 
-/**
- * Returns the engines that were excluded while an engine served that is absent now. They need not take over from that one. It may
- * be only cut off, and would then go on answering reads with old data.
- */
-static uint32_t
-engines_outlasted(void)
-{
-	uint32_t engines = 0;
-
-	FOR_EACH_ENGINE(se, hosts_living())
-		engines |= (uint32_t)((hosts.outlasted_by[se->rank] & ~hosts_running()) != 0) << se->rank;
-	return engines;
-}
-
 /** Returns whether no more hosts are absent, destroyed or behind than every value survives. */
 static bool
 is_within_tolerance(void)
 {
 	uint32_t absent = hosts_living() & ~hosts_running();
 
-	return hosts_count(hosts.destroyed | hosts.missed | absent | engines_outlasted()) <= hosts.tolerance;
+	return hosts_count(hosts.destroyed | hosts.missed | absent | hosts.partial) <= hosts.tolerance;
 }
 
 /** Returns whether running hosts have the value, and nothing was written without them. */
 static bool
 must_be_readable(const struct value *value)
 {
-	return is_within_tolerance() || census_has(value, hosts_running() & ~hosts.missed & ~engines_outlasted());
+	return is_within_tolerance() || census_has(value, hosts_running() & ~hosts.missed);
 }
 
 /** Returns the best verdict that is true, and the value that causes it. A host that is absent might still have any value. */
 static enum pool_verdict
 true_verdict(const struct value **ret_value)
 {
-	bool              all_run = hosts_running() == hosts_living() && (hosts.destroyed & hosts.dead) == 0;
+	bool              all_run = (hosts_running() & ~hosts.partial) == hosts_living() && (hosts.destroyed & hosts.dead) == 0;
 	enum pool_verdict verdict = POOL_DATA_SERVED;
 
 	for (const struct value *value = values; value < values + VALUE_NR; value++) {
@@ -244,6 +230,24 @@ check_settled(void)
 			hosts_living(), hosts_in_service());
 }
 
+static const char *
+check_working_disks_serve(void)
+{
+	FOR_EACH_ENGINE(se, hosts.partial & hosts_running()) {
+		for (uint32_t t = 0; t < sim.opts.tgt_nr; t++) {
+			const struct pool_target *tgt =
+				sim_newest_map() == NULL ? NULL : pool_map_find(sim_newest_map(), se->rank, t);
+			bool has_disk = (hosts.absent_tgts[se->rank] >> t & 1) == 0;
+
+			if (tgt == NULL || (tgt->status & (has_disk ? PO_COMP_ST_UPIN : PO_ST_FAILED)) == 0)
+				return complain(NULL, "target %u of %s %s", t, se->name,
+						has_disk ? "has its disk, but does not serve"
+							 : "lacks its disk, but is not excluded");
+		}
+	}
+	return NULL;
+}
+
 /** A value that cannot be read must show in the pool's health, so that the administrator can act. */
 static const char *
 check_failures_are_reported(void)
@@ -299,7 +303,7 @@ check_loss_is_accepted(void)
 
 /**
  * The administrator accepts the loss, and gives up the dead hosts. Values that could be read must keep their versions. So must
- * those that a running member still has, unless an older image of a disk makes it unclear which member is the newest.
+ * those that a running target still has, unless an older image of a disk makes it unclear which member is the newest.
  */
 static void
 loss_accept(void)
@@ -311,6 +315,9 @@ loss_accept(void)
 		value->lacks_cells = value->data_nr != 0 && !census_has_newest(value, hosts_running());
 		has_lost_cells |= value->lacks_cells;
 		if (value->probe_rc == 0 || (hosts.rewound == 0 && value->data_nr == 0 && census_has(value, hosts_running())))
+			continue;
+		values_give_up_past(value); /* The new place of a cancelled migration may have only the newest version. */
+		if (hosts.rewound == 0 && value->data_nr == 0 && census_has_anywhere(value, hosts_running()))
 			continue;
 		values_give_up(value);
 		nr++;
@@ -324,10 +331,12 @@ loss_accept(void)
 void
 judge_outage(void)
 {
-	if (!hosts_keep_service(hosts_running()))
+	if (!hosts_keep_service(hosts_running() & ~hosts.partial))
 		return;
 	sim_log("judging the outage: engines %x run", hosts_running());
 	insist_on(check_reads);
+	if (!hosts.full)
+		insist_on(check_working_disks_serve);
 	if (is_within_tolerance() && values_are_written() && !hosts.full)
 		insist_on(check_writes);
 	insist_on(check_health_is_not_overstated);
@@ -364,7 +373,6 @@ judge_health(void)
 	insist_on(check_health_is_good);
 	rot_judge(hosts.destroyed != 0 && !is_within_tolerance());
 	hosts.destroyed = hosts.missed = hosts.rewound = 0;
-	memset(hosts.outlasted_by, 0, sizeof(hosts.outlasted_by));
 	insist_on(check_reads);
 	insist_on(check_redundancy);
 	sim_equal_verify(hosts_are_settled);

@@ -229,8 +229,11 @@ rot_strike(void)
 	SIM_CHECK(rc == 0, "the logs cannot be created: " DF_RC, DP_RC(rc));
 	hosts_sleep(psim_below(2) == 0 ? AGGREGATE_NS : 8 * SIM_SEC);
 	rot.one_in = psim_between(3, 20);
-	FOR_EACH_ENGINE(se, hosts_living())
+	FOR_EACH_ENGINE(se, hosts_living()) {
 		bio_sim_rot_each(se->disk, block_rots, se);
+		if (se->second_disk != NULL)
+			bio_sim_rot_each(se->second_disk, block_rots, se);
+	}
 	sim_log("event: rot, in one of %u blocks of the logs", rot.one_in);
 	sim.fault_nr++;
 	if (psim_below(3) == 0)

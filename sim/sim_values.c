@@ -112,6 +112,12 @@ void
 values_give_up(struct value *value)
 {
 	value->given_up = true;
+	values_give_up_past(value);
+}
+
+void
+values_give_up_past(const struct value *value)
+{
 	for (uint32_t i = 0; i < SNAP_NR; i++) {
 		work.snapshots[i].windows[value - values].floor = 0;
 		work.snapshots[i].windows[value - values].given_up = true;

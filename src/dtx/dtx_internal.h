@@ -95,7 +95,10 @@ struct dtx_gone {
 struct dtx_report {
 	uint32_t     version;
 	daos_epoch_t epoch; /**< It covers the writes from this epoch on. */
+	uint64_t     sent_ns;
 };
+/** A report of reads is valid for this time after it was sent. */
+#define DTX_REPORT_LEASE_NS (3 * NSEC_PER_SEC)
 
 /** Has this target gone back in time? See dtx_rewind.c. The order of the states matters. */
 enum dtx_rewind_state {

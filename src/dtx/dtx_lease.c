@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
+#include "placement/pool_history.h"
 #include "platform/platform.h"
 
 #define LEASE_NS (3 * NSEC_PER_SEC)
@@ -82,11 +83,24 @@ peer_hold(struct dtx_tgt *tgt, struct dtx_peer *peer)
 	peer_ask(tgt, peer);
 }
 
+/** May this target have taken over a group from an absent member that has read without it? */
+static bool
+may_have_taken_over(const struct ds_pool_child *child, const struct pool_map *map)
+{
+	return pool_map_has_history(map) && pool_map_count(map, PO_ST_FAILED) > 0 &&
+	       (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] == PO_COMP_ST_UP ||
+		pool_map_verdict(map, 1) != POOL_DATA_SERVED);
+}
+
 static void
 hold_reckon(struct dtx_tgt *tgt, struct pool_map *map)
 {
 	struct dtx_peer *peer;
 
+	if (may_have_taken_over(tgt->child, map)) {
+		tgt->hold_any_ns = MAX_OF(tgt->hold_any_ns, plat_boot_ns() + DTX_REPORT_LEASE_NS + DTX_REPORT_LEASE_NS / 100);
+		tgt->hold_ns = MAX_OF(tgt->hold_ns, tgt->hold_any_ns);
+	}
 	if (pool_map_count(map, PO_ST_FAILED) > 0 || pool_map_moved(map) != 0) {
 		tgt->hold_any_ns = MAX_OF(tgt->hold_any_ns, tgt->opened_ns + LEASE_NS + DRIFT_NS);
 		tgt->hold_ns = MAX_OF(tgt->hold_ns, tgt->hold_any_ns);
@@ -151,6 +165,13 @@ dtx_start_holds(const struct ds_pool_child *child, const struct pool_map *map)
 }
 
 MAY_YIELD void
+dtx_takeover_await(struct ds_pool_child *child, const struct pool_map *map)
+{
+	if (may_have_taken_over(child, map))
+		dtx_hold(child->spc_dtx);
+}
+
+MAY_YIELD void
 dtx_answering(struct ds_pool_child *child, const struct dtx_member *leader, uint32_t life)
 {
 	struct dtx_peer *peer = dtx_peer_get(child->spc_dtx, leader);
@@ -182,7 +203,7 @@ dtx_lease(struct ds_pool_child *child, daos_unit_oid_t oid, uint32_t version)
 		return rc;
 	if (rc == 0 && (!group.full || group.version != version)) /* it may have been emptied, and filled again, since */
 		return -DER_STALE;
-	if (rc == 0 && group.lacks) /* An absent member cannot end this target's reads, so it must not take over. */
+	if (rc == 0 && group.lacks) /* An absent member cannot end this target's reads, so the service has to. */
 		rc = dtx_witness(child, version, POOL_USE_READ, DAOS_EPOCH_MAX);
 	for (uint32_t i = 0; rc == 0 && i < group.nr; i++) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &group.others[i]);

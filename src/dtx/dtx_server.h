@@ -37,6 +37,7 @@ struct dtx_group {
 	bool              leads;   /**< this target does */
 	bool              lacks;   /**< A member takes no part, because it is out of service or has missed writes. */
 	bool              waits;   /**< PL_GROUP_WAITING. A group that lacks cells and does not wait will never get them back. */
+	bool              salvaged, reverted; /**< as in struct pl_shard */
 	struct dtx_member leader;  /**< who does; rank CRT_NO_RANK: nobody is left */
 	uint32_t          nr;      /**< others than this target */
 	uint32_t          full_nr; /**< of those; they come first */
@@ -49,6 +50,12 @@ struct dtx_group {
  * Errors: AGAIN there is no map yet | NOSPACE, INVAL the object doesn't fit the pool | NOMEM
  */
 int dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, struct dtx_group *ret_group) MUST_CHECK;
+/** Does the group take no requests yet, because its leader is collecting old copies (rebuild/rebuild_salvage.c)? */
+static inline bool
+dtx_group_is_salvaging(const struct ds_pool_child *child, const struct dtx_group *group)
+{
+	return UNLIKELY(group->reverted) && group->leads && child->spc_pool->sp_salvaged != group->version;
+}
 
 /** Who has which cells of an erasure-coded group. Sets of slots have a bit for each. */
 struct dtx_cells {
@@ -231,6 +238,8 @@ MAY_YIELD int dtx_settle_through(struct ds_pool_child *child, const uuid_t cont,
 MAY_YIELD uint32_t dtx_target_widest(struct ds_pool_child *child);
 /** Can the target be drained? Errors: NOSPACE it has cells that would find no place | AGAIN | those of VOS */
 MAY_YIELD int dtx_drain_check(struct ds_pool_child *child) MUST_CHECK;
+/** Waits until absent members have stopped reading. A copy under @map must not end earlier: the next map hides a takeover. */
+MAY_YIELD void dtx_takeover_await(struct ds_pool_child *child, const struct pool_map *map);
 /** The target is UP, but has not got ready since its engine started. It may take no writes. */
 bool dtx_target_is_stale(const struct ds_pool_child *child);
 /** The same for its part in one group. */

@@ -5,6 +5,10 @@
  *
  * The service needs these reports for two decisions. It tells a returning target from which epoch on it may lack writes. And if the
  * other members fail too, it lets a member take over that is known to have missed nothing.
+ *
+ * This target must have stopped reading by then, even if it is only cut off. So a report of reads is a lease, which the service
+ * renews only under the present map, and the member that takes over waits for its end (dtx_lease.c). A target that has reported a
+ * write needs no lease, because the absent members then wait for it.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -18,6 +22,8 @@
 static bool
 is_reported(const struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos_epoch_t epoch)
 {
+	if (use == POOL_USE_READ && plat_boot_ns() >= tgt->reports[use].sent_ns + DTX_REPORT_LEASE_NS)
+		use = POOL_USE_WRITE;
 	for (enum pool_use stronger = use; stronger < POOL_USE_NR; stronger++)
 		if (tgt->reports[stronger].version == version && tgt->reports[stronger].epoch <= epoch)
 			return true;
@@ -37,9 +43,11 @@ dtx_witness(struct ds_pool_child *child, uint32_t version, enum pool_use use, da
 	if (tgt->stopping || version != child->spc_pool->sp_map_version) {
 		rc = -DER_AGAIN;
 	} else if (!is_reported(tgt, version, use, epoch)) {
+		uint64_t sent_ns = plat_boot_ns();
+
 		rc = ds_pool_witness(child->spc_pool, version, use, from);
 		if (rc == 0)
-			tgt->reports[use] = (struct dtx_report){.version = version, .epoch = from};
+			tgt->reports[use] = (struct dtx_report){.version = version, .epoch = from, .sent_ns = sent_ns};
 	}
 	ult_mutex_unlock(&tgt->report_lock);
 	return rc == 0 && version == child->spc_pool->sp_map_version ? 0 : -DER_AGAIN;

@@ -236,6 +236,8 @@ obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void
 {
 	int rc;
 
+	if (peer->is_only)
+		return read_from(peer, wanted, buf);
 	if (uoid_has_cells(wanted->oid.id_shard))
 		return read_cells(peer->child, wanted, false, buf);
 	rc = read_from(peer, wanted, buf);

@@ -10,6 +10,7 @@ struct obj_peer {
 	struct ds_pool_child *child;
 	struct dtx_member     who;
 	uint32_t              version; /**< of the map, which both must have */
+	bool                  is_only; /**< it has an old copy, so the members of the group cannot answer for it */
 };
 
 /** A request with OBJ_RF_COPY besides @flags, and its header filled in. */

@@ -156,6 +156,8 @@ check_member(struct obj_call *call)
 	if (call->hdl->sch_pool->spc_dtx == NULL)
 		return -DER_NOTSUPPORTED;
 	rc = dtx_group_find(call->hdl->sch_pool, call->in->oid.id_pub, call->in->oid.id_shard, &group);
+	if (rc == 0 && dtx_group_is_salvaging(call->hdl->sch_pool, &group))
+		return -DER_AGAIN;
 	if (rc != 0 || group.leads)
 		return rc;
 	own = (call->in->flags & OBJ_RF_OWN) != 0;

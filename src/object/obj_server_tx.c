@@ -433,7 +433,7 @@ part_place(struct obj_call *call)
 	call->dti = call->in->dti;
 	call->epoch = call->in->epoch;
 	call->joint = true;
-	return rc == 0 && !group.leads ? -DER_AGAIN : rc;
+	return rc == 0 && (!group.leads || dtx_group_is_salvaging(call->hdl->sch_pool, &group)) ? -DER_AGAIN : rc;
 }
 
 MAY_YIELD int

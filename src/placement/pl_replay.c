@@ -10,6 +10,7 @@
  *    and the group waits for it.
  *  - A member that has left remains *intact* until all full members may have stored a write without it. An intact member takes over
  *    when no full member is in service, unless an absent member has served reads without it. Nobody could stop that one.
+ *    The history omits the reads that were served under a lease of the pool service.
  *  - A completed copy makes all serving members of an active group full. It also moves the group to its new places, unless fewer of
  *    those are in service. All other groups keep their places. An absent member that stays in a moved group remains intact.
  *  - A group that is as wide as the pool cannot replace a member. The cells of a retired member therefore remain intact as well.
@@ -49,6 +50,7 @@ struct group {
 	uint32_t            keeps;   /**< The replica members. */
 	struct replica_sets copies, cells;
 	bool                salvaged; /**< The loss was accepted, so the members may have cells of different writes. */
+	bool                reverted; /**< The group has continued with a replica that lacks writes. */
 	uint32_t            retired;  /**< The group's last completed copy was meant to replace these members. */
 	bool                vacant;   /**< The loss was accepted, but no member is left. */
 	uint64_t            ages[PL_REPLAY_SLOT_MAX];
@@ -350,7 +352,7 @@ copy_complete(struct group *group, const struct pl_shard *places, const struct p
 	group->data_nr = MIN_OF(data_nr, slot_count(group->cells.full));
 	group->copies.full = group->keeps & group->cells.full;
 	group->copies.intact |= group->copies.full;
-	group->salvaged = false;
+	group->salvaged = group->reverted = false;
 }
 
 /* ---- the start of a step ---- */
@@ -373,6 +375,7 @@ group_salvage(struct group *group, uint32_t candidates, uint32_t serving)
 	group->salvaged |= group->copies.intact == 0 || slot_count(group->cells.intact) < group->data_nr;
 	if (group->copies.intact == 0) {
 		group->copies.full = group->copies.intact = newest_of(group, group->keeps & candidates, serving);
+		group->reverted = true;
 		group->cells.full |= group->copies.full;
 		group->cells.intact |= group->copies.full;
 		memset(group->readers, 0, sizeof(group->readers));
@@ -535,6 +538,7 @@ group_publish(const struct replay *replay, uint32_t grp)
 		shard->has_cells = group->data_nr != 0 && (cells >> slot & 1);
 		shard->state = (uint8_t)state_of(group, serving, kind);
 		shard->salvaged = group->salvaged;
+		shard->reverted = group->reverted && pool_map_has_accepted(replay->map);
 		shard->needed = group->vacant || ((active != 0 ? group->cells.intact : group->copies.intact) >> slot & 1);
 		/* A member that lacks data receives writes only while data is being copied. */
 		if ((serving >> slot & 1) && !shard->full && !shard->has_cells &&

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "placement/pool_map_int.h"
 
-#define STEP_NR_MAX  4096u
+#define CYCLE_NR     8u         /**< A rank that fails in each resync has changed all that it can after a few attempts. */
 #define PAST_NR_MAX  (1u << 24) /**< Steps times targets. This bounds the memory that a map from the network can claim. */
 #define HEADER_WORDS 3u
 #define ORIGIN_WORDS 3u
@@ -26,7 +26,7 @@ history_alloc(uint32_t tgt_nr, uint32_t step_nr, struct pool_history **ret_histo
 	size_t               past_nr = (size_t)tgt_nr * step_nr;
 	struct pool_history *history;
 
-	if (step_nr > STEP_NR_MAX || past_nr > PAST_NR_MAX)
+	if (past_nr > PAST_NR_MAX)
 		return -DER_OVERFLOW;
 	history = calloc(1, sizeof(*history) + tgt_nr * sizeof(struct pool_origin) + past_nr * sizeof(struct pool_past) +
 				    step_nr * sizeof(struct pool_step));
@@ -68,6 +68,65 @@ pool_map_wants_sync(const struct pool_map *map)
 		if (map->history->steps[step].kind == POOL_STEP_ACCEPTED)
 			return true;
 	}
+	return false;
+}
+
+uint32_t
+pool_map_step_nr(const struct pool_map *map)
+{
+	return map->history == NULL ? 0 : map->history->step_nr;
+}
+
+bool
+pool_map_has_accepted(const struct pool_map *map)
+{
+	for (uint32_t step = 0; step < pool_map_step_nr(map); step++)
+		if (map->history->steps[step].kind == POOL_STEP_ACCEPTED)
+			return true;
+	return false;
+}
+
+bool
+pool_target_is_bypassed(const struct pool_map *map, uint32_t id)
+{
+	if ((map->tgts[id].now.out & PO_SIZE(1)) == 0)
+		return false;
+	for (uint32_t step = pool_map_step_nr(map); step-- > 0;) {
+		const struct pool_past *past = &pool_step_targets(map->history, step)[id];
+
+		if ((past->flags & POOL_PAST_GIVEN_UP) != 0)
+			return false;
+		if ((past->now.out & PO_SIZE(1)) == 0)
+			return (past->status & PO_ST_FAILED) != 0;
+	}
+	return false;
+}
+
+bool
+pool_map_has_bypassed(const struct pool_map *map)
+{
+	for (uint32_t id = 0; id < map->tgt_nr; id++)
+		if (pool_target_is_bypassed(map, id))
+			return true;
+	return false;
+}
+
+static bool
+step_ends_drain(const struct pool_history *history, uint32_t step)
+{
+	for (uint32_t id = 0; id < history->tgt_nr; id++)
+		if (pool_step_targets(history, step - 1)[id].status == PO_COMP_ST_DRAIN &&
+		    pool_step_targets(history, step)[id].status == PO_COMP_ST_DOWNOUT)
+			return true;
+	return false;
+}
+
+bool
+pool_map_has_just_drained(const struct pool_map *map)
+{
+	for (uint32_t step = pool_map_step_nr(map); step-- > 1;)
+		if (map->history->steps[step].kind == POOL_STEP_COPIED)
+			return step_ends_drain(map->history, step);
 	return false;
 }
 
@@ -193,7 +252,7 @@ step_is_detour(const struct pool_history *history, uint32_t step, uint32_t end)
 		    ((pasts[id].status & PO_ST_SERVES) != 0 && (ends[id].status & PO_ST_SERVES) == 0))
 			return false;
 	}
-	return history->steps[step].kind != POOL_STEP_ACCEPTED;
+	return history->steps[step].kind != POOL_STEP_ACCEPTED && !step_ends_drain(history, step);
 }
 
 /** What any rank may have done in the steps from @first on. */
@@ -208,17 +267,93 @@ uses_from(const struct pool_history *history, uint32_t first)
 	return uses;
 }
 
-/** Removes the steps after @step. What any rank did in them, every rank in service may have done in @step. */
 static void
-steps_merge(struct pool_history *history, uint32_t step)
+uses_assume(struct pool_history *history, uint32_t step, uint8_t uses)
 {
 	struct pool_past *pasts = pool_step_targets(history, step);
-	uint8_t           uses = uses_from(history, step);
 
 	for (uint32_t id = 0; id < history->tgt_nr; id++)
 		if ((pasts[id].status & PO_ST_SERVES) != 0)
 			pasts[id].flags |= uses;
+}
+
+/** Removes the steps after @step. What any rank did in them, every rank in service may have done in @step. */
+static void
+steps_merge(struct pool_history *history, uint32_t step)
+{
+	uses_assume(history, step, uses_from(history, step));
 	history->step_nr = step + 1;
+}
+
+static bool
+all_wrote(const struct pool_history *history, uint32_t step)
+{
+	const struct pool_past *pasts = pool_step_targets(history, step);
+
+	for (uint32_t id = 0; id < history->tgt_nr; id++)
+		if ((pasts[id].status & PO_ST_SERVES) != 0 && (pasts[id].flags & POOL_PAST_WROTE) == 0)
+			return false;
+	return true;
+}
+
+/**
+ * Did each step of the detour after @from occur in an earlier detour? After a step in which all ranks wrote, a group that no copy
+ * reaches has no intact members beside its full ones. A set of absent targets takes full members from it only the first time.
+ */
+static bool
+detour_is_repeated(const struct pool_history *history, uint32_t from)
+{
+	uint32_t last = history->step_nr - 1, first = from;
+
+	for (uint32_t step = from; step > 0 && step_is_detour(history, step, last); step--)
+		if (history->steps[step].kind == POOL_STEP_COPIED && steps_are_equal(history, step, last) &&
+		    all_wrote(history, step))
+			first = step;
+	for (uint32_t step = from + 1; step < last; step++) {
+		uint32_t earlier = first;
+
+		while (earlier < from && !steps_are_equal(history, earlier, step))
+			earlier++;
+		if (earlier == from)
+			return false;
+	}
+	return true;
+}
+
+/** Is @step part of a copy that began and was cancelled, just as two steps before? */
+static bool
+step_recurs(const struct pool_history *history, uint32_t step)
+{
+	return step > 2 && history->steps[step].kind <= POOL_STEP_COPYING &&
+	       history->steps[step].kind == history->steps[step - 2].kind && step_is_detour(history, step, step) &&
+	       step_is_detour(history, step - 2, step) && steps_are_equal(history, step - 2, step);
+}
+
+/** Keeps a copy that is cancelled again and again from adding steps. The step before the last one has just ended. */
+static void
+cycles_fold(struct pool_history *history)
+{
+	uint32_t last = history->step_nr - 1;
+	size_t   bytes = history->tgt_nr * sizeof(struct pool_past);
+
+	for (uint32_t i = 0; i <= 2 * CYCLE_NR; i++)
+		if (!step_recurs(history, last - i))
+			return;
+	for (uint32_t id = 0; id < history->tgt_nr; id++) /* The uses only grow, so the cycles become equal. */
+		pool_step_targets(history, last - 1)[id].flags |= pool_step_targets(history, last - 3)[id].flags;
+	for (uint32_t step = last - 2 * CYCLE_NR; step < last; step++)
+		if (memcmp(pool_step_targets(history, step), pool_step_targets(history, step - 2), bytes) != 0)
+			return;
+	history->step_nr -= 2;
+}
+
+static bool
+places_have_changed(const struct pool_history *history)
+{
+	for (size_t i = history->tgt_nr; i < (size_t)history->tgt_nr * history->step_nr; i++)
+		if (memcmp(&history->pasts[i].now, &history->pasts[i - history->tgt_nr].now, sizeof(struct pool_place)) != 0)
+			return true;
+	return false;
 }
 
 /** Removes the steps that change nothing for any group, so that restarts do not make the history of a degraded pool grow. */
@@ -241,12 +376,19 @@ history_shorten(struct pool_history *history, uint32_t version, bool skips_writa
 	while (kind == POOL_STEP_COPIED && step > 0 && step_is_detour(history, step, last)) {
 		if (history->steps[step].kind == POOL_STEP_COPIED && steps_are_equal(history, step, last)) {
 			/* A member that has missed writes in a group which the copy has left out still lacks them. */
-			if (!skips_writable || (uses_from(history, step + 1) & POOL_PAST_WROTE) == 0)
+			if (!skips_writable || (uses_from(history, step + 1) & POOL_PAST_WROTE) == 0 ||
+			    detour_is_repeated(history, step))
 				steps_merge(history, step);
+			else
+				uses_assume(history, last, uses_from(history, step + 1));
 			return;
 		}
+		/* A group that had kept its old places may have moved in a copy during which one of those was absent. */
+		if (history->steps[step].kind == POOL_STEP_COPIED && places_have_changed(history))
+			return;
 		step--;
 	}
+	cycles_fold(history);
 }
 
 int
@@ -397,7 +539,8 @@ pool_history_unpack(struct pool_map *map, const char *at, const char *end)
 	if (!has_words(at, end, HEADER_WORDS + (size_t)map->tgt_nr * ORIGIN_WORDS))
 		return -DER_DF_INVAL;
 	step_nr = pool_get_u32(&at);
-	rc = step_nr == 0 ? -DER_DF_INVAL : history_alloc(map->tgt_nr, step_nr, &history);
+	rc = step_nr == 0 || !has_words(at, end, (size_t)step_nr * (1 + RUN_WORDS)) ? -DER_DF_INVAL
+										    : history_alloc(map->tgt_nr, step_nr, &history);
 	if (rc != 0)
 		return rc == -DER_OVERFLOW ? -DER_DF_INVAL : rc;
 	map->history = history;

@@ -46,6 +46,22 @@ void pool_map_forget(struct pool_map *map, uint32_t rd_fac);
 void pool_map_set_syncing(struct pool_map *map, bool syncing);
 /** May a target in service lack data that a copy can bring it now? That is so after an administrator has accepted a loss. */
 bool pool_map_wants_sync(const struct pool_map *map);
+/** Does the history have an accepted loss? A group may then continue with an empty member. */
+bool pool_map_has_accepted(const struct pool_map *map);
+/**
+ * Did unreplicated objects get other places while the target was absent? Its own ones are then still there, and only the history
+ * says so. That lasts until the target has its places back, or is given up.
+ */
+bool pool_target_is_bypassed(const struct pool_map *map, uint32_t id);
+bool pool_map_has_bypassed(const struct pool_map *map);
+/**
+ * Did the last completed copy end a drain? A group with more members than nodes are left may have kept its places then, because it
+ * had more of them in service. The next copy moves it.
+ */
+bool pool_map_has_just_drained(const struct pool_map *map);
+/** Release d558e95 cannot read a longer history. */
+#define POOL_STEP_NR_RELEASE_3 4096u
+uint32_t pool_map_step_nr(const struct pool_map *map);
 
 enum pool_verdict {
 	POOL_DATA_SERVED,  /**< Every group has enough members in service. */

@@ -450,8 +450,9 @@ pool_history_is_over(const struct pool_map *map, uint32_t rd_fac)
 	struct tally tally;
 	bool         over = map->history->steps[map->history->step_nr - 1].kind == POOL_STEP_COPIED;
 
-	/* Unreplicated objects never leave an absent target, so they need a history only to remember a loss. */
-	if (!over || pool_map_count(map, PO_COMP_ST_DOWN) > 0 || !tally_make(&tally, map, MAX_OF(rd_fac, 1u)))
+	/* Unreplicated objects never leave an absent target, so they need a history only for a loss or a bypass. */
+	if (!over || pool_map_has_bypassed(map) || pool_map_has_just_drained(map) || pool_map_count(map, PO_COMP_ST_DOWN) > 0 ||
+	    !tally_make(&tally, map, MAX_OF(rd_fac, 1u)))
 		return false;
 	for (uint32_t id = 0; id < map->tgt_nr; id++)
 		over = over && tally.tracks[id].data == DATA_WHOLE;

@@ -40,6 +40,8 @@ enum pool_record_flag {
 		1, /**< All engines report their work in degraded groups, so the entries of the ranks are complete. */
 	POOL_RECORD_OVERTAKEN = 2, /**< The running resync began from too late an epoch, and has to start again. */
 	POOL_RECORD_OVERDUE = 4,   /**< A rebuild has begun, so it does not wait for DAOS_REBUILD_AFTER again. */
+	/** No engine runs release d558e95 or an earlier one. All of them renew their reports of reads (dtx/dtx_witness.c). */
+	POOL_RECORD_RELEASE_4 = 8,
 };
 struct pool_rank_df {
 	uint32_t wrote, read; /**< struct pool_rank_use */

@@ -244,8 +244,8 @@ enum { REBUILD_IDLE, REBUILD_DONE, REBUILD_BUSY }; /* PoolQueryResp.rebuild_stat
 
 /** Ranks of the map, split by whether all their targets are out of use; counts of targets. */
 struct split {
-	uint32_t *in, *out, *lacking, *rebuilt, *vacated; /* in one allocation */
-	size_t    in_nr, out_nr, lacking_nr, rebuilt_nr, vacated_nr;
+	uint32_t *in, *out, *lacking, *rebuilt, *vacated, *draining; /* in one allocation */
+	size_t    in_nr, out_nr, lacking_nr, rebuilt_nr, vacated_nr, draining_nr;
 	uint32_t  active, disabled;
 };
 
@@ -254,12 +254,15 @@ note_departure(const struct pool_map *map, const struct pool_domain *dom, struct
 {
 	bool vacated = true;
 
+	if (dom->status == PO_COMP_ST_DRAIN)
+		split->draining[split->draining_nr++] = dom->rank;
 	for (uint32_t t = 0; t < dom->tgt_nr; t++) {
 		const struct pool_target *tgt = pool_map_target(map, dom->tgt_first + t);
 
 		if (tgt->status != PO_COMP_ST_DOWNOUT)
 			return;
-		vacated = vacated && tgt->held && (tgt->given_up || (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL);
+		vacated = vacated && tgt->held && !pool_target_is_bypassed(map, tgt->id) &&
+			  (tgt->given_up || (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL);
 	}
 	split->rebuilt[split->rebuilt_nr++] = dom->rank;
 	if (vacated)
@@ -271,13 +274,14 @@ split_ranks(const struct pool_map *map, struct split *split)
 {
 	uint32_t rank_nr = pool_map_rank_nr(map);
 
-	split->in = calloc(5 * rank_nr + 1, sizeof(uint32_t));
+	split->in = calloc(6 * rank_nr + 1, sizeof(uint32_t));
 	if (split->in == NULL)
 		return -DER_NOMEM;
 	split->out = split->in + rank_nr;
 	split->lacking = split->out + rank_nr;
 	split->rebuilt = split->lacking + rank_nr;
 	split->vacated = split->rebuilt + rank_nr;
+	split->draining = split->vacated + rank_nr;
 	split->active = pool_map_count(map, PO_ST_SERVES);
 	split->disabled = pool_map_count(map, PO_COMP_ST_DOWN | PO_COMP_ST_DOWNOUT);
 	for (uint32_t i = 0; i < rank_nr; i++) {
@@ -311,6 +315,8 @@ ranks_fill(Mgmt__PoolQueryResp *resp, const struct split *split)
 	resp->n_lacking_ranks = split->lacking_nr;
 	resp->rebuilt_ranks = split->rebuilt;
 	resp->n_rebuilt_ranks = split->rebuilt_nr;
+	resp->draining_ranks = split->draining;
+	resp->n_draining_ranks = split->draining_nr;
 	resp->vacated_ranks = split->vacated;
 	resp->n_vacated_ranks = split->vacated_nr;
 }

@@ -66,7 +66,8 @@ struct pool_entry {
 	uint32_t             damaged_nr;      /**< of shards that pool_tgt_damage.c keeps closed */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
 	bool                 tending;         /**< a ULT of pool_tgt_missing.c runs */
-	_Atomic bool         is_missing[];    /**< [dss_tgt_nr()] the disks here lack the shard, or a part of it */
+	int                 *open_rcs;        /**< [dss_tgt_nr()] why a shard that the disks have did not open at the start */
+	_Atomic bool         is_missing[]; /**< [dss_tgt_nr()] the disks here lack the shard or a part of it, or it did not open */
 };
 /** ds_pool_child and what others need not see. */
 struct pool_child {

@@ -65,6 +65,12 @@ stays(const struct pool_target *tgt, const d_rank_list_t *back)
 	       (is_among(tgt, back) && tgt->status == PO_COMP_ST_DOWNOUT && !tgt->held);
 }
 
+static bool
+stays_for_now(const struct pool_target *tgt, const d_rank_list_t *back)
+{
+	return tgt->status == PO_COMP_ST_DRAIN || stays(tgt, back);
+}
+
 /* ---- moves ---- */
 
 uint32_t
@@ -77,22 +83,47 @@ pool_rebuild_factor(const struct pool_map *map, uint32_t of_pool, uint32_t highe
 	return MAX_OF(of_pool, needed);
 }
 
-uint32_t
-pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back)
+/** The sizes of groups that can leave the targets that are DOWN, if @left nodes can take their data. */
+static uint32_t
+rebuilt_sizes(const struct pool_map *map, uint32_t redun_fac, uint32_t left)
 {
-	uint32_t lost = nodes_with(map, is_down, back), left = nodes_with(map, stays, back);
+	uint32_t lost = nodes_with(map, is_down, NULL);
 
-	if (pool_map_count(map, PO_COMP_ST_DRAIN) > 0 && left < redun_fac + 1)
-		return 0;
-	if (lost == 0)
-		return pool_map_count(map, PO_COMP_ST_DRAIN) > 0 ? PO_SIZES_ALL : 0;
-	if (redun_fac > 0 && left > 0 && nodes_with(map, is_given_up, back) > redun_fac) /* Some groups have no member left. */
+	if (redun_fac > 0 && left > 0 && nodes_with(map, is_given_up, NULL) > redun_fac) /* Some groups have no member left. */
 		return PO_SIZES_FROM(2);
 	/* With too few nodes for all replicas, a group can still gain one, unless every group has a member on every node. */
 	return redun_fac > 0 && left >= 2 && (left > redun_fac || left + lost > redun_fac + 1) ? PO_SIZES_FROM(2) : 0;
 }
 
+uint32_t
+pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back)
+{
+	uint32_t left = nodes_with(map, stays, back);
+
+	if (pool_map_count(map, PO_COMP_ST_DRAIN) > 0 && left < redun_fac + 1)
+		return 0;
+	if (pool_map_count(map, PO_COMP_ST_DOWN) == 0)
+		return pool_map_count(map, PO_COMP_ST_DRAIN) > 0 ? PO_SIZES_ALL : 0;
+	return rebuilt_sizes(map, redun_fac, left);
+}
+
+uint32_t
+pool_movable(const struct pool_map *map, uint32_t redun_fac, uint32_t cell_nr, const d_rank_list_t *back)
+{
+	uint32_t sizes;
+
+	if (pool_map_count(map, PO_COMP_ST_DRAIN) == 0)
+		return pool_lost_sizes(map, redun_fac, back);
+	if (pool_map_count(map, PO_COMP_ST_DOWN) == 0)
+		return nodes_with(map, stays, NULL) < cell_nr ? 0 : pool_lost_sizes(map, redun_fac, back);
+	sizes = rebuilt_sizes(map, redun_fac, nodes_with(map, stays_for_now, back));
+	return sizes == 0 ? 0 : sizes | POOL_MOVE_NO_DRAIN;
+}
+
 struct begin {
+	const struct pool_map *map;
+	uint32_t               drained_node; /**< Only its targets are drained now. UINT32_MAX: those of all nodes. */
+	uint32_t               flags;        /**< enum pool_move_flag */
 	uint32_t             lost; /**< sizes of groups that have members beside those that are DOWN */
 	const d_rank_list_t *back;
 	uint32_t             stuck; /**< sizes of groups that may have all their data on failed targets: they keep their places */
@@ -105,20 +136,39 @@ comes_back(const struct pool_target *tgt, const struct begin *begin)
 	return is_among(tgt, begin->back) && !tgt->held && (begin->unusable == NULL || !begin->unusable[tgt->id]);
 }
 
+/** With a history, a group can keep its places although members are drained. It must not lose more than one of them at a time. */
+static uint32_t
+drained_node_of(const struct pool_map *map)
+{
+	for (uint32_t id = 0; id < pool_map_target_nr(map) && pool_map_has_history(map); id++)
+		if (pool_map_target(map, id)->status == PO_COMP_ST_DRAIN)
+			return pool_map_node(map, pool_map_target(map, id)->rank);
+	return UINT32_MAX;
+}
+
+static bool
+is_drained_now(const struct pool_target *tgt, const struct begin *begin)
+{
+	return tgt->status == PO_COMP_ST_DRAIN && begin->lost != 0 && !(begin->flags & POOL_MOVE_NO_DRAIN) &&
+	       (begin->drained_node == UINT32_MAX || begin->drained_node == pool_map_node(begin->map, tgt->rank));
+}
+
 /** What placement shall pass over the target for. */
 static struct pool_place
 wanted_place(const struct pool_target *tgt, const struct begin *begin)
 {
+	uint32_t retired = begin->flags & POOL_MOVE_BYPASS ? PO_SIZES_ALL : PO_SIZES_FROM(2);
+
 	if (tgt->status == PO_COMP_ST_DOWN && (!tgt->given_up || begin->lost == 0))
 		return (struct pool_place){.out = (uint8_t)(tgt->now.out | begin->lost), .fresh = tgt->now.fresh};
 	if (tgt->given_up)
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
-	if (tgt->status == PO_COMP_ST_DRAIN && begin->lost != 0)
+	if (is_drained_now(tgt, begin))
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
 	if (tgt->status == PO_COMP_ST_DRAIN)
 		return tgt->now;
 	if (tgt->status == PO_COMP_ST_DOWNOUT && !comes_back(tgt, begin))
-		return (struct pool_place){.out = (uint8_t)(tgt->now.out | (begin->lost & PO_SIZES_FROM(2) & ~tgt->now.fresh)),
+		return (struct pool_place){.out = (uint8_t)(tgt->now.out | (begin->lost & retired & ~tgt->now.fresh)),
 					   .fresh = tgt->now.fresh};
 	return (struct pool_place){0};
 }
@@ -156,6 +206,8 @@ begin_fn(struct pool_target *tgt, void *arg)
 	bool                returns = tgt->status == PO_COMP_ST_DOWNOUT && comes_back(tgt, begin);
 
 	tgt->next = next_place(tgt, begin);
+	if (tgt->status == PO_COMP_ST_DOWN && (begin->flags & POOL_MOVE_RESYNC) && comes_back(tgt, begin))
+		tgt->status = PO_COMP_ST_UP;
 	if (!pool_target_moves(tgt) || (!returns && tgt->status != PO_COMP_ST_NEW))
 		return;
 	tgt->status = PO_COMP_ST_UP;
@@ -166,7 +218,12 @@ int
 pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, const bool *unusable, bool per_group,
 		struct pool_map **ret_map)
 {
-	struct begin     begin = {.lost = lost, .back = back, .unusable = unusable};
+	struct begin     begin = {.map = map,
+				  .drained_node = drained_node_of(map),
+				  .flags = lost & ~PO_SIZES_ALL,
+				  .lost = lost & PO_SIZES_ALL,
+				  .back = back,
+				  .unusable = unusable};
 	struct pool_map *after;
 	int              rc;
 
@@ -174,6 +231,8 @@ pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *
 	begin.stuck = D_PLANTED(D_PLANTED_MOVE_ALL) ? 0 : stuck_sizes(map, &begin);
 	if (per_group)
 		begin.stuck &= PO_SIZE(1);
+	if (begin.flags & POOL_MOVE_BYPASS)
+		begin.stuck &= ~PO_SIZE(1);
 	rc = pool_map_edit(map, begin_fn, &begin, &after);
 	if (rc != 0)
 		return rc;
@@ -222,6 +281,8 @@ pool_moves_beside_absent(const struct pool_map *map)
 	for (uint32_t id = 0; id < pool_map_target_nr(map); id++) {
 		const struct pool_target *tgt = pool_map_target(map, id);
 
+		if (tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && (tgt->next.out & ~tgt->now.out & PO_SIZE(1)) != 0)
+			return true; /* It is bypassed. */
 		returns = returns || (tgt->status == PO_COMP_ST_UP && pool_target_moves(tgt));
 		absent_stays = absent_stays || (tgt->status == PO_COMP_ST_DOWN && !pool_target_moves(tgt));
 	}

@@ -248,6 +248,9 @@ enum pool_heal {
 	POOL_HEAL_RECLAIM,    /**< They end this round of copying, and reclaim space. */
 	POOL_HEAL_PROBE,      /**< The engine reports whether its excluded targets could return. @version does not matter. */
 	POOL_HEAL_ROUND,      /**< As FILL, but a target may end the round, because the sender will begin another. */
+	/* Release d558e95 answers INVAL to the following ones. */
+	POOL_HEAL_SALVAGE,       /**< After an accepted loss, members fetch the old copies that other targets have. */
+	POOL_HEAL_SALVAGE_CELLS, /**< Leaders then reconstruct their own cells of those stripes. */
 };
 /** As the @epoch of CLEAN or READY: no drain is about to begin, so a target need not check that it could be drained. */
 #define POOL_HEAL_NO_DRAIN 1
@@ -259,7 +262,8 @@ enum pool_heal {
  */
 #define POOL_TGT_HEAL_IN(F) F(uuid, pool) F(uint32_t, what) F(uint32_t, version) F(uint64_t, epoch) F(bool, returns_partly)
 #define POOL_TGT_HEAL_OUT(F) \
-	F(int32_t, rc) F(uint64_t, objs) F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo) F(u32s, unusable)
+	F(int32_t, rc) F(uint64_t, objs) F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo) F(u32s, unusable) \
+	F(bool, is_release_4)
 CRT_RPC_DECLARE(pool_tgt_heal, POOL_TGT_HEAL_IN, POOL_TGT_HEAL_OUT)
 
 /** What a target is about to do in a group that lacks a member. */

@@ -44,13 +44,24 @@ uint32_t pool_rebuild_factor(const struct pool_map *map, uint32_t of_pool, uint3
  * 0: too few nodes are left, so no group would gain a replica.
  */
 uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back);
+/** These can be added to the sizes @lost of pool_move_begin(). */
+enum pool_move_flag {
+	POOL_MOVE_NO_DRAIN = 1 << 8, /**< Targets that are DRAIN keep their data, and take their share of what moves. */
+	POOL_MOVE_BYPASS = 1 << 9,  /**< Unreplicated objects move too, except those on failed targets: pool_target_is_bypassed() */
+	POOL_MOVE_RESYNC = 1 << 10, /**< Targets of @back that are DOWN are resynced too. This needs a history, and no sizes. */
+};
+/**
+ * The @lost of the next migration, or 0. The rebuild of failed targets goes first, so a stuck drain does not hold it up.
+ * A drain must leave @cell_nr nodes for the widest erasure code in use.
+ */
+uint32_t pool_movable(const struct pool_map *map, uint32_t redun_fac, uint32_t cell_nr, const d_rank_list_t *back);
 /**
  * A map by which data moves: away from targets that are DOWN, for groups of sizes @lost, or DRAIN; to ranks that are
  * NEW; back to the ranks @back after DOWNOUT (NULL: none), and to others that could not have all of theirs before.
  *
  * A group that may have all its data on targets out of service must keep its places. With @per_group, the map's history sees to
- * that. Otherwise, and always for unreplicated objects, all groups of that size keep their places, unless an administrator has
- * given those targets up. Errors: ALREADY there is nothing to move
+ * that. Otherwise, and for unreplicated objects without POOL_MOVE_BYPASS, all groups of that size keep their places, unless an
+ * administrator has given those targets up. Errors: ALREADY there is nothing to move
  * @unusable  By target ID: those that stay out although their rank is back. NULL: none.
  */
 int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, const bool *unusable, bool per_group,

@@ -266,8 +266,11 @@ is_found(const struct found *found, const uuid_t uuid)
 	return false;
 }
 
-/** A pool is opened on as many targets as hold it; one that can't be is left out, with the reason in the log. */
-MAY_YIELD static void
+/**
+ * A pool is opened on as many targets as hold it. Shards that do not open are absent, so only a lack of memory fails here.
+ * The engine must not run then: the service would take an unknown pool for lost disks.
+ */
+MAY_YIELD static int
 start_found(struct engine *eng, struct found *found)
 {
 	uint32_t tgts = dss_tgt_nr(eng);
@@ -280,11 +283,14 @@ start_found(struct engine *eng, struct found *found)
 			for (uint32_t above = t + 1; above < tgts; above++)
 				tried = tried || is_found(&found[above], found[t].v[i]);
 			rc = tried ? 0 : pool_start(eng, found[t].v[i], t + 1);
-			if (rc != 0)
+			if (rc != 0) {
 				D_ERROR("pool " DF_UUID " cannot be started on this engine: " DF_RC, DP_UUID(found[t].v[i]),
 					DP_RC(rc));
+				return rc;
+			}
 		}
 	}
+	return 0;
 }
 
 MAY_YIELD static int
@@ -299,7 +305,7 @@ start_pools(struct engine *eng)
 	if (rc == 0)
 		rc = dss_tgt_collective(eng, scan_on, found);
 	if (rc == 0)
-		start_found(eng, found);
+		rc = start_found(eng, found);
 	for (uint32_t t = 0; t < dss_tgt_nr(eng); t++)
 		free(found[t].v);
 	free(found);

@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "base/rank_list.h"
+#include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 
@@ -165,11 +166,22 @@ map_change_check_invariants(const struct pool_op *op)
 	D_ASSERT(pool_map_target_nr(op->map) >= pool_map_target_nr(op->svc->ps_map));
 }
 
+/** The unreplicated objects of a bypassed rank are lost when it is given up. That must not accept any other loss. */
+static bool
+gives_up_bypassed(const struct pool_map *before, const struct pool_map *after)
+{
+	for (uint32_t id = 0; id < pool_map_target_nr(before); id++)
+		if (pool_map_target(after, id)->given_up && pool_target_is_bypassed(before, id))
+			return pool_map_verdict(before, 0) != POOL_DATA_LOST && pool_map_verdict(before, 1) == POOL_DATA_SERVED;
+	return false;
+}
+
 /** @map is the next one, if @rc is 0; taken. */
 MAY_YIELD static int
 map_take(struct pool_op *op, struct pool_map *map, int rc)
 {
-	bool accepts = ((const struct pool_map_change_in *)op->rpc->cr_input)->change == POOL_MAP_ACCEPT_LOSS;
+	bool accepts = ((const struct pool_map_change_in *)op->rpc->cr_input)->change == POOL_MAP_ACCEPT_LOSS ||
+		       gives_up_bypassed(op->svc->ps_map, map);
 
 	if (rc == 0)
 		rc = pool_svc_map_put(op->svc, op->tx, map, accepts ? POOL_STEP_ACCEPTED : POOL_STEP_PLAIN);
@@ -330,6 +342,30 @@ check_cells(struct pool_svc *svc, const struct pool_map_change_in *in)
 	return -DER_RF;
 }
 
+/** Does a drain leave enough nodes for the erasure codes in use? Only the targets know those. */
+MAY_YIELD static int
+check_width(struct pool_svc *svc, const struct pool_map_change_in *in)
+{
+	struct pool_tgt_ids ids = {.v = calloc(pool_map_target_nr(svc->ps_map), sizeof(*ids.v))};
+	struct pool_map    *after = NULL;
+	uint32_t            left, cid = 0;
+	int                 rc = ids.v == NULL ? -DER_NOMEM : pool_ids_collect(svc->ps_map, in, changes[POOL_MAP_DRAIN].from, &ids);
+
+	if (rc == 0 && ids.nr > 0)
+		rc = pool_map_set_status(svc->ps_map, ids.v, ids.nr, PO_COMP_ST_DRAIN, &after);
+	free(ids.v);
+	if (after == NULL)
+		return rc;
+	left = pool_map_nodes_with(after, PO_COMP_ST_UPIN | PO_COMP_ST_UP | PO_COMP_ST_NEW);
+	pool_map_decref(after);
+	rc = left < PL_CELL_NR_MAX ? pool_svc_widest(svc, &cid) : 0;
+	if (rc != 0 || pl_class_cell_nr(cid) <= left)
+		return rc;
+	D_ERROR("pool " DF_UUID ": %u nodes would be left after the drain, and its erasure-coded objects need %u",
+		DP_UUID(in->pool.b), left, pl_class_cell_nr(cid));
+	return -DER_RF;
+}
+
 /** Ranks that are to join get shards. What a try before has made is taken as it is. */
 MAY_YIELD static int
 make_shards(struct pool_svc *svc, const struct pool_map_change_in *in)
@@ -441,6 +477,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 		shards_rc = check_shards(svc, in);
 	if (rc == 0 && in->change == POOL_MAP_EXCLUDE)
 		shards_rc = check_cells(svc, in);
+	if (rc == 0 && in->change == POOL_MAP_DRAIN)
+		shards_rc = check_width(svc, in);
 	if (rc == 0 && in->change == POOL_MAP_EXTEND)
 		shards_rc = make_shards(svc, in);
 	if (rc != 0 || daos_rc_ask_again(shards_rc))

@@ -17,7 +17,7 @@ struct outlook {
 	const struct pool_map *map;
 	const d_rank_list_t   *members; /**< of the system */
 	uint32_t               redun_fac;
-	uint32_t               lost;   /**< pool_lost_sizes() */
+	uint32_t               lost;        /**< pool_movable() */
 	uint32_t               drain_needs; /**< nodes that erasure coding needs, if a drain would leave fewer; otherwise 0 */
 	uint64_t               policy; /**< DAOS_SELF_HEAL_* */
 	struct pool_outlook   *to;
@@ -173,7 +173,7 @@ say_rebuild(struct outlook *o, const struct subject *s, bool now)
 		say(o, RANKS_FMT " excluded; the rebuild starts in %u min", RANKS_ARG(*s), (unsigned)((left_s + 30) / 60));
 }
 
-/** All unreplicated objects keep their places while some of them are on an excluded target (pool_moves.c). */
+/** Beside engines of earlier releases, all unreplicated objects keep their places while some are on an excluded target. */
 static bool
 drain_is_held_up(const struct pool_map *map)
 {
@@ -189,9 +189,9 @@ drain_is_held_up(const struct pool_map *map)
 	return is_stuck && !has_more;
 }
 
-/** Only the targets know the classes in use. They refuse a drain by the same rule. */
-MAY_YIELD static uint32_t
-drain_needs(struct pool_svc *svc, const struct pool_map *map)
+/* Only the targets know the classes in use. They refuse a drain by the same rule. */
+MAY_YIELD uint32_t
+pool_drain_needs(struct pool_svc *svc, const struct pool_map *map)
 {
 	uint32_t left = pool_map_nodes_with(map, PO_COMP_ST_UPIN | PO_COMP_ST_NEW), cid = 0;
 
@@ -221,10 +221,10 @@ say_waiting(struct outlook *o)
 	else if (s.nr > 0 && o->drain_needs > 0)
 		say(o,
 		    RANKS_FMT
-		    " waiting to be drained, because erasure-coded objects need %u nodes. No other rebuild can run meanwhile. "
+		    " waiting to be drained, because erasure-coded objects need %u nodes. "
 		    "Add a host and run `dmg pool extend {pool}`, or cancel with `dmg pool reintegrate {pool} --ranks %s`",
 		    RANKS_ARG(s), o->drain_needs, s.text);
-	else if (s.nr > 0 && drain_is_held_up(o->map))
+	else if (s.nr > 0 && !pool_record_has(o->svc, POOL_RECORD_RELEASE_4) && drain_is_held_up(o->map))
 		say(o,
 		    RANKS_FMT " drained of all redundant data. Data without redundancy cannot move while an excluded rank may "
 			      "have some. Restart that rank, or give it up with `dmg pool exclude {pool} --ranks N --force`",
@@ -244,7 +244,7 @@ say_faulty(struct outlook *o, d_rank_list_t *members)
 
 		if (tgt->status == PO_COMP_ST_DOWN && d_rank_list_find(&o->svc->ps_faulty, tgt->rank) >= 0 &&
 		    d_rank_list_del(members, tgt->rank))
-			say(o, "Rank %u has a faulty disk: `dmg storage query list-devices` names it", tgt->rank);
+			say(o, "Rank %u has a faulty disk, or a shard that does not open: `dmg status` names it", tgt->rank);
 	}
 }
 
@@ -279,6 +279,10 @@ say_verdict(struct outlook *o)
 {
 	struct subject absent;
 
+	if (o->svc->ps_verdict.current == POOL_DATA_LOST && find(o, (struct kind){PO_ST_FAILED, -1, -1, -1}, &absent) > 0)
+		say(o,
+		    RANKS_FMT " excluded, and may have old copies of lost data. Restart or reintegrate before you accept the loss",
+		    RANKS_ARG(absent));
 	if (o->svc->ps_verdict.current == POOL_DATA_LOST)
 		say(o, "Data is lost, because more hosts have failed than a container's rd_fac allows. Save the output of `daos "
 		       "container list-damaged --all {pool} CONTAINER` for each container, then run `dmg pool accept-loss {pool}`");
@@ -292,6 +296,17 @@ say_verdict(struct outlook *o)
 		    "not format them. `daos container list-damaged {pool} CONTAINER` lists that data. If they will never return, "
 		    "see `dmg pool accept-loss {pool} --ranks RANKS`",
 		    absent.text);
+}
+
+static void
+say_history(struct outlook *o)
+{
+	if (pool_map_step_nr(o->map) > POOL_STEP_NR_RELEASE_3 / 2)
+		say(o,
+		    "The pool map has recorded %u failures and returns, which slows requests down. Clients of earlier releases "
+		    "cannot "
+		    "use more than %u. Bring the excluded ranks back, or see `dmg pool accept-loss {pool}`",
+		    pool_map_step_nr(o->map), POOL_STEP_NR_RELEASE_3);
 }
 
 static enum pool_next
@@ -343,9 +358,9 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 	if (rc == 0)
 		rc = pool_svc_replicas_lacking(svc, &ret->svc_lacks);
 	if (rc == 0) {
-		o.drain_needs = copying ? 0 : drain_needs(svc, map);
+		o.drain_needs = copying ? 0 : pool_drain_needs(svc, map);
 		o.members = members;
-		o.lost = pool_lost_sizes(map, o.redun_fac, NULL);
+		o.lost = pool_movable(map, o.redun_fac, 0, NULL);
 		say_faulty(&o, members);
 		say_stalled(&o, members);
 		if (copying)
@@ -353,6 +368,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		else
 			say_waiting(&o);
 		say_rebuild_error(&o);
+		say_history(&o);
 		say_verdict(&o);
 		if (ret->svc_lacks > 0)
 			say(&o,

@@ -7,6 +7,9 @@
  * one, a single replica that is unfit may stay: with it the number is odd, so its vote raises no majority, and if it returns
  * while another one is lost, the service goes on. Of three none goes while a rank could take its place: two survive no loss.
  *
+ * A rank that was drained or given up is not expected back, so its replica always goes. If that leaves an even number, one more
+ * goes, and its host gets a copy instead. A service without copies keeps these voters, because they are its only redundancy.
+ *
  * When the voters are as they should be, each host of a small pool that has none gets a copy. On two hosts with a single voter,
  * the copy becomes the mirror. The members cannot change while there is a mirror, so it is released before any other step.
  */
@@ -61,6 +64,18 @@ dom_is_fit(const struct pool_map *map, const struct pool_domain *dom)
 			return true;
 	}
 	return false;
+}
+
+static bool
+dom_has_departed(const struct pool_map *map, const struct pool_domain *dom)
+{
+	for (uint32_t i = 0; i < dom->tgt_nr; i++) {
+		const struct pool_target *tgt = pool_map_target(map, dom->tgt_first + i);
+
+		if (!tgt->given_up && !(tgt->held && (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL))
+			return false;
+	}
+	return true;
 }
 
 static const struct pool_domain *
@@ -148,6 +163,7 @@ most_crowded(const struct pool_svc_want *want, uint32_t *ret_crowd)
 struct census {
 	uint32_t fit_nr, unfit_nr, ranks_nr; /**< replicas on such ranks; fit ranks */
 	bool     filling;
+	bool     has_shrunk; /**< ranks have departed, and all others are fit */
 	d_rank_t gone;  /**< a replica that is of no use; CRT_NO_RANK: none */
 	d_rank_t unfit; /**< the first choice is one that is silent, the last one the leader's */
 };
@@ -166,7 +182,7 @@ static struct census
 count(const struct pool_svc_want *want)
 {
 	struct census c = {.gone = CRT_NO_RANK, .unfit = CRT_NO_RANK};
-	uint32_t      urge = 0;
+	uint32_t      urge = 0, departed_nr = 0;
 
 	for (uint32_t i = 0; i < want->nr; i++) {
 		const struct rdb_replica *r = &want->v[i];
@@ -182,8 +198,11 @@ count(const struct pool_svc_want *want)
 			c.unfit = r->rank;
 		}
 	}
-	for (uint32_t i = 0; i < pool_map_rank_nr(want->map); i++)
+	for (uint32_t i = 0; i < pool_map_rank_nr(want->map); i++) {
 		c.ranks_nr += dom_is_fit(want->map, pool_map_domain(want->map, i));
+		departed_nr += dom_has_departed(want->map, pool_map_domain(want->map, i));
+	}
+	c.has_shrunk = want->keeps_copies && departed_nr > 0 && departed_nr + c.ranks_nr == pool_map_rank_nr(want->map);
 	return c;
 }
 
@@ -191,8 +210,11 @@ count(const struct pool_svc_want *want)
 static bool
 unfit_goes(const struct pool_svc_want *want, const struct census *c)
 {
+	const struct pool_domain *dom = dom_of(want->map, c->unfit);
+	bool                      has_departed = c->has_shrunk && dom != NULL && dom_has_departed(want->map, dom);
+
 	return c->unfit_nr > 0 && c->fit_nr > 0 &&
-	       (c->unfit_nr > 1 || want->nr % 2 == 0 || c->fit_nr >= pool_svc_replica_nr(want->redun_fac));
+	       (has_departed || c->unfit_nr > 1 || want->nr % 2 == 0 || c->fit_nr >= pool_svc_replica_nr(want->redun_fac));
 }
 
 static enum pool_svc_step
@@ -216,7 +238,7 @@ plan_voters(const struct pool_svc_want *want, d_rank_t *ret_rank)
 	if (unfit_goes(want, &c))
 		return c.unfit == want->self ? POOL_SVC_HAND_OVER : POOL_SVC_REMOVE;
 	*ret_rank = crowded;
-	if (crowded != CRT_NO_RANK && (c.fit_nr > goal || (c.fit_nr > wanted && want->nr % 2 == 0 && most > 1)))
+	if (crowded != CRT_NO_RANK && (c.fit_nr > goal || (c.fit_nr > wanted && want->nr % 2 == 0 && (most > 1 || c.has_shrunk))))
 		return POOL_SVC_REMOVE;
 	*ret_rank = best;
 	/* A node has two more than another one could have. */

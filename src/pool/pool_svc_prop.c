@@ -168,11 +168,23 @@ query_targets(struct pool_svc *svc, struct pool_query_out *out)
 	return rc;
 }
 
+/** A rank that was given up stays DOWN if no other node can take its replicas. */
+static uint32_t
+nodes_left(const struct pool_map *map)
+{
+	uint32_t gone = PO_ST_FAILED;
+
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++)
+		if (pool_map_target(map, id)->status == PO_COMP_ST_DOWN && !pool_map_target(map, id)->given_up)
+			gone = PO_COMP_ST_DOWNOUT;
+	return pool_map_nodes_with(map, ~gone);
+}
+
 /** Copies of what was on lost nodes are whole again, but cells that found no node are not. Only targets know the classes in use. */
 MAY_YIELD static int
 query_width(struct pool_svc *svc, struct pool_query_out *out)
 {
-	uint32_t        left = pool_map_nodes_with(svc->ps_map, ~(uint32_t)PO_COMP_ST_DOWNOUT), cid = 0, lack;
+	uint32_t        left = nodes_left(svc->ps_map), cid = 0, lack;
 	struct pl_class cls;
 	char            name[MAX_OBJ_CLASS_NAME_LEN];
 	int             rc = left < MIN_OF(pool_map_node_nr(svc->ps_map), PL_CELL_NR_MAX) ? pool_svc_widest(svc, &cid) : 0;
@@ -182,6 +194,15 @@ query_width(struct pool_svc *svc, struct pool_query_out *out)
 	out->too_wide = cid;
 	lack = cls.grp_size - left;
 	(void)daos_oclass_id2name(cid, name);
+	if (lack > cls.parity_nr && out->status.verdict == POOL_DATA_SERVED) { /* The map has forgotten the accepted loss. */
+		out->status.verdict = POOL_DATA_LOST;
+		snprintf(out->outlook + strlen(out->outlook), WIDTH_TEXT_BYTES,
+			 "\nStripes of class %s can be neither read nor written: they need %u nodes, and %u are left. Accepting "
+			 "the loss "
+			 "again does not help. Destroy their containers, or run `dmg pool extend {pool}` and restore them",
+			 name, pl_class_data_nr(cid), left);
+		return 0;
+	}
 	snprintf(out->outlook + strlen(out->outlook), WIDTH_TEXT_BYTES,
 		 "\nObjects of class %s need %u nodes, and %u are left: they survive the loss of %u more, not %u. Restart the "
 		 "excluded ranks, or add a host and run `dmg pool extend {pool}`",

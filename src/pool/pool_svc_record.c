@@ -193,21 +193,22 @@ pool_record_recover(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_m
 }
 
 MAY_YIELD int
-pool_record_witnessed(struct pool_svc *svc, bool witnessed)
+pool_record_releases(struct pool_svc *svc, uint32_t flags)
 {
 	struct pool_record_df *record;
 	struct rdb_tx         *tx;
 	int                    rc;
 
-	if (witnessed == pool_record_has(svc, POOL_RECORD_WITNESSED))
+	if (flags == (svc->ps_record->flags & POOL_RECORD_RELEASES))
 		return 0;
 	rc = pool_tx_begin(svc, true, &tx);
 	if (rc != 0)
 		return rc;
 	record = record_edit(svc);
 	if (record != NULL) {
-		reports_assume(record, svc->ps_map);
-		record->flags = (record->flags & ~POOL_RECORD_WITNESSED) | (witnessed ? POOL_RECORD_WITNESSED : 0);
+		if (((record->flags ^ flags) & POOL_RECORD_WITNESSED) != 0)
+			reports_assume(record, svc->ps_map);
+		record->flags = (record->flags & ~POOL_RECORD_RELEASES) | flags;
 	}
 	return pool_tx_end(svc, tx, false, record_commit(svc, tx, record, false, 0));
 }
@@ -310,6 +311,15 @@ pool_map_needs_history(const struct pool_map *before, const struct pool_map *aft
 	       !pool_map_is_critical(after, lowest_rd_fac, 0);
 }
 
+/** A rank that has only read stops when it cannot renew its report, so no member has to wait for its return. */
+static struct pool_rank_use
+use_of(const struct pool_svc *svc, uint32_t rank_idx)
+{
+	const struct pool_rank_df *rank = &svc->ps_record->ranks[rank_idx];
+
+	return (struct pool_rank_use){rank->wrote, pool_record_has(svc, POOL_RECORD_RELEASE_4) ? rank->wrote : rank->read};
+}
+
 MAY_YIELD int
 pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind)
 {
@@ -322,7 +332,7 @@ pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, 
 
 	pool_svc_check(svc, true);
 	for (uint32_t r = 0; r < svc->ps_record->rank_nr && rc == 0; r++)
-		uses[r] = (struct pool_rank_use){svc->ps_record->ranks[r].wrote, svc->ps_record->ranks[r].read};
+		uses[r] = use_of(svc, r);
 	if (rc == 0) {
 		change.skips_writable = kind == POOL_STEP_COPIED && svc->ps_has_wide_codes &&
 					pool_map_verdict(svc->ps_map, factors.lowest) != POOL_DATA_SERVED;

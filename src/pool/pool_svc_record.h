@@ -23,6 +23,8 @@ bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, ui
 bool pool_map_needs_history(const struct pool_map *before, const struct pool_map *after, uint32_t lowest_rd_fac, uint8_t data_nr);
 /** Has the pool lost ranks permanently, and so few nodes left that a group can be wider than the pool? */
 bool pool_groups_may_lack_places(const struct pool_map *map);
+/** The nodes that erasure coding needs, if the pending drain would leave fewer. Otherwise 0. */
+MAY_YIELD uint32_t pool_drain_needs(struct pool_svc *svc, const struct pool_map *map);
 
 /** Reads the record when the service becomes the leader. */
 MAY_YIELD int pool_record_load(struct pool_svc *svc, struct rdb_tx *tx) MUST_CHECK;
@@ -30,8 +32,9 @@ MAY_YIELD int pool_record_load(struct pool_svc *svc, struct rdb_tx *tx) MUST_CHE
 int pool_record_recover(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;
 /** Does the record have @flag (enum pool_record_flag)? */
 bool pool_record_has(const struct pool_svc *svc, uint32_t flag);
-/** Stores whether all engines report their degraded writes. */
-MAY_YIELD int pool_record_witnessed(struct pool_svc *svc, bool witnessed) MUST_CHECK;
+#define POOL_RECORD_RELEASES (POOL_RECORD_WITNESSED | POOL_RECORD_RELEASE_4)
+/** Stores those of the flags POOL_RECORD_RELEASES that hold for all engines. */
+MAY_YIELD int pool_record_releases(struct pool_svc *svc, uint32_t flags) MUST_CHECK;
 /** Stores an administrator's wish to start or stop the rebuild. */
 MAY_YIELD int pool_record_wish(struct pool_svc *svc, enum pool_rebuild wish) MUST_CHECK;
 /** The earliest epoch that an excluded target of @ranks may lack. 0: unknown. DAOS_EPOCH_MAX: nothing was written without them. */

@@ -286,7 +286,10 @@ pool_alloc(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 	entry->pub.sp_ref = 1;
 	entry->pub.sp_reclaim = DAOS_RECLAIM_LAZY;
 	entry->pub.sp_tgt_status = calloc(dss_tgt_nr(eng), sizeof(*entry->pub.sp_tgt_status));
-	if (entry->pub.sp_tgt_status == NULL) {
+	entry->open_rcs = calloc(dss_tgt_nr(eng), sizeof(*entry->open_rcs));
+	if (entry->pub.sp_tgt_status == NULL || entry->open_rcs == NULL) {
+		free(entry->pub.sp_tgt_status);
+		free(entry->open_rcs);
 		free(entry);
 		return NULL;
 	}
@@ -306,6 +309,7 @@ ds_pool_put(struct ds_pool *pool)
 		pool_map_decref(pool->sp_map);
 	d_rank_list_free(pool->sp_svc_ranks);
 	free(pool->sp_tgt_status);
+	free(CONTAINER_OF(pool, struct pool_entry, pub)->open_rcs);
 	free(CONTAINER_OF(pool, struct pool_entry, pub));
 }
 
@@ -559,6 +563,15 @@ struct start {
 	bool           *damaged; /**< [sp_tgt_nr] */
 };
 
+/** The cause may pass, so the shard is absent until the next start, like one on a disk with a loose cable. */
+static int
+unopened_note(struct ds_pool *pool, uint32_t tgt, int rc)
+{
+	CONTAINER_OF(pool, struct pool_entry, pub)->open_rcs[tgt] = rc;
+	pool_missing_of(pool)[tgt] = true;
+	return 0;
+}
+
 MAY_YIELD static int
 start_on(void *arg, uint32_t tgt)
 {
@@ -570,7 +583,7 @@ start_on(void *arg, uint32_t tgt)
 	if (rc != 0 && !pool_tgt_is_usable(start->pool, tgt))
 		return 0;
 	if (rc != -DER_DF_INVAL && rc != -DER_CSUM)
-		return rc;
+		return rc == 0 || start->pool->sp_creating ? rc : unopened_note(start->pool, tgt, rc);
 	start->damaged[tgt] = true;
 	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Tells `dmg status` which shards of this engine are damaged, and answers its probes. */
+/** Tells `dmg status` which shards of this engine are damaged or did not open, and answers its probes. */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/rank_list.h"
@@ -93,6 +93,18 @@ struct finding {
 	Mgmt__ShardFault fault;
 };
 
+static void
+unopened_find(const struct pool_entry *entry, Mgmt__ShardFault *fault)
+{
+	for (uint32_t t = 0; t < entry->pub.sp_tgt_nr && fault->damage[0] == '\0'; t++) {
+		if (entry->is_missing[t] && entry->open_rcs[t] != 0) {
+			fault->unopened = (char *)d_errdesc(entry->open_rcs[t]);
+			fault->target = t;
+			return;
+		}
+	}
+}
+
 /** Returns a new array with an element for each pool, or NULL. */
 static struct finding *
 list_findings(struct engine *eng, size_t *ret_nr)
@@ -113,6 +125,7 @@ list_findings(struct engine *eng, size_t *ret_nr)
 		uuid_unparse_lower(entry->pub.sp_uuid, finding->uuid_text);
 		finding->fault.uuid = finding->uuid_text;
 		finding->fault.damage = (char *)pool_damage_text(entry, &finding->fault.target);
+		unopened_find(entry, &finding->fault);
 		finding++;
 	}
 	return findings;
@@ -131,7 +144,7 @@ drpc_health(struct engine *eng, struct dss_drpc_call *call)
 	for (size_t i = 0; i < nr && resp.status == 0; i++) {
 		Mgmt__ShardFault *fault = &findings[i].fault;
 
-		if (fault->damage[0] != '\0')
+		if (fault->damage[0] != '\0' || fault->unopened[0] != '\0')
 			resp.faults[resp.n_faults++] = fault;
 	}
 	ds_mgmt_drpc_reply(call, &resp);

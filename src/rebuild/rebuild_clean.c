@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * A target erases the data of groups that have moved to other targets. It erases nothing of a group that lacks full members in
- * service, because that data may be the last that is left.
+ * service, because that data may be the last that is left. After an accepted loss, it also waits until a copy has reached the
+ * group (rebuild_salvage.c).
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -29,10 +30,13 @@ shard_is_foreign(struct ds_pool_child *child, daos_unit_oid_t oid, bool *ret_is)
 	struct dtx_cells cells;
 	int              rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
 
-	*ret_is = rc == 0 && group.full_nr >= MAX_OF(group.data_nr, 1u) &&
+	*ret_is = false;
+	if (rc != 0 || group.salvaged)
+		return rc;
+	*ret_is = group.full_nr >= MAX_OF(group.data_nr, 1u) &&
 		  (!group.member ||
 		   (D_PLANTED(D_PLANTED_EMPTIED_FIRST) && (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_FAILED)));
-	if (rc != 0 || *ret_is || !uoid_has_cells(oid.id_shard))
+	if (*ret_is || !uoid_has_cells(oid.id_shard))
 		return rc;
 	rc = dtx_cells_find(child, oid, &cells);
 	*ret_is = rc == 0 && !(cells.own & 1u << uoid_slot(oid.id_shard)) && dtx_cells_check(&cells) == 0;

@@ -79,6 +79,9 @@ job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 		if (status == PO_COMP_ST_UP || (child->spc_pool->sp_moving && (status & PO_ST_HAS_ALL) != 0))
 			return rebuild_pull(child, job->version, job->epoch);
 		return 0;
+	case POOL_HEAL_SALVAGE:
+	case POOL_HEAL_SALVAGE_CELLS:
+		return status & PO_ST_SERVES ? rebuild_salvage(child, job->version, job->epoch, job->what != POOL_HEAL_SALVAGE) : 0;
 	default:
 		return (status & (job->what == POOL_HEAL_RECLAIM ? PO_ST_SERVES : PO_ST_HAS_ALL)) != 0
 			       ? job_in_service(child, job, status)
@@ -200,7 +203,7 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	struct pool_heal_job *job = &entry->heal;
 	uint32_t              version = pool->sp_map_version;
 
-	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_ROUND)
+	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_SALVAGE_CELLS)
 		return -DER_INVAL;
 	if (in->what == POOL_HEAL_PROBE)
 		return version == 0 || !lacks_storage(entry, in->returns_partly) ? 0 : -DER_NVME_IO;
@@ -217,7 +220,9 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	}
 	if (in->what == POOL_HEAL_RECLAIM)
 		pool->sp_round_ended = version; /* This also ends a running copy. */
-	if (in->what == POOL_HEAL_FILL && ds_pool_round_has_ended(pool))
+	if (in->what == POOL_HEAL_FILL)
+		pool->sp_salvaged = version;
+	if ((in->what == POOL_HEAL_FILL || in->what >= POOL_HEAL_SALVAGE) && ds_pool_round_has_ended(pool))
 		return pool->sp_reclaiming > 0 ? -DER_INPROGRESS : -DER_EP_OLD;
 	if (job->running)
 		return job_is_same(job, in) || in->what == POOL_HEAL_RECLAIM ? -DER_INPROGRESS : -DER_AGAIN;
@@ -253,6 +258,7 @@ rebuild_job_serve(crt_rpc_t *rpc)
 
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
+	out->is_release_4 = true;
 	if (!pool_module_of(dss_engine())->set_up)
 		return -DER_AGAIN;
 	pool = ds_pool_lookup(dss_engine(), in->pool.b);

@@ -18,6 +18,7 @@ static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_DIGEST] = {&rebuild_digest_format, rebuild_digest_handler, 0},
 	[REBUILD_OFFER] = {&rebuild_offer_format, rebuild_offer_handler, 0},
 	[REBUILD_CONTENT] = {&rebuild_content_format, rebuild_content_handler, 0},
+	[REBUILD_LIST_OLD] = {&rebuild_list_format, rebuild_list_handler, 0},
 };
 static const struct crt_proto rebuild_proto = {.name = "rebuild",
 					       .mod_id = CRT_MOD_REBUILD,

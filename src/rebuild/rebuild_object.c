@@ -234,7 +234,8 @@ rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 	int rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
 
 	copy.from.id_shard = item->entry.from;
-	copy.mode = mode_of(item, copy.since);
+	copy.mode = round->salvages ? REBUILD_UPDATE : mode_of(item, copy.since);
+	copy.source.is_only = round->salvages && copy.from.id_shard == copy.to.id_shard;
 	uuid_copy(copy.cont, item->entry.cont);
 	if (rc == 0) {
 		if (item->entry.is_own) /* The source no longer has the object. */

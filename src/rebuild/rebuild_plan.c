@@ -4,7 +4,7 @@
  *
  *  1. Ranks that have returned are resynced, all together. That cancels a running copy, which loses little, because the next copy
  *     skips what the targets already have.
- *  2. The data of ranks that stay away, or are drained, moves to other targets.
+ *  2. The data of ranks that stay away moves to other targets, and then that of ranks which are drained.
  *  3. Ranks whose data has moved away get it back, and new ranks get their share.
  *  4. Targets erase the data of groups that are elsewhere.
  *
@@ -67,7 +67,7 @@ latest_failure(const struct pool_map *map)
 	return fseq;
 }
 
-/** Lists the ranks that answer, and that have a target in the state @status which may return. */
+/** Lists the ranks that answer, and that have a target in a state of @status which may return. */
 static d_rank_list_t
 returning_ranks(const struct rebuild_facts *facts, uint32_t status, bool with_doubtful, d_rank_t *room)
 {
@@ -86,7 +86,7 @@ returning_ranks(const struct rebuild_facts *facts, uint32_t status, bool with_do
 
 			if (facts->unusable != NULL && facts->unusable[id])
 				continue;
-			returns = returns || (tgt->status == status && !tgt->held && (tgt->fseq >= fseq || !is_missed(tgt)));
+			returns = returns || ((tgt->status & status) != 0 && !tgt->held && (tgt->fseq >= fseq || !is_missed(tgt)));
 		}
 		if (returns)
 			ranks.rl_ranks[ranks.rl_nr++] = dom->rank;
@@ -109,9 +109,9 @@ is_overtaken(const struct rebuild_facts *facts, d_rank_t *room)
 			return true;
 	if ((migrates || !is_strictly_ordered(facts)) && returning_ranks(facts, PO_COMP_ST_DOWN, false, room).rl_nr > 0)
 		return true;
-	/* Groups may be waiting for a rank whose other data has moved away. */
+	/* Groups may be waiting for a rank whose other data has moved away, or be about to continue without its old copies. */
 	return pool_map_has_history(facts->map) && returning_ranks(facts, PO_COMP_ST_DOWNOUT, false, room).rl_nr > 0 &&
-	       pool_map_count(facts->map, PO_COMP_ST_UP) == 0;
+	       (pool_map_count(facts->map, PO_COMP_ST_UP) == 0 || pool_map_wants_sync(facts->map));
 }
 
 static enum rebuild_verb
@@ -193,6 +193,18 @@ lacks_data_nr(const struct rebuild_facts *facts)
 	return pool_map_has_history(facts->map) || !pool_map_is_critical(facts->map, facts->factors.lowest, 0);
 }
 
+/** Retired ranks return in the first copy after an accepted loss, because that copy collects what only they have. */
+static bool
+all_return_together(const struct rebuild_facts *facts, d_rank_t *room)
+{
+	struct rebuild_action retired = {.per_group = true};
+
+	if (!pool_map_wants_sync(facts->map) || returning_ranks(facts, PO_COMP_ST_DOWN, true, room).rl_nr == 0)
+		return false;
+	retired.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
+	return retired.ranks.rl_nr > 0 && anything_moves(facts, &retired);
+}
+
 static struct rebuild_action
 idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 {
@@ -206,8 +218,11 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 		return action;
 	action.verb = REBUILD_MIGRATE;
 	action.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
-	movable = pool_lost_sizes(map, redun_fac, &action.ranks);
+	movable = pool_movable(map, redun_fac, facts->drain_needs, &action.ranks);
 	action.lost = is_due(facts) && !is_strictly_ordered(facts) ? movable : 0;
+	/* Only unreplicated objects are left to drain. A leader of an earlier release would drop the history of a bypass. */
+	if (action.lost == PO_SIZES_ALL && (facts->record_flags & POOL_RECORD_RELEASE_4) != 0 && !anything_moves(facts, &action))
+		action.lost |= POOL_MOVE_BYPASS;
 	/*
 	 * Absent ranks that no other fault domain can replace keep their places. A returning rank does not wait for them for ever.
 	 */
@@ -218,18 +233,24 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 		return action;
 	if (lacks_data_nr(facts))
 		return (struct rebuild_action){.verb = REBUILD_RECORD};
-	if (pool_map_wants_sync(map)) /* A migration does that too. */
+	if (pool_map_wants_sync(map) || pool_map_has_just_drained(map)) /* A migration does that too. */
 		return (struct rebuild_action){.verb = REBUILD_RESYNC, .per_group = true};
 	if (facts->litter == REBUILD_OLD_PLACES ||
 	    (facts->litter == REBUILD_PARTIAL_COPIES && (movable == 0 || facts->wish == POOL_REBUILD_NOT)))
 		return (struct rebuild_action){.verb = REBUILD_CLEAN};
-	return (struct rebuild_action){.verb = movable != 0 || may_change_by_itself(map) ? REBUILD_WAIT : REBUILD_REST};
+	return (struct rebuild_action){.verb = movable != 0 || facts->drain_needs > 0 || may_change_by_itself(map) ? REBUILD_WAIT
+														   : REBUILD_REST};
 }
 
 struct rebuild_action
 rebuild_next(const struct rebuild_facts *facts, d_rank_t *room)
 {
-	if (rebuild_phase_of(facts->map) == REBUILD_PHASE_IDLE)
+	if (rebuild_phase_of(facts->map) != REBUILD_PHASE_IDLE)
+		return (struct rebuild_action){.verb = copy_next(facts, room)};
+	if (!all_return_together(facts, room))
 		return idle_next(facts, room);
-	return (struct rebuild_action){.verb = copy_next(facts, room)};
+	return (struct rebuild_action){.verb = REBUILD_MIGRATE,
+				       .ranks = returning_ranks(facts, PO_ST_FAILED, true, room),
+				       .lost = POOL_MOVE_RESYNC,
+				       .per_group = true};
 }

@@ -47,6 +47,7 @@ struct rebuild_facts {
 	const bool                *unusable; /**< By target ID: it lacks a disk that works. NULL: none does. */
 	struct pool_factors        factors;
 	uint8_t                    data_nr;      /**< As in struct pool_change. */
+	uint32_t                   drain_needs;  /**< pool_drain_needs() */
 	uint32_t                   record_flags; /**< enum pool_record_flag */
 	enum pool_rebuild          wish;
 	uint64_t                   policy; /**< DAOS_SELF_HEAL_* */

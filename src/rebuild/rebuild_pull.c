@@ -134,6 +134,8 @@ rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch)
 	if (rc != 0)
 		return rc;
 	rc = round_pull(round, since);
+	if (rc == 0)
+		dtx_takeover_await(child, round->map);
 	if (round->work.list.items.nr > 0)
 		ds_cont_copied(child);
 	if (rc == 0 && round->work.list.items.nr > 0)

@@ -54,8 +54,11 @@ job_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		unusable_note(cast->driver, index_of(cast->driver, rank), out->unusable);
 	if (cast->in.what == POOL_HEAL_PROBE && (engine->rc == 0 || engine->rc == -DER_INVAL)) {
 		engine->is_old = engine->rc != 0;
+		engine->is_release_4 = out != NULL && out->is_release_4;
 		engine->rc = 0;
 	}
+	if (cast->in.what >= POOL_HEAL_SALVAGE && out != NULL && out->rc == -DER_INVAL && !out->is_release_4)
+		engine->rc = 0;
 	if ((cast->in.what == POOL_HEAL_FILL || cast->in.what == POOL_HEAL_ROUND) && out != NULL && engine->rc != -DER_AGAIN &&
 	    engine->rc != -DER_UNINIT)
 		engine->copied = (struct pool_copied){.objs = out->objs, .recs = out->recs, .bytes = out->bytes, .todo = out->todo};
@@ -129,6 +132,13 @@ rebuild_tell(struct rebuild_driver *driver)
 
 /* ---- ranks in service ---- */
 
+/** Those of the flags POOL_RECORD_RELEASES that hold for an engine which has answered a probe. */
+static uint32_t
+release_flags(const struct rebuild_engine *engine)
+{
+	return (engine->is_old ? 0 : POOL_RECORD_WITNESSED) | (engine->is_release_4 ? POOL_RECORD_RELEASE_4 : 0);
+}
+
 /**
  * The service may rely on the reports of targets once no engine in service, and no replica of the service, is of an old release.
  */
@@ -136,6 +146,7 @@ MAY_YIELD static void
 releases_check(struct rebuild_driver *driver)
 {
 	d_rank_list_t ranks = list_alloc(driver), *replicas = NULL;
+	uint32_t      flags = POOL_RECORD_RELEASES;
 	int           rc = ranks.rl_ranks == NULL ? -DER_NOMEM : rdb_get_replicas(driver->svc->ps_rsvc.rs_rdb, &replicas);
 
 	for (uint32_t r = 0; r < driver->rank_nr && rc == 0; r++) {
@@ -147,9 +158,12 @@ releases_check(struct rebuild_driver *driver)
 	if (rc == 0)
 		rc = rebuild_ask(driver, &ranks, POOL_HEAL_PROBE, 0);
 	for (uint32_t i = 0; i < ranks.rl_nr && rc == 0; i++)
-		rc = driver->engines[index_of(driver, ranks.rl_ranks[i])].is_old ? -DER_PROTO : 0;
-	if (rc == 0)
-		(void)!pool_record_witnessed(driver->svc, true);
+		flags &= release_flags(&driver->engines[index_of(driver, ranks.rl_ranks[i])]);
+	/* An absent rank may be an old one that is cut off, and still serves reads. */
+	if (pool_map_count(driver->map, pool_map_has_history(driver->map) ? PO_ST_FAILED : PO_COMP_ST_DOWN) > 0)
+		flags &= ~POOL_RECORD_RELEASE_4;
+	if (rc == 0 && flags != 0)
+		(void)!pool_record_releases(driver->svc, flags);
 	d_rank_list_free(replicas);
 	free(ranks.rl_ranks);
 }
@@ -211,7 +225,7 @@ rebuild_roll_call(struct rebuild_driver *driver)
 			if (dss_has_left(driver->eng, untold.v[i]) == (has_left != 0))
 				all &= untold_judge(driver, untold.v[i], plat_boot_ns() >= driver->roll_call_ns + START_WAIT_NS);
 	free(untold.v);
-	if (!pool_record_has(driver->svc, POOL_RECORD_WITNESSED))
+	if (!pool_record_has(driver->svc, POOL_RECORD_RELEASE_4))
 		releases_check(driver);
 	if (all)
 		driver->roll_call_ns = 0;
@@ -372,15 +386,15 @@ returning_ask(struct rebuild_driver *driver, const d_rank_list_t *ranks, daos_ep
 MAY_YIELD int
 rebuild_ready_returning(struct rebuild_driver *driver, const d_rank_list_t *ranks, daos_epoch_t since)
 {
-	bool any_old = false;
+	uint32_t stored = driver->svc->ps_record->flags & POOL_RECORD_RELEASES, flags = stored;
 	int rc = pool_map_count(driver->map, PO_COMP_ST_NEW) == 0 ? 0 : rebuild_ask_all(driver, PO_COMP_ST_NEW, POOL_HEAL_PROBE, 0);
 
 	for (uint32_t r = 0; r < driver->rank_nr; r++)
-		if (pool_rank_has(driver->map, r, PO_COMP_ST_NEW) ||
+		if ((pool_rank_has(driver->map, r, PO_COMP_ST_NEW) && driver->engines[r].rc == 0) ||
 		    d_rank_list_find(ranks, pool_map_domain(driver->map, r)->rank) >= 0)
-			any_old = any_old || driver->engines[r].is_old;
-	if (any_old && pool_record_has(driver->svc, POOL_RECORD_WITNESSED)) {
-		(void)!pool_record_witnessed(driver->svc, false);
+			flags &= release_flags(&driver->engines[r]);
+	if (flags != stored) {
+		(void)!pool_record_releases(driver->svc, flags);
 		return -DER_AGAIN;
 	}
 	return returning_ask(driver, ranks, since) != 0 ? -DER_AGAIN : rc;

@@ -7,7 +7,7 @@
 #include "cart/crt_proc.h"
 
 #define REBUILD_PROTO_VERSION 1
-enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_RPC_NR };
+enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_LIST_OLD, REBUILD_RPC_NR };
 #define REBUILD_OPC(idx) CRT_OPC(CRT_MOD_REBUILD, REBUILD_PROTO_VERSION, idx)
 
 /** A shard that a target has to copy. */
@@ -35,6 +35,7 @@ struct rebuild_head {
  * The shards that the target with the ID @to needs from this one, and that have changed since the epoch @since, from position
  * @first on. The reply's @since may be lower. It is 0 if the list is complete, and a list whose @since changes has to be read
  * again. @entries: struct rebuild_entry. @punches: their epochs, one entry after the other.
+ * REBUILD_LIST_OLD has the same form, and lists the old copies of rebuild_salvage.c.
  * Errors: INPROGRESS the source is still scanning | AGAIN the maps differ, or the round is over
  */
 #define REBUILD_LIST_IN(F)  REBUILD_HEAD(F) F(uint32_t, to) F(uint64_t, since) F(uint64_t, first)

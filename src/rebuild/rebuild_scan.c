@@ -95,6 +95,8 @@ rebuild_shard_judge(const struct rebuild_round *round, const struct pl_layout *l
 
 	if (grp >= lo->grp_nr || (has_cells && (lo->data_nr == 0 || uoid_slot(entry.oid.id_shard) >= lo->grp_size)))
 		return 0;
+	if (round->salvages)
+		return rebuild_salvage_judge(lo, entry, punches, list);
 	judged.leader = pl_group_leader(lo, grp);
 	if (judged.leader == NULL ||
 	    (pl_group_state(lo, grp) != PL_GROUP_ACTIVE && (has_cells || pool_map_has_history(round->map))))
@@ -313,6 +315,7 @@ rebuild_list_handler(crt_rpc_t *rpc)
 	int                           rc = rebuild_round_of(rpc, &round);
 
 	if (rc == 0) {
+		round->salvages |= CRT_OPC_IDX(rpc->cr_opc) == REBUILD_LIST_OLD;
 		rc = in->to < pool_map_target_nr(round->map) ? scan_want(round, in->since) : -DER_PROTO;
 		if (rc == 0)
 			rc = list_reply(&round->scan, rpc);

@@ -49,7 +49,7 @@ targets_ready(struct rebuild_driver *driver, const struct rebuild_action *action
 	if (rc != 0 || !(is_migration || action->per_group))
 		return rc;
 	return rebuild_ask_all(driver, PO_ST_HAS_ALL, knows_all_jobs(driver) ? POOL_HEAL_READY : POOL_HEAL_CLEAN,
-			       is_migration && action->lost != 0 ? 0 : POOL_HEAL_NO_DRAIN);
+			       (action->lost & PO_SIZES_ALL) == PO_SIZES_ALL ? 0 : POOL_HEAL_NO_DRAIN);
 }
 
 /** The record has one epoch for a whole rank. It cannot follow both the targets that are resynced and those that stay away. */
@@ -84,6 +84,7 @@ copy_begin(struct rebuild_driver *driver, const struct rebuild_action *action)
 	if (!is_resync)
 		driver->litter = MAX_OF(driver->litter, REBUILD_PARTIAL_COPIES);
 	driver->earlier = (struct pool_copied){0};
+	driver->stage = REBUILD_STAGE_SALVAGE;
 	for (uint32_t i = 0; i < action->ranks.rl_nr; i++)
 		D_NOTE("pool " DF_UUID ": rank %u is back and is being reintegrated, map version %u", DP_UUID(driver->pool),
 		       action->ranks.rl_ranks[i], pool_map_version(driver->svc->ps_map));
@@ -140,18 +141,32 @@ report_add(struct rebuild_driver *driver, uint32_t idx)
 	}
 }
 
+static enum pool_heal
+copy_job(const struct rebuild_driver *driver)
+{
+	if (driver->stage == REBUILD_STAGE_FILL)
+		return knows_all_jobs(driver) ? POOL_HEAL_ROUND : POOL_HEAL_FILL;
+	return driver->stage == REBUILD_STAGE_SALVAGE ? POOL_HEAL_SALVAGE : POOL_HEAL_SALVAGE_CELLS;
+}
+
 MAY_YIELD static uint64_t
 copy_poll(struct rebuild_driver *driver)
 {
-	enum pool_heal job = knows_all_jobs(driver) ? POOL_HEAL_ROUND : POOL_HEAL_FILL;
-
-	if (!rebuild_tell(driver) || rebuild_ask_all(driver, PO_ST_SERVES, job, driver->epoch) == -DER_NOMEM)
+	if (!pool_map_has_accepted(driver->map))
+		driver->stage = REBUILD_STAGE_FILL;
+	if (!rebuild_tell(driver) || rebuild_ask_all(driver, PO_ST_SERVES, copy_job(driver), driver->epoch) == -DER_NOMEM)
 		return REBUILD_POLL_NS;
 	driver->progress = REBUILD_COPIED;
 	driver->svc->ps_copied = driver->earlier;
 	for (uint32_t r = 0; r < driver->rank_nr; r++)
 		if (pool_rank_has(driver->map, r, PO_ST_SERVES))
 			report_add(driver, r);
+	if (driver->progress == REBUILD_COPIED && driver->stage != REBUILD_STAGE_FILL) {
+		driver->progress = REBUILD_COPYING;
+		if (++driver->stage == REBUILD_STAGE_FILL) /* A new round makes the sources scan again. */
+			driver->epoch = hlc_get(dss_hlc(driver->eng));
+		return 0;
+	}
 	return driver->progress == REBUILD_COPYING ? REBUILD_POLL_NS : 0;
 }
 
@@ -234,7 +249,7 @@ copy_end(struct rebuild_driver *driver, bool is_complete)
 		driver->litter = REBUILD_OLD_PLACES;
 	else if (pool_map_stirred(map) != 0) /* A returning rank has missed the cleaning after a migration. */
 		driver->litter = MAX_OF(driver->litter, REBUILD_PARTIAL_COPIES);
-	if (!pool_record_has(driver->svc, POOL_RECORD_WITNESSED)) /* The last old engine may just have been upgraded. */
+	if (!pool_record_has(driver->svc, POOL_RECORD_RELEASE_4)) /* The last old engine may just have been upgraded. */
 		driver->svc->ps_greet = true;
 	pool_svc_distribute(driver->svc, NULL);
 	return 0;
@@ -416,6 +431,8 @@ facts_gather(struct rebuild_driver *driver, struct rebuild_facts *facts)
 		rc = pool_factors_read(svc, &facts->factors);
 	if (rc == 0)
 		rc = pool_svc_heal_policy(svc, &facts->policy);
+	if (rc == 0 && !pool_map_is_copying(driver->map))
+		facts->drain_needs = pool_drain_needs(svc, driver->map);
 	facts->data_nr = svc->ps_data_nr;
 	facts->record_flags = svc->ps_record->flags;
 	facts->wish = svc->ps_rebuild;

@@ -15,6 +15,7 @@ struct rebuild_engine {
 	int                rc;            /**< The result of the last job that it was asked for. */
 	struct pool_copied copied;        /**< In the present round. */
 	bool               is_old;        /**< It runs release 3480b63. */
+	bool               is_release_4;  /**< It runs a later release than d558e95. */
 	bool               lacks_disk;    /**< Some of its targets are unusable. */
 	uint32_t           failure_nr;    /**< Attempts in a row, to return or to copy, that have failed. */
 	uint64_t           asked_ns;      /**< When it was first asked to get ready for its return. 0: it is not getting ready. */
@@ -23,6 +24,9 @@ struct rebuild_engine {
 	daos_epoch_t       ready_since;   /**< from this epoch on. */
 	uint32_t           lost_version;  /**< With this version, the map recorded that its disks are empty. */
 };
+
+/** After an accepted loss, a copy begins with the two jobs of rebuild_salvage.c. */
+enum rebuild_stage { REBUILD_STAGE_SALVAGE, REBUILD_STAGE_SALVAGE_CELLS, REBUILD_STAGE_FILL };
 
 struct rebuild_driver {
 	struct engine         *eng;
@@ -45,6 +49,7 @@ struct rebuild_driver {
 
 	uint32_t              progress_version;
 	enum rebuild_progress progress;
+	enum rebuild_stage    stage;
 	uint64_t              round_ns;
 	struct pool_copied    earlier; /**< What the rounds before the present one have copied. */
 	enum rebuild_litter   litter;

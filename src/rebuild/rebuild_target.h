@@ -65,6 +65,7 @@ struct rebuild_round {
 	uint32_t              self; /**< This target's ID in the map. */
 	uint32_t              ref;
 	bool                  is_replaced; /**< A new leader of the pool service has chosen a later epoch. */
+	bool                  salvages;    /**< It collects old copies: rebuild_salvage.c. */
 	struct rebuild_scan   scan;
 	struct rebuild_work   work;
 	struct ult_mutex      discard_lock; /**< VOS runs one discard at a time. */
@@ -105,7 +106,16 @@ MAY_YIELD void rebuild_digest_handler(crt_rpc_t *rpc);
 /* rebuild_offer.c */
 MAY_YIELD void rebuild_offer_handler(crt_rpc_t *rpc);
 
+/* rebuild_salvage.c */
+/** As rebuild_shard_judge() for all targets, in a round that collects old copies. */
+int rebuild_salvage_judge(const struct pl_layout *lo, struct rebuild_entry entry, const uint64_t *punches,
+			  struct rebuild_list *list) MUST_CHECK;
+/** Runs the job POOL_HEAL_SALVAGE, or (@reconstructs) POOL_HEAL_SALVAGE_CELLS. */
+MAY_YIELD int rebuild_salvage(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch, bool reconstructs) MUST_CHECK;
+
 /* rebuild_work.c */
+/** Adds the lists of all sources to round->work. */
+MAY_YIELD int rebuild_work_list(struct rebuild_round *round, daos_epoch_t since) MUST_CHECK;
 /** Completes round->work. The target has all writes before @since; 0: unknown. */
 MAY_YIELD int rebuild_work_gather(struct rebuild_round *round, daos_epoch_t since) MUST_CHECK;
 /** Runs @fn for each container of the source with the ID @id. The local shard of the container is created if need be. */

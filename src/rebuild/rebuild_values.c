@@ -163,6 +163,8 @@ lost_store(struct akey_copy *akey, const struct vos_wanted *w, void *zeroes)
 {
 	int rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
 
+	if (akey->copy->round->salvages && akey->own.nr > 0) /* A bad block of an old copy must not hide readable bytes. */
+		return rc;
 	if (rc == 0 && w->iod.iod_recxs != NULL && !uoid_has_cells(w->oid.id_shard))
 		rc = stand_in_make(akey->copy, w, zeroes);
 	return rc != 0 ? rc : value_store(akey->copy, w, VOS_UPDATE_LOST, zeroes);

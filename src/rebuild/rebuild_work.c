@@ -65,7 +65,7 @@ list_fetch(struct rebuild_round *round, uint32_t id, daos_epoch_t *since)
 		struct rebuild_list_in  *in;
 		crt_rpc_t               *rpc;
 
-		rc = rebuild_request(round, id, REBUILD_LIST, &rpc);
+		rc = rebuild_request(round, id, round->salvages ? REBUILD_LIST_OLD : REBUILD_LIST, &rpc);
 		if (rc != 0)
 			break;
 		in = rpc->cr_input;
@@ -113,13 +113,17 @@ compares_any(const struct rebuild_round *round)
 /**
  * Asks all sources in turn, so that they all scan at the same time. A comparison also needs the list of the target's own shards.
  */
-MAY_YIELD static int
-sources_list(struct rebuild_round *round, daos_epoch_t since)
+MAY_YIELD int
+rebuild_work_list(struct rebuild_round *round, daos_epoch_t since)
 {
 	uint32_t nr = pool_map_target_nr(round->map);
 	uint64_t pause_ns = 0;
 	int      rc = -DER_INPROGRESS;
 
+	if (round->work.sources == NULL)
+		round->work.sources = calloc(nr, sizeof(*round->work.sources));
+	if (round->work.sources == NULL)
+		return -DER_NOMEM;
 	while (rc == -DER_INPROGRESS) {
 		if (!dtx_pause(round->child, pause_ns) || rebuild_round_is_over(round))
 			return -DER_AGAIN;
@@ -312,9 +316,7 @@ rebuild_work_gather(struct rebuild_round *round, daos_epoch_t since)
 
 	if (work->is_sorted)
 		return 0;
-	if (work->sources == NULL)
-		work->sources = calloc(nr, sizeof(*work->sources));
-	rc = work->sources == NULL ? -DER_NOMEM : sources_list(round, since);
+	rc = rebuild_work_list(round, since);
 	for (uint32_t i = 1; i <= nr && rc == 0; i++) {
 		uint32_t id = (round->self + i) % nr;
 

@@ -98,11 +98,10 @@ def after_a_loss():
     return c
 
 
-@pytest.mark.known_defect('old-copy-goes-unused')
 def test_a_host_that_returns_gives_the_last_copy():
     c = after_a_loss()
     wrong = [name for name in c.names_of_host4 if outcome((c.mnt / name).read_bytes) != content(name)]
-    expect_right(not wrong, f'a running host had {len(wrong)} of the lost files')
+    assert c.names_of_host4 and not wrong, f'a running host had {len(wrong)} of the lost files'
 
 
 @pytest.mark.known_defect('increment-misses-a-loss')

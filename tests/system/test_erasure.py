@@ -70,10 +70,8 @@ def test_files_survive_an_engine_in_half_as_much_again() -> None:
         assert after <= 1.6, after
         assert not query(c)['rebuild']['reduced']
         assert not c.daos('-j', 'container', 'check', 'tank', 'home', check=True).json['response']['inconsistent']
-        c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True)
-        wait_until('the status names the cause', lambda: 'erasure-coded objects need 3 nodes' in c.dmg('status').out, 120)
-        wait_until('the drain is refused', lambda: any('are too few for them' in log.read_text(errors='replace') for log in c.dir.glob('*.log')), 120)
-        c.dmg('pool', 'reintegrate', 'tank', '--ranks=2', check=True)
+        refused = c.dmg('pool', 'drain', 'tank', '--ranks=2')
+        assert refused.rc == 1 and 'erasure-coded' in refused.err, refused
         c.lose(3)  # what was rebuilt is needed
         check(m, FILES)
         wait_until('copies are whole again', lambda: query(c)['disabled_ranks'] == [1, 3] and query(c)['state'] == 'Ready', 240)

@@ -112,7 +112,8 @@ def test_a_loss_is_reported_listed_and_accepted():
         wait_for_pool(c, 'lost', [])
 
         for text in (c.dmg('pool', 'query', 'tank', check=True).out, c.daos('pool', 'query', 'tank', check=True).out):
-            assert 'state=Degraded' in text and 'Data state: some data is lost' in text and 'normal' not in text, text
+            assert 'state=DataLost' in text and 'Data state: some data is lost' in text and 'normal' not in text, text
+        assert c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['state'] == 'Degraded'
         listed = c.dmg('pool', 'list', check=True).out
         assert 'DataLost' in listed and 'dmg pool accept-loss tank' in listed, listed
         checked = c.daos('health', 'check')
@@ -198,19 +199,27 @@ def test_ranks_that_never_return_are_given_up():
         assert set(read_all(c).values()) == {1}
 
 
-def test_a_drain_ends_when_a_dead_rank_is_given_up():
-    """The pool says why the drain waits, and its advice works."""
-    with five_hosts() as c:
+@pytest.mark.parametrize('returns', [True, False], ids=['returns', 'given-up'])
+def test_a_drain_moves_unreplicated_files_beside_a_dead_rank(returns):
+    with Cluster(engines=4, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '400MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--properties=rd_fac:0', '--oclass=RP_2G1', '--file-oclass=S1')
+        (c.mount() / 'tree').mkdir()
+        c.umount(c.mounts[0])
+        write_all(c, 1)
         power_off(c, 1)
-        wait_for_pool(c, 'available', [1])
-        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
-        c.dmg('pool', 'drain', 'tank', '--ranks=4', check=True)
-        advice = 'give it up with `dmg pool exclude tank --ranks N --force`'
-        wait_until('the pool explains the drain', lambda: advice in ' '.join(c.dmg('pool', 'query', 'tank').out.split()), 240)
-        c.dmg('pool', 'exclude', 'tank', '--ranks', '1', '--force', check=True)
-        wait_for_pool(c, 'available', [1, 4])
-        power_off(c, 4)
-        assert status(c) == 'HEALTHY' and set(read_all(c).values()) == {1}
+        wait_for_pool(c, 'waiting', [1])
+        waiting = affected_files(damaged(c))
+        c.dmg('pool', 'drain', 'tank', '--ranks=3', check=True)
+        c.dmg('pool', 'rebuild', 'start', 'tank', check=True)
+        wait_for_pool(c, 'waiting', [1, 3])
+        assert waiting and affected_files(damaged(c)) == waiting
+        if returns:
+            c.start_server(1)
+        else:
+            c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--force', check=True)
+        wait_for_pool(c, 'available', [3] if returns else [1, 3])
+        assert status(c) == 'HEALTHY' and read_all(c) == {name: 1 if returns or name not in waiting else b'' for name in FILES}
 
 
 @pytest.mark.parametrize('options, types', [([], {'file', 'entry'}), (['--hints=file:max'], {'file', 'size', 'entry'})],

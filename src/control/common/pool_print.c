@@ -148,13 +148,18 @@ pool_full_tier(const json_t *pool)
 	return NULL;
 }
 
+/** The key "state" keeps the values that earlier releases gave it. */
+static const char *
+loss_or_state(const json_t *pool)
+{
+	return strcmp(str_of(pool, "data_state"), "lost") == 0 ? "DataLost" : str_of(pool, "state");
+}
+
 /** For tables, which have no room for a note. */
 static const char *
 state_text(const json_t *pool)
 {
-	if (strcmp(str_of(pool, "data_state"), "lost") == 0)
-		return "DataLost";
-	return strcmp(str_of(pool, "state"), "Ready") == 0 && pool_full_tier(pool) != NULL ? "Full" : str_of(pool, "state");
+	return strcmp(loss_or_state(pool), "Ready") == 0 && pool_full_tier(pool) != NULL ? "Full" : loss_or_state(pool);
 }
 
 void
@@ -167,7 +172,7 @@ pool_print_query(const json_t *pool, FILE *f)
 
 	fprintf(f, "Pool %s, ntarget=%u, disabled=%u, leader=%u, version=%u, state=%s\n", str_of(pool, "uuid"),
 		(unsigned)int_of(pool, "total_targets"), (unsigned)int_of(pool, "disabled_targets"),
-		(unsigned)int_of(pool, "svc_ldr"), (unsigned)int_of(pool, "version"), str_of(pool, "state"));
+		(unsigned)int_of(pool, "svc_ldr"), (unsigned)int_of(pool, "version"), loss_or_state(pool));
 	if (int_of(pool, "pool_layout_ver") != int_of(pool, "upgrade_layout_ver"))
 		fprintf(f, "Pool layout out of date (%u < %u) -- see `dmg pool upgrade` for details.\n",
 			(unsigned)int_of(pool, "pool_layout_ver"), (unsigned)int_of(pool, "upgrade_layout_ver"));

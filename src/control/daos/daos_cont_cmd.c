@@ -197,6 +197,45 @@ set_create_attrs(struct cli *cli, const char *cont)
 	return rc;
 }
 
+/** Ranks that are joining the pool count for no class yet. */
+static bool
+pool_may_be_growing(daos_handle_t poh)
+{
+	daos_pool_info_t info = {.pi_bits = DPI_REBUILD_STATUS};
+
+	if (daos_pool_query(poh, NULL, &info, NULL, NULL) != 0 || info.pi_rebuild_st.rs_state == DRS_IN_PROGRESS)
+		return true;
+	return info.pi_rebuild_st.rs_state == DRS_NOT_STARTED && info.pi_map_ver > 1 && info.pi_ndisabled == 0;
+}
+
+/** libdfs does not refuse such a default, because a program can name another class for each file. */
+static int
+check_file_class(struct cli *cli, const struct create_args *a, const char *cont)
+{
+	struct daos_cli *s = cli->data;
+	bool             is_own = a->attr.da_file_oclass_id != OC_UNKNOWN;
+	daos_oclass_id_t cid = is_own ? a->attr.da_file_oclass_id : a->attr.da_oclass_id;
+	daos_obj_id_t    oid = {.lo = 1};
+	daos_handle_t    coh;
+	int              rc;
+
+	if (a->layout != DAOS_PROP_CO_LAYOUT_POSIX || cid == OC_UNKNOWN || pool_may_be_growing(s->poh) ||
+	    daos_cont_open(s->poh, cont, DAOS_COO_RO, &coh, NULL, NULL) != 0)
+		return CLI_OK;
+	if ((cid & MAX_NUM_GROUPS) == MAX_NUM_GROUPS && cid != OC_RP_XSF) /* Files also use the ranks that were added later. */
+		cid = OBJ_CLASS_DEF((cid >> OC_REDUN_SHIFT), 1);
+	rc = daos_obj_generate_oid(coh, &oid, DAOS_OT_ARRAY_BYTE, cid, 0, 0);
+	(void)daos_cont_close(coh, NULL);
+	if (rc != -DER_INVAL)
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_FAILED, rc,
+		"create container %s: the pool has too few hosts or targets for files of class %s; name a smaller class, or "
+		"extend the pool first%s",
+		a->label ? a->label : "", cli_get(cli, is_own ? "file-oclass" : "oclass"),
+		s->new_path != NULL ? ". The container stays until you run `daos container destroy --path`" : "");
+}
+
 /** A container with a path is not hidden, because a mount opens it when it gets the link. */
 static int
 create_begin(struct cli *cli, struct create_args *a, struct daos_cont_creation *creation)
@@ -257,7 +296,9 @@ create(struct cli *cli, struct create_args *a)
 	rc = create_begin(cli, a, &creation);
 	if (rc != 0)
 		return say_create_failed(cli, a, rc);
-	rc = set_create_attrs(cli, creation.cc_name);
+	rc = check_file_class(cli, a, creation.cc_name);
+	if (rc == CLI_OK)
+		rc = set_create_attrs(cli, creation.cc_name);
 	if (rc == CLI_OK)
 		rc = cont_user_give(cli, creation.cc_name, a->layout == DAOS_PROP_CO_LAYOUT_POSIX);
 	if (rc != CLI_OK) /* A container that is not hidden stays, because others may be using it. */

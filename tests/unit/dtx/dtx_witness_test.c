@@ -6,6 +6,7 @@
 #include "dtx_world.h"
 
 #include <string.h>
+#include "placement/pool_history.h"
 
 static daos_epoch_t
 change_at(uint32_t nr, daos_unit_oid_t oid)
@@ -61,9 +62,51 @@ run_reports(void)
 	assert_reports(1, 4, 0);
 }
 
+/** The service may let the absent member take over, so a target that cannot reach it stops reading. */
+static void
+run_read_report_expires(void)
+{
+	struct ds_pool_child *child = &dw_self()->child;
+	daos_unit_oid_t       oid = dw_oid_led_by(0, 3, 0);
+
+	leave();
+	assert_int_equal(dtx_lease(child, oid, 2), 0);
+	dw.witness_rc = -DER_AGAIN;
+	assert_int_equal(dtx_lease(child, oid, 2), 0);
+	ult_sleep_ns(DTX_REPORT_LEASE_NS);
+	assert_int_equal(dtx_lease(child, oid, 2), -DER_AGAIN);
+	dw.witness_rc = 0;
+	assert_int_equal(dtx_lease(child, oid, 2), 0);
+}
+
+/** Target 0 leaves first, and returns alone. The others may be only cut off, and still have a lease of the service. */
+static void
+run_takeover_waits(void)
+{
+	struct pool_change change = {.begins = true, .uses = (struct pool_rank_use[3]){{0}}};
+	daos_unit_oid_t    oid = dw_oid_led_by(0, 3, 0);
+	struct pool_map   *map;
+	uint64_t           begun_ns;
+
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	for (uint32_t id = 0; id < 3; id++)
+		dw_map_set(id, PO_COMP_ST_DOWN);
+	assert_int_equal(dtx_target_return(&dw_self()->child, 0), 0);
+	assert_int_equal(pool_map_set_status(dw.map, &(uint32_t){0}, 1, PO_COMP_ST_UP, &map), 0);
+	assert_int_equal(pool_map_record(map, dw.map, &change), 0);
+	pool_map_decref(dw.map);
+	dw.map = map;
+	dw_map_give(dw_self());
+	begun_ns = plat_boot_ns();
+	(void)change_at(1, oid);
+	assert_true(plat_boot_ns() >= begun_ns + DTX_REPORT_LEASE_NS);
+}
+
 static void
 test_reports(void **state)
 {
+	dw_run(3, run_takeover_waits);
+	dw_run(3, run_read_report_expires);
 	dw_run(3, run_reports);
 }
 

@@ -106,7 +106,7 @@ layout_print(const struct pl_layout *lo, const struct object *object)
 	print_message("\n");
 }
 
-/** After an accepted loss, the pool's verdict does not show such a group. docs/internals/rebuild.md lists that limit. */
+/** After an accepted loss, the map's verdict does not show such a group. query_width() of the service does. */
 static bool
 has_too_few_nodes(const struct pl_layout *lo)
 {
@@ -120,6 +120,8 @@ object_check(const struct object *object, enum pool_verdict verdict)
 	const struct pl_shard *leader = pl_group_leader(lo, 0);
 	enum pl_group_state    state = pl_group_state(lo, 0);
 
+	if (lo->grp_size == 1)
+		verdict = pool_map_verdict(world.map, 0);
 	if (is_verbose)
 		layout_print(lo, object);
 	for (uint32_t slot = 0; slot < lo->grp_size; slot++) {
@@ -153,7 +155,7 @@ layouts_compare(const struct pool_map *other, bool must_be_complete)
 			REQUIRE(!must_be_complete || !is_serving(x) ||
 				(x->full == (x->keeps != 0) && x->has_cells == (a->data_nr != 0)));
 		}
-		REQUIRE(!must_be_complete || pl_group_state(a, 0) == PL_GROUP_ACTIVE || has_too_few_nodes(a));
+		REQUIRE(!must_be_complete || pl_group_state(a, 0) == PL_GROUP_ACTIVE || has_too_few_nodes(a) || a->grp_size == 1);
 		free(a);
 		free(b);
 	}
@@ -345,7 +347,7 @@ rebuild_step(enum pool_rebuild wish, enum rebuild_progress progress)
 				       .ranks = world.ranks,
 				       .factors = {world.rd_fac, world.rd_fac, world.rd_fac},
 				       .data_nr = world.known_data_nr,
-				       .record_flags = POOL_RECORD_WITNESSED,
+				       .record_flags = POOL_RECORD_RELEASES,
 				       .wish = wish,
 				       .progress = progress};
 	d_rank_t              room[RANK_NR_MAX];
@@ -609,6 +611,118 @@ restarts_count_in_groups_without_enough_cells(void **state)
 	}
 }
 
+/** A set of writes has 64 bits. This frees them all, but keeps the knowledge of who lacks one. */
+static void
+writes_fold(void)
+{
+	for (struct object *object = world.objects; object < world.objects + OBJECT_NR; object++) {
+		for (struct holding *held = object->at; held < object->at + TGT_NR_MAX; held++) {
+			held->values = (object->values & ~held->values) == 0;
+			for (uint32_t slot = 0; slot < SLOT_NR_MAX; slot++)
+				held->cells[slot] = (object->stripes & ~held->cells[slot]) == 0;
+		}
+		object->values = 1;
+		object->stripes = object->stripes != 0;
+	}
+	world.write_nr = 1;
+}
+
+static uint32_t
+seeds_or(uint32_t nr)
+{
+	return getenv("PLACEMENT_SEEDS") == NULL ? nr : (uint32_t)atoi(getenv("PLACEMENT_SEEDS")) * nr / SEED_NR;
+}
+
+static void
+each_rank_counts_once_in_groups_without_enough_cells(void **state)
+{
+	for (uint32_t seed = 1; seed <= seeds_or(5); seed++) {
+		world_degrade(seed, WIDE_DATA_NR);
+		for (uint32_t i = 0; i < 100; i++) {
+			writes_fold();
+			rank_restart();
+			REQUIRE(pool_map_step_nr(world.map) < 10 + 3 * RANK_NR_MAX);
+		}
+		world_heal();
+		pool_map_decref(world.map);
+	}
+}
+
+static void
+a_rank_that_fails_in_each_resync_stops_adding_steps(void **state)
+{
+	for (uint32_t seed = 1; seed <= seeds_or(3); seed++) {
+		d_rank_t rank = seed % 4;
+
+		world_degrade(seed, 1u << seed % 3);
+		for (uint32_t i = 0; i < 100; i++) {
+			writes_fold();
+			rank_fail(rank);
+			objects_use();
+			world.ranks[rank].presence = REBUILD_PRESENT;
+			REQUIRE(rebuild_step(POOL_REBUILD_NOT, REBUILD_COPYING));
+			objects_use();
+		}
+		REQUIRE(pool_map_step_nr(world.map) < 140);
+		world_heal();
+		pool_map_decref(world.map);
+	}
+}
+
+static void
+a_history_grows_beyond_the_old_limit(void **state)
+{
+	world_degrade(1, 1);
+	while (pool_map_step_nr(world.map) <= POOL_STEP_NR_RELEASE_3) {
+		struct pool_map *after;
+
+		assert_int_equal(pool_map_skip_versions(world.map, 1, &after), 0);
+		assert_int_equal(pool_map_record(after, world.map, &(struct pool_change){.kind = POOL_STEP_ACCEPTED}), 0);
+		pool_map_decref(world.map);
+		world.map = after;
+	}
+	world_heal();
+	pool_map_decref(world.map);
+}
+
+static void
+rank_drain(d_rank_t rank)
+{
+	struct pool_tgt_ids ids;
+	struct pool_map    *after;
+
+	assert_int_equal(pool_ids_of(world.map, &rank, PO_COMP_ST_UPIN, &ids), 0);
+	assert_int_equal(pool_map_set_status(world.map, ids.v, ids.nr, PO_COMP_ST_DRAIN, &after), 0);
+	map_commit(after, POOL_STEP_PLAIN, "drain");
+	free(ids.v);
+}
+
+/** Odd seeds lose no disk, so each unreplicated object must keep all of its writes. */
+static void
+a_drain_moves_unreplicated_objects_beside_a_failed_rank(void **state)
+{
+	for (uint32_t seed = 1; seed <= seeds_or(130); seed += 2) {
+		world_begin(seed, 1);
+		for (struct object *object = world.objects; object < world.objects + OBJECT_NR / 2; object++) {
+			*object = (struct object){.oid.lo = object->oid.lo};
+			pl_oid_set(&object->oid, DAOS_OT_MULTI_HASHED, OC_S1);
+			object_write(object, 1);
+		}
+		rank_fail(0);
+		rank_drain(1);
+		rebuild_finish(POOL_REBUILD_NOW);
+		REQUIRE(pool_map_domain(world.map, 0)->status == PO_COMP_ST_DOWNOUT);
+		REQUIRE(world.rank_nr < world.rd_fac + 3 || pool_map_domain(world.map, 1)->status == PO_COMP_ST_DOWNOUT);
+		for (uint32_t i = 0; i < EVENT_NR; i++) {
+			event_happen();
+			if (rand_below(30) == 0)
+				rank_drain(rand_below(world.rank_nr));
+		}
+		world_heal();
+		pool_map_decref(world.map);
+	}
+}
+
 /** The pool shrinks to two ranks. One of them fails under a new leader, just before the others return. */
 static void
 returning_ranks_do_not_replace_cells_that_are_needed(void **state)
@@ -665,6 +779,10 @@ main(void)
 		cmocka_unit_test(full_members_have_every_write),
 		cmocka_unit_test(restarts_do_not_lengthen_the_history),
 		cmocka_unit_test(restarts_count_in_groups_without_enough_cells),
+		cmocka_unit_test(each_rank_counts_once_in_groups_without_enough_cells),
+		cmocka_unit_test(a_rank_that_fails_in_each_resync_stops_adding_steps),
+		cmocka_unit_test(a_history_grows_beyond_the_old_limit),
+		cmocka_unit_test(a_drain_moves_unreplicated_objects_beside_a_failed_rank),
 		cmocka_unit_test(returning_ranks_do_not_replace_cells_that_are_needed),
 		cmocka_unit_test(damaged_bytes_are_refused),
 	};

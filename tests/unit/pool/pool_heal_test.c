@@ -178,8 +178,7 @@ run_out_and_back(void)
 	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
 	sw_rank_down(1);
 	assert_int_equal(status_of(1), PO_COMP_ST_DOWN);
-	if (second_has_written)
-		assert_int_equal(witness(2, POOL_USE_WRITE, 1000), 0);
+	assert_int_equal(witness(2, second_has_written ? POOL_USE_WRITE : POOL_USE_READ, 1000), 0);
 	sw_rank_down(2);
 	ult_sleep_ns(14 * NSEC_PER_SEC);
 	assert_int_equal(status_of(2), PO_COMP_ST_UPIN);

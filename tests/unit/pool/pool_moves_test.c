@@ -188,6 +188,21 @@ what_is_stored_once_stays(void **state)
 }
 
 static void
+an_impossible_drain_does_not_block_a_rebuild(void **state)
+{
+	struct pool_map *next;
+
+	set(2, PO_COMP_ST_DRAIN);
+	assert_int_equal(pool_movable(map, 1, 4, NOBODY), PO_SIZES_ALL);
+	assert_int_equal(pool_movable(map, 1, 5, NOBODY), 0);
+	set(1, PO_COMP_ST_DOWN);
+	assert_int_equal(pool_move_begin(map, pool_movable(map, 3, 5, NOBODY), NOBODY, NULL, false, &next), 0);
+	take(next);
+	end(true);
+	assert_ranks("4/00 16/fe 32/00 4/00 4/00");
+}
+
+static void
 a_drained_rank_comes_back(void **state)
 {
 	struct pool_map *next;
@@ -253,6 +268,7 @@ main(void)
 		cmocka_unit_test_setup_teardown(two_return_at_once, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(many_are_lost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_stored_once_stays, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_impossible_drain_does_not_block_a_rebuild, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_drained_rank_comes_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(ranks_join, set_up, tear_down),
 	};

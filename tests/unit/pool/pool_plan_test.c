@@ -312,6 +312,30 @@ test_only_two_hosts_have_a_mirror(void **state)
 	expect_step(begin("012", "", "0", 2), "1m", POOL_SVC_RELEASE, CRT_NO_RANK);
 }
 
+/** The last rank was given up. */
+static struct sys
+shrunken(const char *nodes, const char *replicas)
+{
+	struct sys       s = begin(nodes, "", replicas, 2);
+	struct pool_map *old = s.map;
+
+	assert_int_equal(pool_map_set_status(old, &(uint32_t){s.rank_nr - 1}, 1, PO_COMP_ST_DOWN | PO_ST_GIVEN_UP, &s.map), 0);
+	pool_map_decref(old);
+	return s;
+}
+
+static void
+test_a_removed_rank_does_not_vote(void **state)
+{
+	expect_step(begin("012", "2", "012", 2), "", POOL_SVC_DONE, CRT_NO_RANK); /* it is only away */
+	expect_step(shrunken("012", "012"), "", POOL_SVC_REMOVE, 2);
+	expect_step(shrunken("012", "01"), "", POOL_SVC_REMOVE, 1);
+	expect_step(shrunken("012", "0"), "1", POOL_SVC_MIRROR, 1);
+	expect_step(shrunken("01234", "01234"), "", POOL_SVC_REMOVE, 4);
+	expect_step(shrunken("01234", "0123"), "", POOL_SVC_REMOVE, 1);
+	expect_step(shrunken("01234", "023"), "1", POOL_SVC_DONE, CRT_NO_RANK);
+}
+
 static void
 test_ten_fault_domains_survive_two_failures(void **state)
 {
@@ -338,6 +362,7 @@ main(void)
 		cmocka_unit_test(test_random),
 		cmocka_unit_test(test_every_host_of_a_small_pool_gets_a_copy),
 		cmocka_unit_test(test_only_two_hosts_have_a_mirror),
+		cmocka_unit_test(test_a_removed_rank_does_not_vote),
 		cmocka_unit_test(test_ten_fault_domains_survive_two_failures),
 	};
 

@@ -237,7 +237,7 @@ job_end(struct sw_rank *r, const struct pool_tgt_heal_in *in)
 static int
 serve_heal(struct sw_rank *r, const struct pool_tgt_heal_in *in)
 {
-	uint32_t job = in->version * 8 + in->what;
+	uint32_t job = in->version * 16 + in->what;
 	int      rc;
 
 	if (r->shard_nr == 0)
@@ -349,6 +349,7 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 		break;
 	case POOL_OPC(POOL_TGT_HEAL):
 		*rc = serve_heal(r, rpc->cr_input);
+		((struct pool_tgt_heal_out *)rpc->cr_output)->is_release_4 = !r->is_old;
 		break;
 	case POOL_OPC(POOL_TGT_IDS):
 		*rc = serve_ids(r, rpc->cr_input, rpc->cr_output);

@@ -27,7 +27,7 @@ departure_of(const struct ms_db *db, const Mgmt__PoolQueryResp *query, uint32_t 
 	return ms_ranks_have(RANKS_OF(query, rebuilt_ranks), rank) ? DEPARTURE_GIVE_UP : DEPARTURE_EXCLUDE;
 }
 
-/** A service keeps one absent voter if no rank is free to replace it (pool/pool_svc_plan.c). The others are a majority then. */
+/** A service may keep one absent voter if no rank is free to replace it (pool/pool_svc_plan.c). The others are a majority then. */
 bool
 departure_of_service_is_done(const Mgmt__PoolQueryResp *query, struct ms_ranks leaving)
 {

@@ -157,22 +157,48 @@ ask_rank(const struct pool_growth *growth, uint32_t rank, bool restart, bool *re
 	return rc;
 }
 
-/** Errors: INPROGRESS the pool lacks replicas or is copying data */
+/** Lists the ranks that the pool is draining. The list is empty if the pool does not answer. */
+static void
+find_draining(struct server *srv, const struct ms_pool *pool, struct rank_array *ranks)
+{
+	json_t          *req = json_pack("{s:s, s:b}", "id", pool->uuid, "health_only", 1);
+	struct answer    a = {0};
+	struct pool_call call;
+
+	ranks->n = 0;
+	if (pool_query_begin(srv, req, &call, &a) == 0) {
+		const Mgmt__PoolQueryResp *query = (Mgmt__PoolQueryResp *)call.resp;
+
+		for (; ranks->n < MIN_OF(query->n_draining_ranks, (size_t)RANKS_MAX); ranks->n++)
+			ranks->v[ranks->n] = query->draining_ranks[ranks->n];
+		pool_call_end(&call);
+	}
+	json_decref(req);
+}
+
+/** A drain keeps all replicas, and may be waiting for space. It survives the restart of any rank but its own. */
+static bool
+drains_others(struct server *srv, const struct ms_pool *pool, uint32_t rank)
+{
+	struct rank_array draining;
+
+	find_draining(srv, pool, &draining);
+	return draining.n > 0 && !ms_ranks_have(pool_ranks_view(&draining), rank);
+}
+
+/** @rank is about to restart; UINT32_MAX: none is. Errors: INPROGRESS the pool lacks replicas or is copying data */
 static int
-check_calm(struct server *srv, const struct ms_pool *pool, struct answer *a)
+check_calm(struct server *srv, const struct ms_pool *pool, uint32_t rank, struct answer *a)
 {
 	struct answer query = {0};
 	json_t       *req = json_pack("{s:s, s:b}", "id", pool->uuid, "health_only", 1);
 	bool          is_calm = method_pool_query(srv, req, &query) == 0 && strcmp(db_str(query.response, "state"), "Ready") == 0 &&
-		       strcmp(db_str(json_object_get(query.response, "rebuild"), "next"), "nothing") == 0;
+		       (strcmp(db_str(json_object_get(query.response, "rebuild"), "next"), "nothing") == 0 ||
+			drains_others(srv, pool, rank));
 
 	json_decref(req);
 	json_decref(query.response);
-	return is_calm ? 0
-		       : answer_fail(a, -DER_INPROGRESS,
-				     "pool %s is degraded or is copying data; if a drain lacks space, cancel it with `dmg pool "
-				     "reintegrate`",
-				     pool->label);
+	return is_calm ? 0 : answer_fail(a, -DER_INPROGRESS, "pool %s is degraded or is copying data", pool->label);
 }
 
 static int
@@ -183,7 +209,7 @@ check_pools_of(struct server *srv, uint32_t rank, struct answer *a)
 
 	MS_EACH(pool, db->pools)
 		if (rc == 0 && ms_ranks_have(pool->ranks, rank))
-			rc = check_calm(srv, pool, a);
+			rc = check_calm(srv, pool, rank, a);
 	ms_db_release(db);
 	return rc;
 }
@@ -211,16 +237,19 @@ static int
 advance_growth(const struct pool_growth *growth, struct answer *a)
 {
 	struct growth_facts facts = {0};
+	struct rank_array   draining;
 	uint32_t            rank;
 	bool                grown;
 	int                 rc = 0;
 
+	find_draining(growth->srv, growth->rec, &draining);
 	while (rc == 0) {
 		enum growth_verb verb = growth_next(growth->rec, &facts, &rank);
 
 		switch (verb) {
 		case GROWTH_ASK:
-			rc = ask_rank(growth, rank, false, &grown, a);
+			grown = ms_ranks_have(pool_ranks_view(&draining), rank); /* It needs no more space. */
+			rc = grown ? 0 : ask_rank(growth, rank, false, &grown, a);
 			facts.asked_nr++;
 			if (!grown && !facts.small.is_set)
 				facts.small = (struct ms_optional_rank){true, rank};
@@ -228,7 +257,7 @@ advance_growth(const struct pool_growth *growth, struct answer *a)
 		case GROWTH_CHECK_RANK:
 		case GROWTH_CHECK_POOL:
 			rc = verb == GROWTH_CHECK_RANK ? check_pools_of(growth->srv, rank, a)
-						       : check_calm(growth->srv, growth->rec, a);
+						       : check_calm(growth->srv, growth->rec, UINT32_MAX, a);
 			facts.is_calm = rc == 0;
 			break;
 		case GROWTH_RESTART:

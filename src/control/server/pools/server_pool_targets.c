@@ -47,8 +47,8 @@ explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 				   label);
 	if (rc == -DER_RF && change == CHANGE_DRAIN)
 		return answer_fail(a, rc,
-				   "pool %s: too few nodes (fault domains) would remain for all replicas; add hosts, or exclude "
-				   "the ranks and accept fewer replicas",
+				   "pool %s: too few nodes (fault domains) would remain for all replicas and erasure-coded cells; "
+				   "add hosts, or exclude the ranks and accept fewer replicas",
 				   label);
 	if (rc == -DER_RF)
 		return answer_fail(

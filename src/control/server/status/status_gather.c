@@ -256,6 +256,7 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 		f->shards[f->shard_nr++] = (struct status_shard){.engine = eng,
 								 .pool = db_str(shard, "pool"),
 								 .damage = db_str(shard, "damage"),
+								 .unopened = db_str(shard, "unopened"),
 								 .target = (uint32_t)db_int(shard, "target")};
 	json_array_foreach(json_object_get(doc, "disks"), i, disk)
 		f->disks[f->disk_nr++] = (struct status_disk){.engine = eng,

@@ -114,8 +114,9 @@ add_shard_faults(struct server_engine *eng, json_t *doc)
 		for (size_t i = 0; i < resp->n_faults; i++) {
 			const Mgmt__ShardFault *fault = resp->faults[i];
 
-			json_array_append_new(faults, json_pack("{s:s, s:s, s:I}", "pool", fault->uuid, "damage", fault->damage,
-								"target", (json_int_t)fault->target));
+			json_array_append_new(faults,
+					      json_pack("{s:s, s:s, s:I, s:s}", "pool", fault->uuid, "damage", fault->damage,
+							"target", (json_int_t)fault->target, "unopened", fault->unopened));
 		}
 		mgmt__shard_health_resp__free_unpacked(resp, NULL);
 	}

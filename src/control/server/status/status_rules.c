@@ -532,6 +532,9 @@ check_data(struct verdict *v, const struct status_pool *pool)
 	if (pool->data == STATUS_DATA_LOST) {
 		add_problem(v, CRITICAL, "data_lost", json_string(label),
 			    "Pool %s has lost data, because more disks are gone than a container's rd_fac allows.", label);
+		json_array_foreach(pool->notes, i, note) /* The advice below replaces the pool's own note on accepting. */
+			if (json_is_string(note) && strstr(json_string_value(note), "accept-loss") == NULL)
+				add_advice(v, "%s.", json_string_value(note));
 		add_advice(v, "For each container, save the output of `daos container list-damaged --all %s CONTAINER`.", label);
 		add_advice(v, "If no old disk can be recovered, run `dmg pool accept-loss %s --force`. This cannot be undone.",
 			   label);
@@ -567,6 +570,13 @@ check_shard(struct verdict *v, const struct status_pool *pool, const struct stat
 {
 	const struct status_engine *eng = shard->engine;
 
+	if (shard->damage[0] == '\0') {
+		add_problem(v, CRITICAL, "shard_unopened", json_sprintf("%s on rank %u", pool->label, eng->rank),
+			    "Pool %s does not open on target %u of rank %u on %s (%s).", pool->label, shard->target, eng->rank,
+			    eng->host->name, shard->unopened);
+		add_advice(v, "Its data is kept. Correct the cause that the engine's log names, and restart the engine.");
+		return;
+	}
 	add_problem(v, CRITICAL, "shard_damaged", json_sprintf("%s on rank %u", pool->label, eng->rank),
 		    "The metadata of pool %s on target %u of rank %u on %s is damaged.", pool->label, shard->target, eng->rank,
 		    eng->host->name);

@@ -68,6 +68,7 @@ struct status_shard {
 	const char                 *pool; /**< its UUID */
 	const char                 *damage; /**< what has become of @target */
 	uint32_t    target;
+	const char                 *unopened; /**< instead of @damage: why the shard of @target did not open */
 };
 
 /** A test request of a client (status_probe.h) has failed. */

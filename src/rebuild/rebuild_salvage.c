@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Collects old copies after an accepted loss. The map knows only the members of a group, but other targets can have its data too:
+ * a rank that has returned after its rebuild, or the new place of a cancelled migration. So the disks are asked.
+ *
+ *  1. A leader whose replica is outdated or empty fetches those of other targets. Members fetch the cells of their slots.
+ *  2. The leader reconstructs its own cells of those stripes, because they are the pattern for the other slots.
+ *
+ * Both jobs only add versions. The ordinary copy follows, and makes all members equal to the leader. Until it begins, such a leader
+ * makes clients wait. Until it ends, no target erases its old copy.
+ */
+#define D_LOGFAC LOG_FAC_REBUILD
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/log.h"
+#include "rebuild/rebuild_target.h"
+
+/* ---- the source ---- */
+
+static int
+offer_note(struct rebuild_list *list, const struct rebuild_entry *entry, const uint64_t *punches, const struct pl_shard *to)
+{
+	return (to->status & PO_ST_SERVES) == 0 || to->tgt_id == entry->source ? 0
+									       : rebuild_list_add(list, entry, to->tgt_id, punches);
+}
+
+int
+rebuild_salvage_judge(const struct pl_layout *lo, struct rebuild_entry entry, const uint64_t *punches, struct rebuild_list *list)
+{
+	uint32_t               grp = uoid_grp(entry.oid.id_shard);
+	const struct pl_shard *members = &lo->shards[grp * lo->grp_size], *leader = pl_group_leader(lo, grp), *member;
+	int                    rc;
+
+	entry.from = entry.oid.id_shard;
+	if (leader == NULL || !leader->salvaged)
+		return 0;
+	if (!uoid_has_cells(entry.from))
+		return leader->reverted ? offer_note(list, &entry, punches, leader) : 0;
+	member = &members[uoid_slot(entry.from)];
+	if (pl_group_state(lo, grp) != PL_GROUP_ACTIVE)
+		return 0;
+	rc = offer_note(list, &entry, punches, (member->status & PO_ST_SERVES) == 0 && lo->moves ? member + lo->shard_nr : member);
+	if (rc != 0 || member == leader || !leader->reverted)
+		return rc;
+	entry.oid = uoid_of_cells(entry.oid, (uint32_t)(leader - members));
+	return rebuild_list_add(list, &entry, leader->tgt_id, punches);
+}
+
+/* ---- the receiver ---- */
+
+static int
+age_cmp(const void *a, const void *b)
+{
+	const struct rebuild_entry *x = &((const struct rebuild_item *)a)->entry, *y = &((const struct rebuild_item *)b)->entry;
+
+	return x->newest != y->newest ? (x->newest > y->newest) - (x->newest < y->newest) : memcmp(x, y, sizeof(*x));
+}
+
+/**
+ * An old replica must not bring back what the local one has deleted since, as after a copy that was cancelled. Cells are harmless,
+ * because the replicas say which of them count.
+ */
+MAY_YIELD static int
+is_outdated(struct rebuild_round *round, const struct rebuild_entry *entry, bool *ret_is)
+{
+	daos_epoch_t     newest = 0;
+	struct vos_cont *vos;
+	int              rc = uoid_has_cells(entry->from) ? -DER_NONEXIST : vos_cont_open(round->child->spc_vos, entry->cont, &vos);
+
+	if (rc == 0) {
+		rc = vos_obj_query_key(vos, entry->oid, 0, DAOS_EPOCH_MAX, NULL, NULL, NULL, NULL, &newest);
+		vos_cont_close(vos);
+	}
+	*ret_is = newest > entry->newest;
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+/** An old copy that is damaged, or that contradicts another one, must not hold up the pool. */
+static bool
+is_unusable(int rc)
+{
+	return rc == -DER_CSUM || rc == -DER_IO || rc == -DER_DF_INVAL || rc == -DER_DATA_LOSS || rc == -DER_INVAL ||
+	       rc == -DER_NO_PERM || rc == -DER_MISMATCH;
+}
+
+MAY_YIELD static int
+item_salvage(struct rebuild_round *round, const struct rebuild_item *item)
+{
+	const struct pool_target *source = pool_map_target(round->map, item->entry.source);
+	bool                      skips = false;
+	int rc = rebuild_round_is_over(round) ? -DER_AGAIN : vos_cont_create(round->child->spc_vos, item->entry.cont);
+
+	if (rc == 0 || rc == -DER_EXIST)
+		rc = is_outdated(round, &item->entry, &skips);
+	if (rc != 0 || skips)
+		return rc;
+	rc = rebuild_item_copy(round, item);
+	if (!is_unusable(rc))
+		return rc;
+	D_WARN("object " DF_UOID " of container " DF_UUID ": a part of its old copy on target %u of rank %u cannot be used: " DF_RC,
+	       DP_UOID(item->entry.oid), DP_UUID(item->entry.cont), source->tgt_idx, source->rank, DP_RC(rc));
+	return 0;
+}
+
+/** The oldest copies come first, so that none of them counts as outdated because of a newer one that is incomplete. */
+MAY_YIELD static int
+items_salvage(struct rebuild_round *round, bool reconstructs)
+{
+	struct rebuild_work *work = &round->work;
+	int                  rc = rebuild_work_list(round, 0);
+	struct rebuild_item *items = work->list.items.v;
+
+	if (rc == 0 && work->list.items.nr > 0)
+		qsort(items, work->list.items.nr, sizeof(*items), age_cmp);
+	for (size_t i = 0; i < work->list.items.nr && rc == 0; i++) {
+		if (items[i].state == REBUILD_ITEM_DONE || reconstructs != (items[i].entry.from != items[i].entry.oid.id_shard))
+			continue;
+		rc = item_salvage(round, &items[i]);
+		items[i].state = rc == 0 ? REBUILD_ITEM_DONE : REBUILD_ITEM_FAILED;
+		ult_yield();
+	}
+	return rc != 0 ? rc : vos_dtx_mark_wait(round->child->spc_vos, vos_dtx_mark(round->child->spc_vos));
+}
+
+MAY_YIELD int
+rebuild_salvage(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch, bool reconstructs)
+{
+	struct rebuild_round *round;
+	daos_epoch_t          since;
+	int rc = dtx_target_fill_begin(child, epoch, &since); /* Without this epoch, the sources cannot settle their writes. */
+
+	if (rc == 0)
+		rc = rebuild_round_get(child, version, epoch, &round);
+	if (rc != 0)
+		return rc;
+	round->salvages = true;
+	rc = items_salvage(round, reconstructs);
+	if (round->work.stored_nr > 0)
+		ds_cont_copied(child);
+	if (rc == 0 && !reconstructs && round->work.stored_nr > 0)
+		D_NOTE("pool " DF_UUID ": target %u has restored %zu shards from old copies", DP_UUID(child->spc_pool->sp_uuid),
+		       child->spc_tgt_idx, round->work.stored_nr);
+	else if (rc != 0)
+		D_INFO("pool " DF_UUID ": target %u has not collected all old copies yet: " DF_RC,
+		       DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx, DP_RC(rc));
+	rebuild_round_put(round);
+	/* The driver takes these two codes for statements about this engine, and not about one object. */
+	return rc == -DER_UNINIT || rc == -DER_EP_OLD ? -DER_AGAIN : rc;
+}

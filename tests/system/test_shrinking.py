@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""A pool has fewer usable ranks than it had, or than a request needs."""
+import mmap, random, struct
+from cluster import Cluster, store, wait_until
+from test_check import crc32c
+from test_loss import power_off, wait_for_pool
+
+
+def query(c):
+    return c.dmg('-j', 'pool', 'query', 'tank').json['response'] or {}
+
+
+def pool_led_by_rank_0(c):
+    """The service stays available, whatever happens to the other ranks."""
+    c.up().pool('tank', f'{100 * c.engines}MB', '--properties=rd_fac:1,svc_rf:0')
+    assert query(c)['svc_reps'] == [0]
+
+
+def write_files(c, cont, nr, size):
+    files, m = {f'f{n}': random.Random(n).randbytes(size) for n in range(nr)}, c.mount('tank', cont, '--disable-caching')
+    for name, data in files.items():
+        with mmap.mmap(-1, size) as pages:  # an aligned buffer reaches the engines as whole stripes
+            pages[:] = data
+            (m / name).write_bytes(pages)
+    store(m)
+    c.umount(m)
+    return files
+
+
+def wrong_files(c, cont, files):
+    m = c.mount('tank', cont, '--disable-caching')
+    wrong = [name for name, data in files.items() if (m / name).read_bytes() != data]
+    c.umount(m)
+    return wrong
+
+
+def test_a_pool_grows_during_a_drain_and_then_survives_a_failure():
+    with Cluster(engines=4, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', '300MB', '--ranks=1-3', '--properties=rd_fac:1')
+        for oclass in 'EC_4P1GX', 'RP_4G1', 'RP_2G4':
+            refused = c.daos('cont', 'create', 'tank', 'home', '--type=POSIX', f'--file-oclass={oclass}')
+            assert refused.rc == 1 and f'too few hosts or targets for files of class {oclass}' in refused.err, refused
+        c.cont('tank', 'home', '--file-oclass=RP_2GX')
+        files = write_files(c, 'home', 10, 5000)
+        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+        c.dmg('pool', 'drain', 'tank', '--ranks=3', check=True)
+        c.dmg('pool', 'grow', 'tank', '-z', '450MB', check=True, timeout=240)
+        c.dmg('pool', 'rebuild', 'start', 'tank', check=True)
+        wait_for_pool(c, 'available', [3])
+        c.dmg('system', 'remove', '--ranks=3', check=True, timeout=240)
+        wait_until('one voter is left', lambda: len(query(c).get('svc_reps', [])) == 1)
+        wait_until('it has a mirror', lambda: 'any 1 host' in c.dmg('pool', 'query', 'tank').out)
+        leader = query(c)['svc_ldr']
+        power_off(c, leader)
+        wait_for_pool(c, 'available', [leader])
+        assert not wrong_files(c, 'home', files)
+
+
+def test_stripes_without_enough_hosts_stay_lost():
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        pool_led_by_rank_0(c)
+        c.cont('tank', 'home', '--oclass=RP_3G1', '--file-oclass=EC_2P1GX')
+        write_files(c, 'home', 2, 1 << 18)
+        refused = c.dmg('pool', 'drain', 'tank', '--ranks=2')
+        assert refused.rc == 1 and 'erasure-coded' in refused.err, refused
+        c.dmg('pool', 'exclude', 'tank', '--ranks=1,2', '--force', check=True)
+        c.dmg('pool', 'accept-loss', 'tank', '--ranks=1,2', '--force', check=True)
+        wait_until('the status names the class', lambda: 'Stripes of class EC_2P1' in c.dmg('status').out)
+        wait_for_pool(c, 'lost', [1, 2])
+        c.daos('cont', 'destroy', 'tank', 'home', '--force', check=True)
+        wait_for_pool(c, 'available', [1, 2])
+
+
+def test_a_retired_host_supplies_replicas_and_cells():
+    """Each file had a part on three of four hosts. One host is rebuilt and returns, and two others lose their disks."""
+    with Cluster(engines=4, targets=1, disk='256MiB') as c:
+        pool_led_by_rank_0(c)
+        c.cont('tank', 'home', '--properties=cksum:crc32', '--oclass=RP_4G1', '--file-oclass=EC_2P1G1')
+        files, m = write_files(c, 'home', 40, (1 << 18) + 4096), c.mount()
+        for name in list(files):
+            oid = c.daos('-j', 'fs', 'get-attr', '--path', m / name, check=True).json['response']['oid']
+            layout = c.daos('-j', 'object', 'query', 'tank', 'home', oid, check=True).json['response']
+            if not {0, 3} <= {member['rank'] for member in layout['shards'][0]['replicas']}:
+                del files[name]
+        c.umount(m)
+        c.stop('server3')
+        wait_for_pool(c, 'available', [3])
+        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
+        for i in 1, 2:
+            c.lose(i)
+        for i in 1, 2:
+            c.start_server(i)
+            c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace', check=True)
+        wait_for_pool(c, 'lost', [3])
+        assert 'may have old copies' in c.dmg('status').out
+        c.start_server(3)
+        wait_for_pool(c, 'lost', [])
+        c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
+        wait_for_pool(c, 'available', [])
+        c.stop('server3')
+        assert files and not wrong_files(c, 'home', files)
+
+
+def shift_heap_formats(disk, by):
+    """Changes the version in the header of each heap, as if another release had written it."""
+    with open(disk, 'r+b') as file, mmap.mmap(file.fileno(), 0) as data:
+        for at in range(0, len(data), 4096):
+            if data[at:at + 8] == b'ddaometa':
+                struct.pack_into('<II', data, at + 8, struct.unpack_from('<I', data, at + 8)[0] + by, 0)
+                struct.pack_into('<I', data, at + 12, crc32c(data[at:at + 4096]))
+
+
+def test_shards_that_do_not_open_are_absent():
+    def restart(by):
+        for i in 1, 2:
+            c.stop(f'server{i}')
+        for i in 1, 2:
+            shift_heap_formats(c.dir / f'disk{i}', by)
+            c.start_server(i)
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        pool_led_by_rank_0(c)
+        c.cont('tank', 'home', '--oclass=RP_2G1')
+        files = write_files(c, 'home', 20, 5000)
+        restart(100)
+        wait_until('the status names both', lambda: c.dmg('status').out.count('Pool tank does not open on target 0') == 2)
+        assert 'ncompatible' in c.dmg('status').out
+        wait_for_pool(c, 'waiting', [1, 2])
+        restart(-100)
+        wait_for_pool(c, 'available', [])
+        assert not wrong_files(c, 'home', files)
