@@ -26,12 +26,6 @@ bio_buf_init(struct bio_ctx *ctx)
 	d_list_init(&ctx->huges);
 }
 
-static bool
-is_huge(const struct bio_ctx *ctx, size_t bytes)
-{
-	return ctx->has_ring && bytes >= BIO_HUGE_BYTES_MIN;
-}
-
 static void
 drop_cached(struct bio_ctx *ctx, size_t need_bytes)
 {
@@ -43,7 +37,7 @@ drop_cached(struct bio_ctx *ctx, size_t need_bytes)
 			void *buf = c->head;
 
 			memcpy(&c->head, buf, sizeof(c->head));
-			if (is_huge(ctx, bytes))
+			if (bytes >= BIO_HUGE_BYTES_MIN)
 				bio_huge_free(ctx, buf);
 			else
 				bio_mem_free(ctx, buf);
@@ -58,7 +52,7 @@ bio_buf_fini(struct bio_ctx *ctx)
 {
 	D_ASSERT(ctx->buf_used == 0 && d_list_empty(&ctx->buf_waiters));
 	drop_cached(ctx, SIZE_MAX);
-	D_ASSERT(d_list_empty(&ctx->huges));
+	D_ASSERT(d_list_empty(&ctx->huges) || ctx->has_abandoned);
 }
 
 static uint32_t
@@ -122,7 +116,7 @@ bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 	} else {
 		if (ctx->buf_used + ctx->buf_cached > ctx->buf_limit)
 			drop_cached(ctx, ctx->buf_used + ctx->buf_cached - ctx->buf_limit);
-		buf = is_huge(ctx, bytes) ? bio_huge_alloc(ctx, bytes) : bio_mem_alloc(ctx, bytes);
+		buf = bytes >= BIO_HUGE_BYTES_MIN ? bio_huge_alloc(ctx, bytes) : bio_mem_alloc(ctx, bytes);
 	}
 	if (buf == NULL) {
 		ctx->buf_used -= bytes;
@@ -144,20 +138,26 @@ bio_buf_count(const struct bio_ctx *ctx, size_t bytes, uint64_t *held_bytes)
 	return !first && *held_bytes > ctx->buf_limit ? -DER_NOMEM : 0;
 }
 
-void
-bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes)
+static void
+keep_for_reuse(struct bio_ctx *ctx, void *buf, size_t bytes)
 {
-	uint32_t class_idx = class_of(bytes);
+	struct bio_buf_class *class = &ctx->bufs[class_of(bytes)];
 
-	if (buf == NULL)
-		return;
-	bytes = (size_t)BIO_BLOCK_BYTES << class_idx;
-	D_ASSERT(ctx->buf_used >= bytes);
-	ctx->buf_used -= bytes;
-	memcpy(buf, &ctx->bufs[class_idx].head, sizeof(buf));
-	ctx->bufs[class_idx].head = buf;
+	memcpy(buf, &class->head, sizeof(buf));
+	class->head = buf;
 	ctx->buf_cached += bytes;
 	if (bytes > ctx->buf_limit)
 		drop_cached(ctx, bytes);
+}
+
+void
+bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes)
+{
+	if (buf == NULL)
+		return;
+	bytes = (size_t)BIO_BLOCK_BYTES << class_of(bytes);
+	D_ASSERT(ctx->buf_used >= bytes);
+	ctx->buf_used -= bytes;
+	bio_release_when_unused(ctx, buf, bytes, keep_for_reuse);
 	wake_waiters(ctx);
 }

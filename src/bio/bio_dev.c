@@ -33,6 +33,8 @@ bio_errno2der(int err)
 		return -DER_NOSPACE;
 	case ENOMEM:
 		return -DER_NOMEM;
+	case ETIME:
+		return -DER_NVME_IO;
 	default:
 		return -DER_IO;
 	}
@@ -40,28 +42,27 @@ bio_errno2der(int err)
 
 /* ---- blocking I/O ---- */
 
+static int
+call_blocking(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, size_t bytes)
+{
+	int err = bio_timeout_call(dev, op, off, buf, bytes);
+
+	if (err == 0 || err == ETIME)
+		return err == 0 ? 0 : -DER_NVME_IO;
+	if (op == BIO_OP_FLUSH)
+		D_ERROR("%s: flush failed: %s; check the device\n", dev->name, strerror(err));
+	else
+		D_ERROR("%s: cannot %s %zu bytes at %lu: %s; check the device\n", dev->name, op == BIO_OP_READ ? "read" : "write",
+			bytes, off, err == ENODATA ? "the device is too short" : strerror(err));
+	return op == BIO_OP_READ ? bio_errno2der(err) : bio_dev_note_error(dev, op, bio_errno2der(err));
+}
+
 int
 bio_dev_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes)
 {
 	struct iovec iov = {buf, bytes};
 
-	if (dev->ram != NULL)
-		return bio_ram_readv(dev->ram, off, &iov, 1);
-	while (bytes > 0) {
-		ssize_t got = pread(dev->fd, buf, bytes, off);
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got <= 0) {
-			D_ERROR("%s: cannot read %zu bytes at %lu: %s; check the device\n", dev->name, bytes, off,
-				got == 0 ? "the device is too short" : strerror(errno));
-			return got == 0 ? -DER_IO : bio_errno2der(errno);
-		}
-		buf = (char *)buf + got;
-		off += got;
-		bytes -= got;
-	}
-	return 0;
+	return dev->ram != NULL ? bio_ram_readv(dev->ram, off, &iov, 1) : call_blocking(dev, BIO_OP_READ, off, buf, bytes);
 }
 
 int
@@ -69,41 +70,16 @@ bio_dev_pwrite(struct bio_dev *dev, uint64_t off, const void *buf, size_t bytes)
 {
 	struct iovec iov = {(void *)buf, bytes};
 
-	if (bio_dev_fault(dev) == BIO_FAULT_HUNG) /* the caller would hang, too, and keep change_lock */
+	if (bio_dev_has_hung(dev))
 		return -DER_NVME_IO;
-	if (dev->ram != NULL)
-		return bio_ram_writev(dev->ram, off, &iov, 1);
-	while (bytes > 0) {
-		ssize_t put = pwrite(dev->fd, buf, bytes, off);
-
-		if (put < 0 && errno == EINTR)
-			continue;
-		if (put <= 0) {
-			int rc = put == 0 ? -DER_IO : bio_errno2der(errno);
-
-			D_ERROR("%s: cannot write %zu bytes at %lu: %s; check the device\n", dev->name, bytes, off,
-				put == 0 ? "no bytes were written" : strerror(errno));
-			return bio_dev_note_error(dev, BIO_OP_WRITE, rc);
-		}
-		buf = (const char *)buf + put;
-		off += put;
-		bytes -= put;
-	}
-	return 0;
+	return dev->ram != NULL ? bio_ram_writev(dev->ram, off, &iov, 1)
+				: call_blocking(dev, BIO_OP_WRITE, off, iov.iov_base, bytes);
 }
 
 int
 bio_dev_sync(struct bio_dev *dev)
 {
-	if (dev->ram != NULL)
-		return bio_ram_flush(dev->ram);
-	if (fdatasync(dev->fd) != 0) {
-		int err = errno;
-
-		D_ERROR("%s: flush failed: %s; check the device\n", dev->name, strerror(err));
-		return bio_dev_note_error(dev, BIO_OP_FLUSH, bio_errno2der(err));
-	}
-	return 0;
+	return dev->ram != NULL ? bio_ram_flush(dev->ram) : call_blocking(dev, BIO_OP_FLUSH, 0, NULL, 0);
 }
 
 /* ---- opening the path ---- */
@@ -218,7 +194,7 @@ static void
 dev_free(struct bio_dev *dev)
 {
 	bio_patrol_end(dev);
-	if (dev->fd >= 0)
+	if (dev->fd >= 0 && !bio_dev_has_hung(dev)) /* see bio_abandon.c */
 		close(dev->fd);
 	if (dev->ram_owned)
 		bio_ram_destroy(dev->ram);
@@ -554,7 +530,7 @@ bio_dev_enlarge(struct bio_dev *dev, uint64_t bytes)
 		rc = bio_super_resize(dev, bytes);
 	if (rc == 0)
 		D_NOTE("%s: enlarged to %lu bytes", dev->name, bytes);
-	return rc;
+	return rc != 0 ? rc : bio_super_label(dev);
 }
 
 void

@@ -25,7 +25,24 @@
 #define BIO_LABEL_SIGNATURE 0xaa55
 #define BIO_LABEL_TYPE      0xda /**< "non-FS data" */
 
-/** The partition table of a master boot record. It is only there for other tools to see. */
+/**
+ * What other tools see. libblkid has no type for DAOS, so this is what it takes for the first version of OCFS: that type has a
+ * label and a UUID, and Linux has no driver or udev rule for it.
+ */
+#define BIO_SIGNATURE_OFF   8192u
+#define BIO_SIGNATURE_MAGIC "OracleCFS"
+#define BIO_SIGNATURE_TYPE  "ocfs"
+#define BIO_SIGNATURE_LABEL "DAOS"
+struct bio_signature_df {
+	char          magic[560];
+	char          label[64];
+	uint16_t      label_bytes;
+	unsigned char uuid[16];
+	uint8_t       padding[BIO_BLOCK_BYTES - 642];
+};
+_Static_assert(sizeof(struct bio_signature_df) == BIO_BLOCK_BYTES, "durable layout");
+
+/** The partition table of a master boot record, which some disks have instead of the signature until an engine starts on them. */
 struct __attribute__((packed)) bio_label_df {
 	uint8_t  disk_id[4], zero[2];
 	uint8_t  status, first_chs[3], type, last_chs[3];
@@ -46,7 +63,7 @@ struct bio_super_df {
 	uint32_t      roles;
 	uint8_t       reserved[BIO_LABEL_OFF - 68];
 
-	struct bio_label_df label; /**< zero on an erased device */
+	struct bio_label_df label;
 	uint8_t             padding[BIO_BLOCK_BYTES - 512];
 };
 _Static_assert(sizeof(struct bio_super_df) == BIO_BLOCK_BYTES, "durable layout");
@@ -81,6 +98,20 @@ _Static_assert(sizeof(struct bio_entry_df) == 256, "durable layout");
 
 #define BIO_ENTRY_MAX ((BIO_CLUSTER_BYTES - BIO_BLOCK_BYTES) / sizeof(struct bio_entry_df))
 
+#define BIO_ROSTER_MAX 200u
+
+/** The disks that the engine has or had (engine/engine_roster.c). */
+struct bio_roster_df {
+	uint32_t nr;
+	struct bio_roster_entry_df {
+		unsigned char uuid[16];
+		uint16_t      is_retired; /**< it was replaced or removed */
+		uint16_t      vacated;    /**< highest for the disk that a replica of a service has left last */
+	} of[BIO_ROSTER_MAX];
+};
+void bio_dev_roster(struct bio_dev *dev, struct bio_roster_df *ret_roster);                  /* bio_table.c, as the next */
+int  bio_dev_set_roster(struct bio_dev *dev, const struct bio_roster_df *roster) MUST_CHECK; /**< blocks */
+
 struct bio_table_df {
 	uint64_t            magic;
 	uint32_t            version;
@@ -88,7 +119,8 @@ struct bio_table_df {
 	uint64_t            seq; /**< the copy with the higher one is the present table */
 	unsigned char       dev_uuid[16];
 	uint32_t            entry_nr;
-	uint8_t             reserved[BIO_BLOCK_BYTES - 44];
+	struct bio_roster_df roster;
+	uint8_t              reserved[BIO_BLOCK_BYTES - 44 - sizeof(struct bio_roster_df)];
 	struct bio_entry_df entries[BIO_ENTRY_MAX];
 };
 _Static_assert(sizeof(struct bio_table_df) == BIO_CLUSTER_BYTES, "durable layout");

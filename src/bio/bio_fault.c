@@ -44,6 +44,8 @@ bio_dev_refuses(const struct bio_dev *dev, enum bio_op op)
 {
 	enum bio_fault fault = bio_dev_fault(dev);
 
+	if (bio_dev_has_hung(dev))
+		return true;
 	if (fault == BIO_FAULT_BLANK)
 		return op != BIO_OP_READ;
 	return fault != BIO_FAULT_NONE && (op != BIO_OP_READ || (fault > BIO_FAULT_FULL && fault != BIO_FAULT_DELETED));

@@ -29,6 +29,7 @@ void bio_dev_forbid_write_errors(struct bio_dev *dev);
 /**
  * A request that the device leaves unanswered for @seconds makes it faulty. 0, the default: no limit. Time in which the
  * process is stopped does not count. With a limit, the thread of an xstream never waits for the device in the kernel.
+ * Such a request fails with NVME_IO. If its memory is from bio_buf_get() or bio_mem_alloc(), the owner may then only release it.
  */
 void bio_dev_set_time_limit(struct bio_dev *dev, uint32_t seconds);
 /** The requests that the device has completed since it was opened, and their total time. Zero without a time limit. */
@@ -36,18 +37,12 @@ struct bio_latency {
 	uint64_t request_nr, sum_ns;
 };
 struct bio_latency bio_dev_latency(const struct bio_dev *dev);
-/**
- * A request ends only when the kernel returns it, because the kernel may use its buffers until then. If the device is faulty
- * and a request of @blob is stuck, @fn is called once, so that the owner can fail whatever waits behind that request.
- * It runs on the scheduler and must not yield. NULL removes it.
- */
-void bio_blob_set_stuck_fn(struct bio_blob *blob, void (*fn)(void *arg, const struct bio_blob *blob), void *arg);
 
 /** Makes a faulty device without space or blobs, which stands for the disk @attr->uuid. Errors: NOMEM */
 int bio_dev_open_absent(const struct bio_dev_attr *attr, const unsigned char owner[16], struct bio_dev **ret_dev) MUST_CHECK;
 /** Tests a device with a time limit, which may be idle. One thread calls this every @period_s. It does not block. */
 void bio_dev_patrol(struct bio_dev *dev, uint32_t period_s);
-/** Does the kernel keep a request that bio_dev_abandon() cannot end? A read may still fill its buffer at any time. */
-bool bio_dev_is_pinned(const struct bio_dev *dev);
-/** Gives up the content of a faulty device. Its stuck writes and flushes fail, and may later write any bytes. */
-void bio_dev_abandon(struct bio_dev *dev);
+/** May a request that hangs keep the disk locked after bio_dev_close(), and even after the end of the process? */
+bool bio_dev_may_stay_locked(const struct bio_dev *dev);
+/** Hides a closed blob of a faulty device. It may be there again when the device is next opened. Blocks. */
+void bio_blob_forget(struct bio_dev *dev, const struct bio_blob_id *id);

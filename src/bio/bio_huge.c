@@ -86,3 +86,15 @@ bio_huge_free(struct bio_ctx *ctx, void *buf)
 	}
 	D_ASSERT(!"a buffer lies in a page of its context");
 }
+
+bool
+bio_huge_contains(const struct bio_ctx *ctx, const void *ptr, size_t bytes)
+{
+	struct huge *huge;
+
+	d_list_for_each(huge, &ctx->huges, link)
+		if ((uintptr_t)ptr >= (uintptr_t)huge->mem &&
+		    (uintptr_t)ptr + bytes <= (uintptr_t)huge->mem + MAX_OF(huge->buf_bytes, PAGE_BYTES))
+			return true;
+	return false;
+}

@@ -39,17 +39,16 @@ struct bio_dev {
 	void (*faulty_fn)(void *arg); /**< NULL: nobody wants to know */
 	void *faulty_arg;
 
-	struct timed_read *patrol; /**< bio_timeout.c, as the rest; NULL: none is in flight */
+	struct timed_call *patrol; /**< bio_timeout.c, as the rest; NULL: none is in flight */
 	uint32_t           patrol_age_s;
-	uint32_t           pin_nr;       /**< atomic; stuck requests that cannot be abandoned */
-	bool               is_abandoned; /**< atomic */
+	bool               has_hung; /**< atomic; the kernel may still carry out a request that has been abandoned */
 };
 
 /** Blocking I/O on the device, for superblock and table. Memory and offsets are block aligned. */
 int bio_dev_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
 int bio_dev_pwrite(struct bio_dev *dev, uint64_t off, const void *buf, size_t bytes) MUST_CHECK;
 int bio_dev_sync(struct bio_dev *dev) MUST_CHECK;
-/** errno of an I/O to a DER code: NOSPACE, NOMEM, else IO. */
+/** errno of an I/O to a DER code: NOSPACE, NOMEM, NVME_IO for a device that hangs, else IO. */
 int bio_errno2der(int err);
 
 /** Superblock and blob table (bio_super.c, bio_table.c). */
@@ -57,7 +56,7 @@ int  bio_super_read(struct bio_dev *dev) MUST_CHECK;
 int  bio_super_write(struct bio_dev *dev, uint32_t roles) MUST_CHECK;
 /** Records the larger size @bytes. After an error, the open device keeps its old size. */
 int  bio_super_resize(struct bio_dev *dev, uint64_t bytes) MUST_CHECK;
-/** Gives the device of an earlier release its label. */
+/** Gives the device of an earlier release its signature. */
 int bio_super_label(struct bio_dev *dev) MUST_CHECK;
 /** The copy that is not as good as the other is written anew. */
 int  bio_super_heal(struct bio_dev *dev, unsigned *nr) MUST_CHECK;
@@ -76,8 +75,6 @@ struct bio_blob {
 	uint64_t            bytes;
 	struct bio_entry_df entry;
 	uint64_t            cached_nr;                            /**< blocks of it that the context's cache has */
-	void (*stuck_fn)(void *arg, const struct bio_blob *blob); /**< NULL: none, or it was called */
-	void *stuck_arg;
 };
 
 enum bio_op { BIO_OP_READ, BIO_OP_WRITE, BIO_OP_FLUSH };
@@ -104,11 +101,13 @@ struct bio_io {
 	uint64_t       bytes;
 	uint32_t       pending;  /**< completions outstanding */
 	uint32_t       retry_nr;
-	d_list_t         timed_link; /**< on the context's timed_ios, if the device has a time limit */
+	d_list_t           timed_link; /**< on the context's timed_ios or abandoned, if the device has a time limit */
 	uint64_t         start_ns;   /**< likewise */
 	uint32_t         age_s;      /**< since the device last answered it */
 	bool             on_thread;  /**< atomic; a helper thread is doing it */
-	bool             pins;       /**< it counts in the pin_nr of its device */
+	int                thread_err; /**< the errno of that thread */
+	struct bio_bounce *bounce;     /**< bio_abandon.c, as the next; NULL: the kernel gets the caller's memory */
+	struct iovec       lent;       /**< spans that memory, if the device has a time limit */
 	int            rc;
 	bio_cb_t       cb;
 	void          *arg;
@@ -165,6 +164,10 @@ struct bio_ctx {
 	struct ult_timer     tick;
 	uint64_t             tick_ns; /**< a second; tests make it shorter */
 	bool                 ticking;
+	d_list_t             abandoned; /**< bio_abandon.c, as the next */
+	d_list_t             quarantine;
+	bool                 has_abandoned; /**< ever; memory may then have stayed allocated */
+	struct bio_threads  *threads;       /**< NULL: there is a ring */
 	d_list_t             free_ios;
 	d_list_t             backlog; /**< waiting for a submission entry */
 	d_list_t             done;    /**< RAM: to be completed by the poller */
@@ -180,6 +183,7 @@ struct bio_ctx {
 #define BIO_HUGE_BYTES_MIN ((size_t)128 << 10)
 void *bio_huge_alloc(struct bio_ctx *ctx, size_t bytes); /**< NULL: none */
 void  bio_huge_free(struct bio_ctx *ctx, void *buf);
+bool bio_huge_contains(const struct bio_ctx *ctx, const void *ptr, size_t bytes);
 /** Let the ring know it, if that is possible, until bio_mem_free(). */
 void bio_reg_mem_add(struct bio_ctx *ctx, void *mem, size_t bytes);
 
@@ -194,8 +198,22 @@ void bio_patrol_end(struct bio_dev *dev);
 void bio_timeout_start(struct bio_io *io);
 /** The request is complete. It may or may not have been watched. */
 void bio_timeout_end(struct bio_io *io);
-/** As bio_dev_pread(), but gives up at the device's time limit: NVME_IO. The kernel never gets @buf then. */
-int  bio_timeout_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
+/** Reads, writes or flushes, and blocks for at most the device's time limit. Returns an errno; ETIME: the device hangs. */
+int bio_timeout_call(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
+bool bio_dev_has_hung(const struct bio_dev *dev);
+
+/** Makes sure that the request can be abandoned. It may replace *@iov and *@nr by a bounce buffer. Errors: NOMEM */
+int bio_abandon_prepare(struct bio_io *io, const struct iovec **iov, int *nr) MUST_CHECK;
+/** Copies what was read into a bounce buffer to the caller. */
+void bio_bounce_deliver(const struct bio_io *io);
+/** Fails a request that the kernel has. */
+void bio_abandon(struct bio_io *io);
+/** The kernel has returned such a request. */
+void bio_abandon_end(struct bio_io *io);
+typedef void (*bio_release_fn_t)(struct bio_ctx *ctx, void *mem, size_t bytes);
+/** Calls @release as soon as no abandoned request uses that memory, which is usually at once. */
+void bio_release_when_unused(struct bio_ctx *ctx, void *mem, size_t bytes, bio_release_fn_t release);
+
 /** Switch copy on write off for a file that is about to be formatted, where the file system allows that. Empties the file. */
 void bio_file_avoid_cow(const struct bio_dev *dev);
 /** Note what the file system of an open device means for it, and warn of its risks. */
@@ -231,7 +249,12 @@ void bio_reg_file_put(struct bio_ctx *ctx, struct bio_dev *dev);
 int  bio_reg_file_find(struct bio_ctx *ctx, const struct bio_dev *dev);
 int  bio_reg_mem_find(const struct bio_ctx *ctx, const void *ptr, size_t bytes);
 /** Helper threads, where there is no ring. */
+int bio_threads_init(struct bio_ctx *ctx) MUST_CHECK;
+void bio_threads_fini(struct bio_ctx *ctx);
 void bio_thread_issue(struct bio_io *io);
+/** A request was abandoned, and keeps its thread. Another thread takes that one's place. */
+void bio_thread_replace(struct bio_ctx *ctx);
+int bio_threads_poll(struct bio_ctx *ctx);
 /** Account @bytes done of a segment. */
 void bio_seg_consume(struct bio_seg *seg, uint64_t bytes);
 

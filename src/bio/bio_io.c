@@ -16,6 +16,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
+#include "platform/platform_join.h"
 
 #define BIO_RETRY_MAX   16u
 
@@ -64,6 +65,8 @@ ctx_poll(void *arg)
 		nr += bio_alone_run(ctx);
 		nr += bio_uring_poll(ctx);
 		nr += retry_backlog(ctx);
+	} else {
+		nr += bio_threads_poll(ctx);
 	}
 	return nr;
 }
@@ -89,6 +92,8 @@ ctx_create(bool want_ring, struct bio_ctx **ret_ctx)
 	d_list_init(&ctx->free_ios);
 	d_list_init(&ctx->backlog);
 	d_list_init(&ctx->done);
+	d_list_init(&ctx->abandoned);
+	d_list_init(&ctx->quarantine);
 	bio_buf_init(ctx);
 	bio_timeout_init(ctx);
 	ctx->io_bytes_max = 1u << 30;
@@ -101,6 +106,10 @@ ctx_create(bool want_ring, struct bio_ctx **ret_ctx)
 	else if (want_ring)
 		D_WARN("io_uring refused (%s): disk I/O uses helper threads, which is slower\n", strerror(rc));
 	ctx->refusal = want_ring ? rc : 0;
+	if (rc != 0 && bio_threads_init(ctx) != 0) {
+		free(ctx);
+		return -DER_NOMEM;
+	}
 	ult_poller_add(&ctx->poller);
 	*ret_ctx = ctx;
 	return 0;
@@ -148,7 +157,12 @@ bio_ctx_destroy(struct bio_ctx *ctx)
 	bio_cache_fini(ctx);
 	if (ctx->has_ring)
 		bio_uring_fini(ctx);
-	free(ctx);
+	else
+		bio_threads_fini(ctx);
+	if (d_list_empty(&ctx->abandoned))
+		free(ctx);
+	else /* Their memory stays allocated. The kernel ends a thread only after the requests of its ring. */
+		plat_thread_may_linger();
 }
 
 /* ---- blobs ---- */
@@ -271,6 +285,7 @@ io_put(struct bio_io *io)
 		free(io->segs);
 	if (io->iov != io->iov_inline)
 		free(io->iov);
+	free(io->bounce);
 	d_list_add(&io->link, &ctx->free_ios);
 }
 
@@ -369,10 +384,15 @@ io_create(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const
 	io->retry_nr = 0;
 	io->rc       = 0;
 	io->on_thread = false;
-	io->pins = false;
+	io->bounce = NULL;
+	io->lent = (struct iovec){0};
 	seg_nr       = count_segs(blob, off, total);
 	io->segs     = io->seg_inline;
 	io->iov      = io->iov_inline;
+	if (blob->dev->time_limit_s > 0 && nr > 0 && bio_abandon_prepare(io, &iov, &nr) != 0) {
+		io_put(io);
+		return -DER_NOMEM;
+	}
 	if (seg_nr > BIO_IO_SEG_NR)
 		io->segs = malloc(seg_nr * sizeof(*io->segs));
 	if (nr + seg_nr > ARRAY_NR(io->iov_inline))
@@ -459,6 +479,7 @@ bio_io_complete(struct bio_io *io)
 	int      rc;
 
 	bio_io_check_invariants(io);
+	bio_bounce_deliver(io);
 	count_done(io);
 	rc = io->rc;
 	bio_timeout_end(io);
@@ -503,6 +524,7 @@ bio_io_advance(struct bio_io *io)
 	struct bio_ctx *ctx = io->ctx;
 
 	if (UNLIKELY(io->blob == NULL)) {
+		bio_abandon_end(io);
 		io_put(io);
 		return;
 	}
@@ -591,7 +613,7 @@ bio_read_now(struct bio_blob *blob, uint64_t off, void *buf, size_t bytes)
 		return io.rc;
 	build_segs(&io, off, &iov, bytes);
 	for (uint32_t i = 0; io.rc == 0 && i < io.seg_nr; i++)
-		io.rc = bio_timeout_pread(blob->dev, segs[i].dev_off, segs[i].iov->iov_base, segs[i].iov->iov_len);
+		io.rc = bio_dev_pread(blob->dev, segs[i].dev_off, segs[i].iov->iov_base, segs[i].iov->iov_len);
 	count_done(&io);
 	return io.rc;
 }
@@ -616,6 +638,7 @@ ram_now(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const s
 		rc = io_create(blob, op, flush, off, iov, nr, &io);
 	if (rc == 0) {
 		io->rc = ram_run(io);
+		bio_bounce_deliver(io);
 		count_done(io);
 		rc = io->rc;
 		io_put(io);

@@ -4,7 +4,7 @@
  *  1. A good superblock of an engine at byte 0: ours. Data of pools may look like any signature, so libblkid is not asked.
  *     Nor is it for the partition of such a disk.
  *  2. A signature that libblkid knows, or that of SPDK: foreign, even if the second copy of our superblock has survived under it.
- *     Our own label does not count.
+ *     Our own signature and partition table do not count.
  *  3. A good copy of the superblock: ours, or blank if it says that the device was erased.
  *  4. Our magic number in a superblock or a blob table: damaged.
  *  5. A regular file that does not begin with zeroes: foreign. Documents and archives have no signature that libblkid knows.
@@ -71,7 +71,7 @@ signatures_open(int fd)
 		return NULL;
 	}
 	blkid_probe_enable_superblocks(pr, 1);
-	blkid_probe_set_superblocks_flags(pr, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_MAGIC | BLKID_SUBLKS_BADCSUM);
+	blkid_probe_set_superblocks_flags(pr, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_LABEL | BLKID_SUBLKS_MAGIC | BLKID_SUBLKS_BADCSUM);
 	blkid_probe_enable_partitions(pr, 1);
 	blkid_probe_set_partitions_flags(pr, BLKID_PARTS_MAGIC | BLKID_PARTS_FORCE_GPT);
 	return pr;
@@ -90,6 +90,15 @@ is_own_label(blkid_probe pr, const struct bio_super_df *first)
 	       memcmp(label->other_partitions, none, sizeof(none)) == 0;
 }
 
+static bool
+is_own_signature(blkid_probe pr)
+{
+	const char *type, *label;
+
+	return blkid_probe_lookup_value(pr, "TYPE", &type, NULL) == 0 && strcmp(type, BIO_SIGNATURE_TYPE) == 0 &&
+	       blkid_probe_lookup_value(pr, "LABEL", &label, NULL) == 0 && strcmp(label, BIO_SIGNATURE_LABEL) == 0;
+}
+
 /** Sets the content to FOREIGN if there is a signature. Returns an errno. */
 static int
 signature_find(int fd, const struct bio_super_df *first, struct bio_probe *probe)
@@ -98,7 +107,7 @@ signature_find(int fd, const struct bio_super_df *first, struct bio_probe *probe
 	const char *type = "an unknown format";
 	int         rc = pr == NULL ? -1 : blkid_do_probe(pr);
 
-	if (rc == 0 && is_own_label(pr, first))
+	while (rc == 0 && (is_own_signature(pr) || is_own_label(pr, first)))
 		rc = blkid_do_probe(pr);
 	if (rc == 0) {
 		probe->content = BIO_CONTENT_FOREIGN;

@@ -53,7 +53,8 @@ bio_reg_file_get(struct bio_ctx *ctx, struct bio_dev *dev)
 {
 	struct bio_reg_file *f = file_of(ctx, dev);
 
-	if (!ctx->reg.files_on || dev->fd < 0)
+	/* An abandoned request may look its slot up when another disk has it, and can keep the files of other slots open. */
+	if (!ctx->reg.files_on || dev->fd < 0 || dev->time_limit_s > 0)
 		return;
 	if (f == NULL) {
 		f = file_of(ctx, NULL);
@@ -202,14 +203,21 @@ bio_mem_alloc(struct bio_ctx *ctx, size_t bytes)
 }
 
 /** The C library keeps large aligned pieces that are freed, and seldom finds them fit for the next. */
-void
-bio_mem_free(struct bio_ctx *ctx, void *mem)
+static void
+mem_release(struct bio_ctx *ctx, void *mem, size_t bytes)
 {
-	struct iovec pages = {mem, align_down(malloc_usable_size(mem), plat_page_bytes())};
+	struct iovec pages = {mem, align_down(bytes, plat_page_bytes())};
 
-	if (mem != NULL && ctx->has_ring)
+	if (ctx->has_ring)
 		mem_remove(ctx, mem);
 	if (pages.iov_len >= GIVE_BACK_BYTES && (uintptr_t)mem % plat_page_bytes() == 0)
 		plat_map_drop(&pages, 1);
 	free(mem);
+}
+
+void
+bio_mem_free(struct bio_ctx *ctx, void *mem)
+{
+	if (mem != NULL)
+		bio_release_when_unused(ctx, mem, malloc_usable_size(mem), mem_release);
 }

@@ -15,14 +15,14 @@ bio_blob_dev(const struct bio_blob *blob)
 static bool
 super_is_intact(struct bio_dev *dev, uint32_t copy, struct bio_super_df *df)
 {
-	return bio_timeout_pread(dev, (uint64_t)BIO_SUPER_COPY_OFF * copy, df, sizeof(*df)) == 0 &&
+	return bio_dev_pread(dev, (uint64_t)BIO_SUPER_COPY_OFF * copy, df, sizeof(*df)) == 0 &&
 	       bio_super_judge(df) == BIO_SUPER_GOOD && memcmp(df->dev_uuid, dev->uuid, sizeof(dev->uuid)) == 0;
 }
 
 static bool
 table_names_device(struct bio_dev *dev, uint32_t copy, void *block)
 {
-	return bio_timeout_pread(dev, BIO_TABLE_OFF(copy), block, BIO_BLOCK_BYTES) == 0 &&
+	return bio_dev_pread(dev, BIO_TABLE_OFF(copy), block, BIO_BLOCK_BYTES) == 0 &&
 	       memcmp((char *)block + offsetof(struct bio_table_df, dev_uuid), dev->uuid, sizeof(dev->uuid)) == 0;
 }
 

@@ -762,8 +762,7 @@ op_finish(struct sim_op *op)
 	struct bio_io *io = op->io;
 
 	if (op->res < 0) {
-		D_ERROR("%s: request failed: %s; check the device\n", io->blob->name, strerror(-op->res));
-		io->rc = bio_errno2der(-op->res);
+		bio_io_error(io, "request", -op->res);
 	} else if (op->seg == NULL) {
 		io->flush = false;
 	} else {

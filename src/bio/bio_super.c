@@ -5,12 +5,10 @@
  */
 #define D_LOGFAC LOG_FAC_BIO
 
+#include <fcntl.h>
 #include <linux/fs.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
 
@@ -108,53 +106,43 @@ bio_super_heal(struct bio_dev *dev, unsigned *nr)
 	return rc;
 }
 
-/** Where the kernel makes no partitions, as on a multipath disk, udev may run kpartx. Its mapping would lock the engine out. */
-static bool
-kernel_makes_partitions(int fd)
-{
-	struct stat st;
-	char        path[64], range[16];
-	FILE       *file;
-	bool        makes;
-
-	if (fstat(fd, &st) != 0)
-		return false;
-	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/ext_range", major(st.st_rdev), minor(st.st_rdev));
-	file = fopen(path, "re");
-	if (file == NULL)
-		return false;
-	makes = fgets(range, sizeof(range), file) != NULL && strcmp(range, "1\n") != 0;
-	fclose(file);
-	return makes;
-}
-
-/** One partition covers all but the first cluster, as far as 32 bits of sectors reach. */
-static void
-label_fill(const struct bio_dev *dev, struct bio_super_df *df)
-{
-	static const unsigned char nobody[16];
-	int                        sector_bytes = 512;
-
-	if (dev->kind == BIO_RAM || memcmp(df->system_uuid, nobody, sizeof(nobody)) == 0)
-		return;
-	if (dev->kind == BIO_KDEV)
-		(void)ioctl(dev->fd, BLKSSZGET, &sector_bytes);
-	df->label = (struct bio_label_df){.first_chs = {0xfe, 0xff, 0xff},
-					  .type = BIO_LABEL_TYPE,
-					  .last_chs = {0xfe, 0xff, 0xff},
-					  .first_sector = BIO_CLUSTER_BYTES / sector_bytes,
-					  .signature = BIO_LABEL_SIGNATURE};
-	if (dev->kind != BIO_KDEV || kernel_makes_partitions(dev->fd))
-		df->label.sector_nr = MIN_OF(df->size_bytes / sector_bytes, UINT32_MAX) - df->label.first_sector;
-	memcpy(df->label.disk_id, df->dev_uuid, sizeof(df->label.disk_id));
-}
-
-/** Lets lsblk show the change without a boot. A device that cannot have partitions refuses. */
+/** The kernel drops the partitions that the disk had. udev, which lsblk asks, probes a disk again when a writer closes it. */
 static void
 label_announce(const struct bio_dev *dev)
 {
-	if (dev->kind == BIO_KDEV)
-		(void)ioctl(dev->fd, BLKRRPART);
+	int fd = dev->kind == BIO_KDEV ? open(dev->name, O_WRONLY | O_CLOEXEC) : -1;
+
+	if (fd < 0)
+		return;
+	(void)ioctl(dev->fd, BLKRRPART);
+	close(fd);
+}
+
+/** An erased device gets zeroes instead. */
+static int
+signature_update(struct bio_dev *dev)
+{
+	static const unsigned char nobody[16];
+	struct bio_signature_df   *df; /* the wanted one, and the present one */
+	int                        rc = 0;
+
+	if (dev->kind == BIO_RAM)
+		return 0;
+	df = aligned_alloc(BIO_BLOCK_BYTES, 2 * sizeof(*df));
+	if (df == NULL)
+		return -DER_NOMEM;
+	*df = (struct bio_signature_df){BIO_SIGNATURE_MAGIC, BIO_SIGNATURE_LABEL, sizeof(BIO_SIGNATURE_LABEL) - 1};
+	memcpy(df->uuid, dev->uuid, sizeof(df->uuid));
+	if (memcmp(dev->system_uuid, nobody, sizeof(nobody)) == 0)
+		memset(df, 0, sizeof(*df));
+	if (bio_dev_pread(dev, BIO_SIGNATURE_OFF, &df[1], sizeof(*df)) != 0 || memcmp(&df[0], &df[1], sizeof(*df)) != 0) {
+		rc = bio_dev_pwrite(dev, BIO_SIGNATURE_OFF, df, sizeof(*df));
+		if (rc == 0)
+			rc = bio_dev_sync(dev);
+		label_announce(dev);
+	}
+	free(df);
+	return rc;
 }
 
 int
@@ -164,7 +152,10 @@ bio_super_label(struct bio_dev *dev)
 	enum bio_super_state state[2];
 	int                  rc = super_load(dev, &df, state);
 
-	if (rc == 0 && dev->kind != BIO_RAM && state[0] == BIO_SUPER_GOOD && df->label.signature == 0)
+	if (rc == 0)
+		rc = signature_update(dev);
+	/* kpartx would map the partition if the disk became a multipath disk, and the engine would find it busy. */
+	if (rc == 0 && state[0] == BIO_SUPER_GOOD && df->label.signature != 0)
 		rc = bio_super_resize(dev, dev->size_bytes);
 	free(df);
 	return rc;
@@ -186,7 +177,7 @@ bio_super_resize(struct bio_dev *dev, uint64_t bytes)
 	rc = state[0] == BIO_SUPER_GOOD ? 0 : -DER_IO;
 	df->size_bytes = bytes;
 	df->cluster_nr = bytes / BIO_CLUSTER_BYTES;
-	label_fill(dev, df);
+	df->label = (struct bio_label_df){0};
 	df->crc = bio_super_crc(df);
 	for (int i = 1; i >= 0 && rc == 0; i--) {
 		rc = bio_dev_pwrite(dev, copy_off[i], df, sizeof(*df));
@@ -235,14 +226,11 @@ bio_super_write(struct bio_dev *dev, uint32_t roles)
 	df->roles         = roles;
 	memcpy(df->dev_uuid, dev->uuid, sizeof(df->dev_uuid));
 	memcpy(df->system_uuid, dev->system_uuid, sizeof(df->system_uuid));
-	label_fill(dev, df);
 	df->crc = bio_super_crc(df);
 	for (int i = 0; rc == 0 && i < 2; i++)
 		rc = bio_dev_pwrite(dev, copy_off[i], df, sizeof(*df));
 	free(df);
 	if (rc == 0)
 		rc = bio_dev_sync(dev);
-	if (rc == 0)
-		label_announce(dev);
-	return rc;
+	return rc != 0 ? rc : signature_update(dev);
 }

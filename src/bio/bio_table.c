@@ -75,9 +75,8 @@ table_check(const struct bio_dev *dev, struct bio_table_df *t, bool *ret_good)
 {
 	uint8_t *used;
 
-	if (t->magic != BIO_TABLE_MAGIC || t->version != BIO_VERSION ||
-	    t->entry_nr > BIO_ENTRY_MAX || t->crc != table_crc(t) ||
-	    memcmp(t->dev_uuid, dev->uuid, sizeof(t->dev_uuid)) != 0) {
+	if (t->magic != BIO_TABLE_MAGIC || t->version != BIO_VERSION || t->entry_nr > BIO_ENTRY_MAX ||
+	    t->roster.nr > BIO_ROSTER_MAX || t->crc != table_crc(t) || memcmp(t->dev_uuid, dev->uuid, sizeof(t->dev_uuid)) != 0) {
 		*ret_good = false;
 		return 0;
 	}
@@ -173,7 +172,7 @@ table_copy_same(struct bio_dev *dev, uint32_t copy, bool *ret_same)
 	int                  rc = t == NULL ? -DER_NOMEM : 0;
 
 	if (rc == 0)
-		rc = bio_timeout_pread(dev, BIO_TABLE_OFF(copy), t, table_bytes(dev->table));
+		rc = bio_dev_pread(dev, BIO_TABLE_OFF(copy), t, table_bytes(dev->table));
 	*ret_same = rc == 0 && memcmp(t, dev->table, BIO_BLOCK_BYTES + dev->table->entry_nr * sizeof(t->entries[0])) == 0;
 	free(t);
 	return rc == -DER_IO ? 0 : rc; /* A write makes the disk use a spare sector. */
@@ -358,6 +357,14 @@ bio_blob_create(struct bio_dev *dev, const struct bio_blob_id *id, uint64_t byte
 	return rc;
 }
 
+static void
+entry_remove(struct bio_table_df *t, int at)
+{
+	t->entry_nr--;
+	t->entries[at] = t->entries[t->entry_nr];
+	memset(&t->entries[t->entry_nr], 0, sizeof(t->entries[0]));
+}
+
 static int
 destroy_locked(struct bio_dev *dev, const struct bio_blob_id *id)
 {
@@ -370,9 +377,7 @@ destroy_locked(struct bio_dev *dev, const struct bio_blob_id *id)
 	t = table_copy(dev);
 	if (t == NULL)
 		return -DER_NOMEM;
-	t->entry_nr--;
-	t->entries[at] = t->entries[t->entry_nr];
-	memset(&t->entries[t->entry_nr], 0, sizeof(t->entries[0]));
+	entry_remove(t, at);
 	rc = table_replace(dev, t);
 	if (rc != 0)
 		free(t);
@@ -387,7 +392,22 @@ bio_blob_destroy(struct bio_dev *dev, const struct bio_blob_id *id)
 	pthread_mutex_lock(&dev->change_lock);
 	rc = destroy_locked(dev, id);
 	pthread_mutex_unlock(&dev->change_lock);
-	return rc;
+	return rc == -DER_IO && bio_dev_is_faulty(dev) ? -DER_NVME_IO : rc;
+}
+
+void
+bio_blob_forget(struct bio_dev *dev, const struct bio_blob_id *id)
+{
+	int at;
+
+	D_ASSERT(bio_dev_is_faulty(dev));
+	pthread_mutex_lock(&dev->change_lock);
+	pthread_mutex_lock(&dev->table_lock);
+	at = bio_table_find(dev->table, id);
+	if (at >= 0)
+		entry_remove(dev->table, at);
+	pthread_mutex_unlock(&dev->table_lock);
+	pthread_mutex_unlock(&dev->change_lock);
 }
 
 /** Gives the blob the role @role, and at least @cluster_nr clusters. */
@@ -494,4 +514,38 @@ bio_dev_space(struct bio_dev *dev, struct bio_dev_space *space)
 	pthread_mutex_unlock(&dev->table_lock);
 	space->total_bytes = (uint64_t)(dev->cluster_nr - BIO_FIRST_CLUSTER) * BIO_CLUSTER_BYTES;
 	space->free_bytes  = space->total_bytes - used * BIO_CLUSTER_BYTES;
+}
+
+void
+bio_dev_roster(struct bio_dev *dev, struct bio_roster_df *ret_roster)
+{
+	pthread_mutex_lock(&dev->table_lock);
+	*ret_roster = dev->table->roster;
+	pthread_mutex_unlock(&dev->table_lock);
+}
+
+static int
+set_roster_locked(struct bio_dev *dev, const struct bio_roster_df *roster)
+{
+	struct bio_table_df *t = table_copy(dev);
+	int                  rc;
+
+	if (t == NULL)
+		return -DER_NOMEM;
+	t->roster = *roster;
+	rc = table_replace(dev, t);
+	if (rc != 0)
+		free(t);
+	return rc;
+}
+
+int
+bio_dev_set_roster(struct bio_dev *dev, const struct bio_roster_df *roster)
+{
+	int rc;
+
+	pthread_mutex_lock(&dev->change_lock);
+	rc = memcmp(&dev->table->roster, roster, sizeof(*roster)) == 0 ? 0 : set_roster_locked(dev, roster);
+	pthread_mutex_unlock(&dev->change_lock);
+	return rc;
 }

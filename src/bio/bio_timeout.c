@@ -4,8 +4,7 @@
  * is the number of ticks that it has seen, not a difference of clock readings. So a process that was stopped or suspended for
  * minutes adds one tick, and its devices are not blamed.
  *
- * A request that is too old makes its device faulty, but stays in flight. The kernel may still read or write its buffers, and
- * nothing can take it back from a disk that hangs. Only when the content of the disk is given up do its writes end early.
+ * A request that is too old makes its device faulty, and is abandoned (bio_abandon.c).
  */
 #define D_LOGFAC LOG_FAC_BIO
 
@@ -17,7 +16,7 @@
 #include "bio/bio_int.h"
 #include "platform/platform.h"
 
-#define STUCK_TICKS 2u /**< on a device that is faulty already */
+#define STUCK_TICKS 2u /**< on a device that refuses all requests already */
 
 void
 bio_dev_set_time_limit(struct bio_dev *dev, uint32_t seconds)
@@ -25,11 +24,22 @@ bio_dev_set_time_limit(struct bio_dev *dev, uint32_t seconds)
 	dev->time_limit_s = dev->ram == NULL || bio_ram_takes_ring(dev->ram) ? seconds : 0;
 }
 
-void
-bio_blob_set_stuck_fn(struct bio_blob *blob, void (*fn)(void *arg, const struct bio_blob *blob), void *arg)
+bool
+bio_dev_has_hung(const struct bio_dev *dev)
 {
-	blob->stuck_fn = fn;
-	blob->stuck_arg = arg;
+	return __atomic_load_n(&dev->has_hung, __ATOMIC_RELAXED);
+}
+
+/** Is a request of this age to be abandoned? The device then counts as hung. */
+static bool
+note_if_overdue(struct bio_dev *dev, uint32_t age_s)
+{
+	if (age_s <= dev->time_limit_s && (age_s < STUCK_TICKS || !bio_dev_refuses(dev, BIO_OP_READ)))
+		return false;
+	bio_dev_fail(dev, BIO_FAULT_HUNG);
+	if (!__atomic_exchange_n(&dev->has_hung, true, __ATOMIC_RELAXED))
+		D_ERROR("%s: a request has not completed after %u s; check the device\n", dev->name, age_s - 1);
+	return true;
 }
 
 /* ---- requests that a ULT or a callback waits for ---- */
@@ -38,79 +48,18 @@ bio_blob_set_stuck_fn(struct bio_blob *blob, void (*fn)(void *arg, const struct 
 static bool
 is_with_kernel(const struct bio_io *io)
 {
-	return io->pending > 0 || __atomic_load_n(&io->on_thread, __ATOMIC_RELAXED);
-}
-
-bool
-bio_dev_is_pinned(const struct bio_dev *dev)
-{
-	return __atomic_load_n(&dev->pin_nr, __ATOMIC_RELAXED) > 0;
-}
-
-void
-bio_dev_abandon(struct bio_dev *dev)
-{
-	D_ASSERT(bio_dev_is_faulty(dev));
-	__atomic_store_n(&dev->is_abandoned, true, __ATOMIC_RELAXED);
-}
-
-static bool
-can_abandon(const struct bio_io *io)
-{
-	return io->op != BIO_OP_READ && io->pending > 0;
-}
-
-/** Returns false if there is none. The request stays allocated until the kernel returns it to bio_io_advance(). */
-static bool
-abandon_one(struct bio_ctx *ctx)
-{
-	struct bio_io *io;
-
-	d_list_for_each(io, &ctx->timed_ios, timed_link) {
-		if (!can_abandon(io) || !__atomic_load_n(&io->blob->dev->is_abandoned, __ATOMIC_RELAXED))
-			continue;
-		bio_timeout_end(io);
-		io->blob = NULL;
-		io->rc = -DER_NVME_IO;
-		ctx->in_flight--;
-		io->cb(io->arg, io->rc);
-		return true;
-	}
-	return false;
-}
-
-static void
-age_request(struct bio_io *io)
-{
-	struct bio_blob *blob = io->blob;
-	void (*stuck_fn)(void *arg, const struct bio_blob *blob) = blob->stuck_fn;
-
-	if (++io->age_s == blob->dev->time_limit_s + 1) { /* the first tick came after less than a second */
-		D_ERROR("%s: a request has not completed after %u s; check the device\n", blob->name, blob->dev->time_limit_s);
-		bio_dev_fail(blob->dev, BIO_FAULT_HUNG);
-	}
-	if (io->age_s >= STUCK_TICKS && !io->pins && !can_abandon(io)) {
-		io->pins = true;
-		__atomic_fetch_add(&blob->dev->pin_nr, 1, __ATOMIC_RELAXED);
-	}
-	if (stuck_fn == NULL || io->age_s < STUCK_TICKS || !bio_dev_is_faulty(blob->dev))
-		return;
-	blob->stuck_fn = NULL;
-	stuck_fn(blob->stuck_arg, blob);
+	return io->ctx->has_ring ? io->pending > 0 : __atomic_load_n(&io->on_thread, __ATOMIC_ACQUIRE);
 }
 
 static void
 timeout_tick(void *arg)
 {
 	struct bio_ctx *ctx = arg;
-	struct bio_io  *io;
+	struct bio_io  *io, *next;
 
-	d_list_for_each(io, &ctx->timed_ios, timed_link)
-		if (is_with_kernel(io))
-			age_request(io);
-	/* A request that is not submitted yet names its file by a slot, which the replacement of the disk may get. */
-	while (ctx->unsubmitted == 0 && abandon_one(ctx))
-		;
+	d_list_for_each_safe(io, next, &ctx->timed_ios, timed_link) /* a callback can add requests, but ends none */
+		if (is_with_kernel(io) && note_if_overdue(io->blob->dev, ++io->age_s))
+			bio_abandon(io);
 	ctx->ticking = !d_list_empty(&ctx->timed_ios);
 	if (ctx->ticking)
 		ult_timer_arm(&ctx->tick, ctx->tick_ns);
@@ -144,8 +93,6 @@ bio_timeout_end(struct bio_io *io)
 	if (d_list_empty(&io->timed_link))
 		return;
 	d_list_del(&io->timed_link);
-	if (io->pins)
-		__atomic_fetch_sub(&io->blob->dev->pin_nr, 1, __ATOMIC_RELAXED);
 	__atomic_fetch_add(&latency->request_nr, 1, __ATOMIC_RELAXED);
 	__atomic_fetch_add(&latency->sum_ns, plat_now_ns() - io->start_ns, __ATOMIC_RELAXED);
 }
@@ -157,14 +104,15 @@ bio_dev_latency(const struct bio_dev *dev)
 				    .sum_ns = __atomic_load_n(&dev->latency.sum_ns, __ATOMIC_RELAXED)};
 }
 
-/* ---- reads that a whole thread waits for ---- */
+/* ---- calls that a whole thread waits for ---- */
 
-/** Shared by the thread that reads and the thread that waits. The last one to let go frees it. */
-struct timed_read {
+/** Shared by the thread that makes the call and the thread that waits. The last one to let go frees it. */
+struct timed_call {
 	int      fd;
+	enum bio_op    op;
 	uint64_t off;
 	size_t   bytes;
-	void    *buf; /**< its own, since the read may end after the caller has given up */
+	void          *buf; /**< its own, since the call may end after the caller has given up */
 	int      err;
 	enum bio_fault fault; /**< what a patrol has found */
 	sem_t    done;
@@ -172,7 +120,7 @@ struct timed_read {
 };
 
 static void
-timed_read_put(struct timed_read *job)
+timed_call_put(struct timed_call *job)
 {
 	if (__atomic_sub_fetch(&job->refs, 1, __ATOMIC_ACQ_REL) > 0)
 		return;
@@ -181,47 +129,60 @@ timed_read_put(struct timed_read *job)
 	free(job);
 }
 
-static void *
-timed_read_main(void *arg)
+/** Returns an errno; ENODATA: the device is too short. */
+static int
+call_now(int fd, enum bio_op op, uint64_t off, char *buf, size_t bytes)
 {
-	struct timed_read *job = arg;
-
-	for (size_t at = 0; at < job->bytes && job->err == 0;) {
-		ssize_t got = pread(job->fd, (char *)job->buf + at, job->bytes - at, (off_t)(job->off + at));
+	if (op == BIO_OP_FLUSH)
+		return fdatasync(fd) == 0 ? 0 : errno;
+	for (size_t at = 0; at < bytes;) {
+		ssize_t got = op == BIO_OP_READ ? pread(fd, buf + at, bytes - at, (off_t)(off + at))
+						: pwrite(fd, buf + at, bytes - at, (off_t)(off + at));
 
 		if (got > 0)
 			at += got;
 		else if (got == 0 || errno != EINTR)
-			job->err = got == 0 ? EIO : errno;
+			return got == 0 ? ENODATA : errno;
 	}
+	return 0;
+}
+
+static void *
+timed_call_main(void *arg)
+{
+	struct timed_call *job = arg;
+
+	job->err = call_now(job->fd, job->op, job->off, job->buf, job->bytes);
 	sem_post(&job->done);
-	timed_read_put(job);
+	timed_call_put(job);
 	return NULL;
 }
 
 /** NULL: there is no memory, or no thread. */
-static struct timed_read *
-timed_read_start(const struct bio_dev *dev, uint64_t off, size_t bytes, void *(*run)(void *job))
+static struct timed_call *
+timed_call_start(const struct bio_dev *dev, enum bio_op op, uint64_t off, const void *buf, size_t bytes, void *(*run)(void *job))
 {
-	struct timed_read *job = malloc(sizeof(*job));
+	struct timed_call *job = malloc(sizeof(*job));
 	pthread_t          thread;
 
 	if (job == NULL)
 		return NULL;
-	*job = (struct timed_read){.fd = dev->fd, .off = off, .bytes = bytes, .refs = 2};
-	job->buf = aligned_alloc(BIO_BLOCK_BYTES, bytes);
+	*job = (struct timed_call){.fd = dev->fd, .op = op, .off = off, .bytes = bytes, .refs = 2};
+	job->buf = aligned_alloc(BIO_BLOCK_BYTES, MAX_OF(bytes, (size_t)BIO_BLOCK_BYTES));
+	if (job->buf != NULL && op == BIO_OP_WRITE)
+		memcpy(job->buf, buf, bytes);
 	sem_init(&job->done, 0, 0);
 	if (job->buf != NULL && pthread_create(&thread, NULL, run, job) == 0) {
 		pthread_detach(thread);
 		return job;
 	}
 	job->refs = 1;
-	timed_read_put(job);
+	timed_call_put(job);
 	return NULL;
 }
 
 static bool
-ends_within_a_second(struct timed_read *job)
+ends_within_a_second(struct timed_call *job)
 {
 	struct timespec until;
 	int             rc;
@@ -235,35 +196,30 @@ ends_within_a_second(struct timed_read *job)
 }
 
 int
-bio_timeout_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes)
+bio_timeout_call(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, size_t bytes)
 {
-	struct timed_read *job =
-		dev->time_limit_s > 0 && dev->ram == NULL ? timed_read_start(dev, off, bytes, timed_read_main) : NULL;
-	uint32_t           age_s = 0;
-	int                rc = 0;
+	struct timed_call *job;
+	int                err = 0;
 
+	if (bio_dev_has_hung(dev))
+		return ETIME;
+	job = dev->time_limit_s > 0 ? timed_call_start(dev, op, off, buf, bytes, timed_call_main) : NULL;
 	if (job == NULL)
-		return bio_dev_pread(dev, off, buf, bytes);
-	while (rc == 0 && !ends_within_a_second(job)) {
-		if (++age_s >= dev->time_limit_s)
-			bio_dev_fail(dev, BIO_FAULT_HUNG);
-		if (bio_dev_refuses(dev, BIO_OP_READ))
-			rc = -DER_NVME_IO;
-	}
-	if (rc == 0 && job->err != 0) {
-		D_ERROR("%s: cannot read %zu bytes at %lu: %s; check the device\n", dev->name, bytes, off, strerror(job->err));
-		rc = bio_errno2der(job->err);
-	}
-	if (rc == 0)
+		return call_now(dev->fd, op, off, buf, bytes);
+	for (uint32_t age_s = 1; err == 0 && !ends_within_a_second(job); age_s++)
+		err = note_if_overdue(dev, age_s) ? ETIME : 0;
+	if (err == 0)
+		err = job->err;
+	if (err == 0 && op == BIO_OP_READ)
 		memcpy(buf, job->buf, bytes);
-	timed_read_put(job);
-	return rc;
+	timed_call_put(job);
+	return err;
 }
 
 /* ---- devices that nobody uses ---- */
 
 static bool
-is_unreadable_at(struct timed_read *job, off_t off)
+is_unreadable_at(struct timed_call *job, off_t off)
 {
 	ssize_t got = pread(job->fd, job->buf, job->bytes, off);
 
@@ -271,14 +227,14 @@ is_unreadable_at(struct timed_read *job, off_t off)
 }
 
 static bool
-lacks_magic_at(struct timed_read *job, uint64_t off, uint64_t magic)
+lacks_magic_at(struct timed_call *job, uint64_t off, uint64_t magic)
 {
 	return pread(job->fd, job->buf, job->bytes, (off_t)off) == (ssize_t)job->bytes && *(uint64_t *)job->buf != magic;
 }
 
 /** While one of these structures is left, a scrub repairs the others. The buffer holds the superblock that was just read. */
 static bool
-is_blank(struct timed_read *job)
+is_blank(struct timed_call *job)
 {
 	return *(uint64_t *)job->buf != BIO_SUPER_MAGIC && lacks_magic_at(job, 0, BIO_SUPER_MAGIC) &&
 	       lacks_magic_at(job, job->off, BIO_SUPER_MAGIC) && lacks_magic_at(job, BIO_TABLE_OFF(0), BIO_TABLE_MAGIC) &&
@@ -288,7 +244,7 @@ is_blank(struct timed_read *job)
 static void *
 patrol_main(void *arg)
 {
-	struct timed_read *job = arg;
+	struct timed_call *job = arg;
 	struct stat        st;
 
 	*(uint64_t *)job->buf = 0;
@@ -299,7 +255,7 @@ patrol_main(void *arg)
 	else if (is_blank(job))
 		job->fault = BIO_FAULT_BLANK;
 	sem_post(&job->done);
-	timed_read_put(job);
+	timed_call_put(job);
 	return NULL;
 }
 
@@ -307,7 +263,7 @@ void
 bio_patrol_end(struct bio_dev *dev)
 {
 	if (dev->patrol != NULL)
-		timed_read_put(dev->patrol);
+		timed_call_put(dev->patrol);
 	dev->patrol = NULL;
 	dev->patrol_age_s = 0;
 }
@@ -319,12 +275,17 @@ bio_dev_patrol(struct bio_dev *dev, uint32_t period_s)
 		return;
 	if (dev->patrol != NULL && sem_trywait(&dev->patrol->done) != 0) {
 		dev->patrol_age_s += period_s;
-		if (dev->patrol_age_s > dev->time_limit_s)
-			bio_dev_fail(dev, BIO_FAULT_HUNG);
+		(void)note_if_overdue(dev, dev->patrol_age_s);
 		return;
 	}
 	if (dev->patrol != NULL && dev->patrol->fault != BIO_FAULT_NONE)
 		bio_dev_fail(dev, dev->patrol->fault);
 	bio_patrol_end(dev);
-	dev->patrol = timed_read_start(dev, (uint64_t)BIO_SUPER_COPY_OFF, BIO_BLOCK_BYTES, patrol_main);
+	dev->patrol = timed_call_start(dev, BIO_OP_READ, (uint64_t)BIO_SUPER_COPY_OFF, NULL, BIO_BLOCK_BYTES, patrol_main);
+}
+
+bool
+bio_dev_may_stay_locked(const struct bio_dev *dev)
+{
+	return bio_dev_has_hung(dev) || (dev->patrol != NULL && __atomic_load_n(&dev->patrol->refs, __ATOMIC_RELAXED) > 1);
 }

@@ -15,10 +15,12 @@
 #include "engine/engine_absent.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
+#include "engine/engine_roster.h"
 #include "platform/platform.h"
 
 /** Where one device holds metadata as well as data, this part of it is spoken of as metadata. */
 #define DEVICE_META_SHARE 8
+#define NOTE_HUNG         "hung" /**< the engine's last process may still hold the lock of the disk */
 
 /** Erasing formats for no system (engine_format.c). */
 static bool
@@ -121,7 +123,7 @@ void
 engine_devs_report(struct engine *eng)
 {
 	for (uint32_t i = 0; i < eng->dev_nr; i++)
-		if (is_absent(&eng->devs[i]))
+		if (eng->devs[i].was_faulty_at_start)
 			report_faulty(eng, &eng->devs[i]);
 }
 
@@ -203,6 +205,7 @@ dev_take(struct engine *eng, const struct engine_bdev *entry, const struct bio_d
 	dev->configured = strdup(entry->attr.path != NULL ? entry->attr.path : "");
 	limits_set(dev, entry);
 	engine_dev_watch(dev);
+	bio_dev_set_faulty_fn(dev->dev, NULL, NULL); /* until all devices are open */
 	return dev->configured != NULL ? 0 : -DER_NOMEM;
 }
 
@@ -235,6 +238,15 @@ dev_take_absent(struct engine *eng, const uuid_t owner, const struct engine_bdev
 	return dev->configured != NULL ? 0 : -DER_NOMEM;
 }
 
+/** @rc is the error of opening it. */
+static bool
+is_broken(const struct engine *eng, const uuid_t disk, int rc)
+{
+	if (rc == -DER_BUSY)
+		return engine_note_exists(eng, disk, NOTE_HUNG);
+	return rc == -DER_IO || rc == -DER_DF_INVAL || rc == -DER_NONEXIST;
+}
+
 /** Takes the devices that the engine had before. A disk that is broken counts as absent, unless no other one opens. */
 static int
 devs_take_listed(struct engine *eng, const struct engine_attr *attr, const struct engine_found *found, uint32_t nr)
@@ -248,7 +260,7 @@ devs_take_listed(struct engine *eng, const struct engine_attr *attr, const struc
 		if (found[i].result == ENGINE_FOUND_KNOWN) {
 			rc = dev_take(eng, &attr->bdevs[i], &found[i].attr);
 			any_open = any_open || rc == 0;
-			if (uuid_is_null(found[i].uuid) || (rc != -DER_IO && rc != -DER_DF_INVAL && rc != -DER_NONEXIST))
+			if (uuid_is_null(found[i].uuid) || !is_broken(eng, found[i].uuid, rc))
 				continue;
 			broken_rc = rc;
 		}
@@ -276,7 +288,12 @@ may_be_superseded(const struct bio_blob_id *id, uint64_t bytes, void *arg)
 static int
 check_unlisted(struct engine *eng, struct bio_dev *dev)
 {
-	if (bio_blob_list(dev, may_be_superseded, eng) == 0)
+	const struct bio_roster_entry_df *entry;
+	struct bio_roster_df              roster;
+
+	engine_roster_read(eng, &roster);
+	entry = engine_roster_find(&roster, dev);
+	if (entry != NULL ? !entry->is_retired : bio_blob_list(dev, may_be_superseded, eng) == 0)
 		return 0;
 	D_ERROR("%s: %s was replaced or removed earlier, and holds old data of pools. Remove it from bdev_list, or erase it",
 		eng->name, bio_dev_name(dev));
@@ -305,7 +322,7 @@ is_also_on(const struct bio_blob_id *id, uint64_t bytes, void *dev)
 	return (id->role == BIO_ROLE_WAL || id->role == BIO_ROLE_META || id->role == BIO_ROLE_DATA) && bio_blob_exists(dev, id);
 }
 
-/** A disk that was given up keeps its shards. If the engine's list is lost or old, nothing tells them from the present ones. */
+/** A disk that was given up keeps its shards. No roster knows of one that an earlier release has replaced. */
 static int
 check_no_twins(const struct engine *eng)
 {
@@ -349,24 +366,55 @@ check_target_nr(const struct engine *eng)
 	return -DER_INVAL;
 }
 
-int
-engine_devs_open(struct engine *eng, const struct engine_attr *attr)
+/** *@ret_has_added: the rosters name a disk that the engine's list lacks. */
+static int
+devs_take_all(struct engine *eng, const struct engine_attr *attr, bool *ret_has_added)
 {
 	struct engine_found *found;
 	uint32_t             nr;
 	int                  rc = engine_devs_find(attr, time_limit_s(eng), &found, &nr);
 
-	eng->devs = calloc(nr + 1, sizeof(eng->devs[0]));
+	eng->devs = calloc(nr + BIO_ROSTER_MAX, sizeof(eng->devs[0]));
 	if (rc == 0)
 		rc = eng->devs == NULL ? -DER_NOMEM : devs_take_listed(eng, attr, found, nr);
 	for (uint32_t i = 0; i < attr->bdev_nr && rc == 0; i++) /* only when all others are open */
 		if (found[i].result == ENGINE_FOUND_BLANK || found[i].result == ENGINE_FOUND_UNLISTED)
 			rc = dev_add(eng, attr->uuid, &attr->bdevs[i], &found[i]);
 	free(found);
+	if (rc == 0 && !uuid_is_null(attr->uuid))
+		rc = engine_roster_apply(eng, attr->uuid, ret_has_added);
 	if (rc == 0)
-		rc = check_no_twins(eng);
-	if (rc == 0) /* a full file system must not keep the engine from serving */
-		(void)engine_known_write(eng, eng->devs);
+		rc = engine_vacated_settle(eng);
+	return rc != 0 ? rc : check_no_twins(eng);
+}
+
+static void
+devs_record(struct engine *eng, const struct engine_attr *attr)
+{
+	struct bio_roster_df roster;
+
+	(void)engine_known_write(eng, eng->devs); /* a full file system must not keep the engine from serving */
+	engine_roster_read(eng, &roster);
+	if (!uuid_is_null(attr->uuid))
+		engine_roster_write(eng, &roster);
+	for (struct engine_dev *dev = eng->devs; dev < eng->devs + eng->dev_nr; dev++) {
+		dev->was_faulty_at_start = dev->state != ENGINE_DEV_REMOVED && bio_dev_is_faulty(dev->dev);
+		bio_dev_set_faulty_fn(dev->dev, dev_failed, dev);
+	}
+}
+
+int
+engine_devs_open(struct engine *eng, const struct engine_attr *attr)
+{
+	bool has_added = false;
+	int  rc = devs_take_all(eng, attr, &has_added);
+
+	if (rc == 0 && has_added && engine_known_write(eng, eng->devs) == 0) { /* with its UUID, the search may find that disk */
+		engine_devs_close(eng);
+		rc = devs_take_all(eng, attr, &has_added);
+	}
+	if (rc == 0)
+		devs_record(eng, attr);
 	if (rc == 0)
 		rc = check_target_nr(eng);
 	if (rc == 0)
@@ -378,6 +426,8 @@ void
 engine_devs_close(struct engine *eng)
 {
 	for (uint32_t i = 0; i < eng->dev_nr; i++) {
+		if (eng->devs[i].dev != NULL && eng->devs[i].kind != BIO_RAM && bio_dev_may_stay_locked(eng->devs[i].dev))
+			(void)engine_note_add(eng, eng->devs[i].dev, NOTE_HUNG);
 		bio_dev_close(eng->devs[i].dev);
 		bio_dev_close(eng->devs[i].spare);
 		free(eng->devs[i].configured);
@@ -402,7 +452,7 @@ role_dev(const struct engine_role *role, uint32_t tgt)
 	if (role->nr == 0)
 		return NULL;
 	D_ASSERT(tgt == BIO_TGT_SYS || tgt < ENGINE_TGT_MAX);
-	for (uint32_t i = 0; i < role->nr && bio_dev_fault(role->devs[at % role->nr]) == BIO_FAULT_ABSENT; i++)
+	for (uint32_t i = 0; i < role->nr && bio_dev_is_faulty(role->devs[at % role->nr]); i++)
 		at++;
 	return role->devs[at % role->nr];
 }

@@ -73,6 +73,7 @@ struct engine_dev {
 	enum bio_kind   kind;
 	char           *configured; /**< its entry of bdev_list; the device may be at another path */
 	bool            never_faulty;
+	bool                          was_faulty_at_start; /**< when no event could be raised yet */
 	bool            slow; /**< atomic; engine_watch.c sets it */
 	uint64_t        max_io_errs, max_csum_errs;
 	uint64_t        size_bytes; /**< as configured, of a file */

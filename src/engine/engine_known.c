@@ -4,12 +4,15 @@
  * bdev_list that the device stood for, or the device's own path if nothing existed at that entry.
  * The line of a removed device begins with "removed ". It stays while bdev_list has that entry, which the engine then ignores.
  * The symbolic link <storage path>/devices.UUID leads to a device that has replaced another one under a new path.
+ * An empty file <storage path>/devices.UUID.NAME is a note about that device.
  */
 #define D_LOGFAC LOG_FAC_BIO
 #include "engine/engine_known.h"
 
 #include <daos_errno.h>
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -157,4 +160,66 @@ engine_known_forget(const char *storage_path)
 		return 0;
 	D_ERROR("%s cannot be removed: %s", path, strerror(errno));
 	return -DER_IO;
+}
+
+/* ---- notes ---- */
+
+static bool
+note_path(const struct engine *eng, const uuid_t disk, const char *name, char path[PATH_MAX])
+{
+	char text[UUID_STR_LEN];
+
+	uuid_unparse_lower(disk, text);
+	return has_folder(eng->storage_path) &&
+	       snprintf(path, PATH_MAX, "%s/devices.%s.%s", eng->storage_path, text, name) < PATH_MAX;
+}
+
+bool
+engine_note_add(const struct engine *eng, const struct bio_dev *dev, const char *name)
+{
+	char   path[PATH_MAX];
+	uuid_t disk;
+	int    fd;
+
+	bio_dev_uuid(dev, disk);
+	if (!note_path(eng, disk, name, path))
+		return false;
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+	if (fd >= 0 && close(fd) == 0 && d_file_sync_name(path) == 0)
+		return true;
+	D_ERROR("%s cannot be created: %s", path, strerror(errno));
+	return false;
+}
+
+bool
+engine_note_exists(const struct engine *eng, const uuid_t disk, const char *name)
+{
+	char path[PATH_MAX];
+
+	return note_path(eng, disk, name, path) && access(path, F_OK) == 0;
+}
+
+int
+engine_notes_drop(const struct engine *eng, const struct bio_dev *dev)
+{
+	const struct dirent *entry;
+	char                 path[PATH_MAX];
+	uuid_t               disk;
+	DIR                 *dir;
+	int                  rc = 0;
+
+	bio_dev_uuid(dev, disk);
+	dir = note_path(eng, disk, "", path) ? opendir(eng->storage_path) : NULL;
+	if (dir == NULL)
+		return 0;
+	for (const char *prefix = strrchr(path, '/') + 1; rc == 0 && (entry = readdir(dir)) != NULL;) {
+		if (strncmp(entry->d_name, prefix, strlen(prefix)) != 0)
+			continue;
+		if (unlinkat(dirfd(dir), entry->d_name, 0) != 0 || fsync(dirfd(dir)) != 0) {
+			D_ERROR("%s/%s cannot be removed: %s", eng->storage_path, entry->d_name, strerror(errno));
+			rc = -DER_IO;
+		}
+	}
+	closedir(dir);
+	return rc;
 }

@@ -27,6 +27,12 @@ int engine_known_link(const char *storage_path, const struct bio_dev *dev) MUST_
 /** The devices are about to be formatted or erased. Errors, which are logged: IO */
 int  engine_known_forget(const char *storage_path) MUST_CHECK;
 
+/** Notes are facts about a disk that cannot be written to it. False: the note could not be stored, which is logged. */
+bool engine_note_add(const struct engine *eng, const struct bio_dev *dev, const char *name);
+bool engine_note_exists(const struct engine *eng, const uuid_t disk, const char *name);
+/** Errors, which are logged: IO */
+int engine_notes_drop(const struct engine *eng, const struct bio_dev *dev);
+
 enum engine_find_result {
 	ENGINE_FOUND_NOTHING,
 	ENGINE_FOUND_KNOWN,    /**< one of the engine's devices */

@@ -231,6 +231,16 @@ erase_one(const struct engine_options *opts, const struct engine_attr *one)
 	return engine_erase(one);
 }
 
+/** A disk that hangs can keep the process from ending. This tells daos_server that its ports and its other disks are free. */
+static void
+report_end(uint8_t exit_code)
+{
+	const char *fd = getenv("DAOS_ENGINE_END_FD");
+
+	if (fd != NULL)
+		(void)!write((int)strtol(fd, NULL, 10), &exit_code, 1);
+}
+
 MAY_YIELD int
 main(int argc, char **argv)
 {
@@ -264,5 +274,6 @@ main(int argc, char **argv)
 		rc = run(&opts, &signals);
 	d_log_fini();
 	engine_options_fini(&opts);
+	report_end(rc);
 	return rc;
 }

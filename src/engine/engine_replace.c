@@ -14,6 +14,7 @@
 #include "engine/engine_absent.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
+#include "engine/engine_roster.h"
 
 struct add {
 	struct bio_dev_attr attr;
@@ -159,12 +160,34 @@ role_renew(struct engine_role *role, const struct bio_dev *old, struct bio_dev *
 			role->devs[i] = dev;
 }
 
-static int
-known_write(void *arg)
-{
-	const struct engine_dev *devs = arg;
+struct swap {
+	struct engine_dev *slot;
+	struct engine_dev *devs; /**< as they are going to be */
+};
 
-	return engine_known_write(devs->eng, devs);
+/** The roster of a new disk counts only when the list names that disk. So the list alone commits the swap. */
+static int
+record_blocking(void *arg)
+{
+	const struct swap   *swap = arg;
+	struct engine_dev   *slot = swap->slot;
+	struct bio_roster_df roster;
+	int                  rc = 0;
+
+	engine_roster_read(slot->eng, &roster);
+	engine_roster_add(&roster, slot->dev)->is_retired = true;
+	if (!bio_dev_is_faulty(slot->spare)) {
+		engine_roster_add(&roster, slot->spare);
+		rc = bio_dev_set_roster(slot->spare, &roster);
+	}
+	if (rc == 0)
+		rc = engine_known_write(slot->eng, swap->devs);
+	if (rc != 0)
+		return rc;
+	engine_roster_write(slot->eng, &roster);
+	if (slot->kind != BIO_RAM && bio_dev_fault(slot->dev) == BIO_FAULT_ASKED) /* it may later be the only disk that is found */
+		(void)!bio_dev_set_roster(slot->dev, &roster);
+	return 0;
 }
 
 /** The list changes first. Otherwise the next start could use the old disk again, and drop all that was written since. */
@@ -183,7 +206,7 @@ swap_record(struct engine *eng, uint32_t idx, enum engine_dev_state state)
 		devs[i].dev = i == idx ? now->spare : now->dev;
 		devs[i].state = i == idx ? state : now->state;
 	}
-	rc = ult_offload(known_write, devs);
+	rc = ult_offload(record_blocking, &(struct swap){&eng->devs[idx], devs});
 	free(devs);
 	return rc;
 }

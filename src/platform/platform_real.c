@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <sched.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,11 @@ struct plat_thread {
 	void    (*fn)(void *arg);
 	void     *arg;
 	char      name[16];
+	sem_t     returned;
+	bool      may_linger;
 };
+
+static __thread bool self_may_linger;
 
 static uint64_t
 clock_read_ns(clockid_t clock)
@@ -88,6 +93,8 @@ plat_thread_main(void *arg)
 
 	pthread_setname_np(pthread_self(), thread->name);
 	thread->fn(thread->arg);
+	thread->may_linger = self_may_linger;
+	sem_post(&thread->returned);
 	return NULL;
 }
 
@@ -120,6 +127,7 @@ plat_thread_create(const char *name, void (*fn)(void *arg), void *arg,
 		return -DER_NOMEM;
 	thread->fn = fn;
 	thread->arg = arg;
+	sem_init(&thread->returned, 0, 0);
 	strncpy(thread->name, name, sizeof(thread->name) - 1);
 	rc = plat_thread_start(thread);
 	if (rc != 0) {
@@ -133,8 +141,16 @@ plat_thread_create(const char *name, void (*fn)(void *arg), void *arg,
 void
 plat_thread_join(struct plat_thread *thread)
 {
-	D_ASSERT(pthread_join(thread->id, NULL) == 0);
+	while (sem_wait(&thread->returned) != 0)
+		D_ASSERT(errno == EINTR);
+	D_ASSERT((thread->may_linger ? pthread_detach(thread->id) : pthread_join(thread->id, NULL)) == 0);
 	free(thread);
+}
+
+void
+plat_thread_may_linger(void)
+{
+	self_may_linger = true;
 }
 
 bool

@@ -593,6 +593,12 @@ plat_thread_join(struct plat_thread *handle)
 }
 
 /** No system call hangs in the simulation. */
+/** A simulated thread always ends. */
+void
+plat_thread_may_linger(void)
+{
+}
+
 bool
 plat_thread_join_within(struct plat_thread *thread, uint32_t seconds)
 {

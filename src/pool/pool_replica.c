@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "rdb/rdb_vacate.h"
 
 #define TOLD_PAUSE_NS  (2 * NSEC_PER_SEC)
 #define START_PAUSE_NS (30 * NSEC_PER_SEC) /**< a leader is elected sooner */
@@ -30,6 +31,44 @@ struct doubt {
 
 /* ---- making ---- */
 
+/** The lock keeps the engine's disks from being replaced meanwhile. Errors: NVME_IO no other disk can take the replica */
+MAY_YIELD static int
+move_locked(struct engine *eng, const uuid_t uuid, uint64_t bytes)
+{
+	struct vos_store    *own = &dss_self()->dx_store, chosen;
+	struct vos_pool_size space = {0};
+	int                  rc;
+
+	rdb_space(bytes, &space.wal_bytes, &space.meta_bytes);
+	if (!dss_replica_can_move(eng, uuid, &space, &chosen))
+		return -DER_NVME_IO;
+	rc = rdb_vacate(eng, uuid);
+	if (rc != 0)
+		return rc == -DER_BUSY ? -DER_AGAIN : rc;
+	D_NOTE("pool " DF_UUID ": the replica of its service moves to %s", DP_UUID(uuid), bio_dev_name(chosen.meta));
+	own->wal = chosen.wal;
+	own->meta = chosen.meta;
+	rc = rsvc_create(eng, RSVC_CLASS_POOL, uuid, NULL, bytes, NULL);
+	engine_store_of(eng, BIO_TGT_SYS, own);
+	return rc == -DER_ALREADY ? -DER_AGAIN : rc;
+}
+
+MAY_YIELD static int
+make_off_faulty_disk(struct engine *eng, const uuid_t uuid, uint64_t bytes)
+{
+	struct pool_module *pm = pool_module_of(eng);
+	struct ds_pool     *pool;
+	int                 rc;
+
+	ult_mutex_lock(&pm->start_stop);
+	pool = pm->heal_stopping ? NULL : ds_pool_lookup(eng, uuid);
+	rc = pool == NULL ? -DER_NVME_IO : dss_tgt_is_faulty(eng, uuid, BIO_TGT_SYS) ? move_locked(eng, uuid, bytes) : -DER_AGAIN;
+	if (pool != NULL)
+		ds_pool_put(pool);
+	ult_mutex_unlock(&pm->start_stop);
+	return rc;
+}
+
 MAY_YIELD int
 pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 {
@@ -40,8 +79,8 @@ pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 
 	if (!pool_module_of(eng)->set_up)
 		return -DER_AGAIN;
-	if (db == NULL && dss_tgt_is_faulty(eng, uuid, BIO_TGT_SYS)) /* an absent disk could bring a second replica */
-		return -DER_NVME_IO;
+	if (db == NULL && dss_tgt_is_faulty(eng, uuid, BIO_TGT_SYS))
+		return make_off_faulty_disk(eng, uuid, bytes);
 	if (db != NULL && rdb_status(db).fenced) { /* the leader that asks holds all that counts */
 		D_NOTE("pool " DF_UUID ": the fenced replica of its service gives way to a new one", DP_UUID(uuid));
 		if (rsvc_stop(eng, RSVC_CLASS_POOL, uuid, true) != 0)
@@ -236,6 +275,7 @@ pool_replicas_started(struct engine *eng)
 	struct pool_entry  *entry;
 
 	D_ASSERT_SYS_XS();
+	rdb_allow_moves(eng, POOL_SVC_BYTES);
 	d_list_for_each(entry, &pm->pools, link) /* the system xstream alone changes the list, and nothing here yields */
 		doubt_begin(&entry->pub, DOUBT_RESTARTED);
 }

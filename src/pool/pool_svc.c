@@ -406,7 +406,8 @@ pool_svc_stop_handler(crt_rpc_t *rpc)
 	out->rc = rpc->cr_ep.ep_rank == CRT_NO_RANK
 		      ? -DER_NO_PERM
 		      : rsvc_stop(dss_engine(), RSVC_CLASS_POOL, in->pool.b, in->destroy);
-	if (out->rc == -DER_NONEXIST) /* repeated */
+	/* It is repeated, or the replica stays on a faulty disk, which the destruction of the targets then reports. */
+	if (out->rc == -DER_NONEXIST || out->rc == -DER_NVME_IO)
 		out->rc = 0;
 	crt_reply_send(rpc);
 }

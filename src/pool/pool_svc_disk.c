@@ -36,14 +36,26 @@ pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
 	return rc;
 }
 
-/** Has an administrator drained or excluded all the targets? */
+/** An exclusion alone gives nothing up: the administrator may expect the target back. */
 static bool
-are_taken_out(const struct pool_map *map, const struct pool_map_change_in *in)
+is_given_up(const struct pool_target *tgt)
+{
+	return tgt->given_up;
+}
+
+static bool
+is_given_up_or_drained(const struct pool_target *tgt)
+{
+	return tgt->given_up || (tgt->held && (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL);
+}
+
+static bool
+holds_for_all(const struct pool_map *map, const struct pool_map_change_in *in, bool (*holds)(const struct pool_target *tgt))
 {
 	for (uint32_t i = 0; i < in->tgts.nr; i++) {
 		const struct pool_target *tgt = pool_map_find(map, in->ranks->rl_ranks[0], in->tgts.v[i]);
 
-		if (tgt == NULL || !tgt->held)
+		if (tgt == NULL || !holds(tgt))
 			return false;
 	}
 	return true;
@@ -56,7 +68,7 @@ pool_svc_disk_spare(struct pool_svc *svc, const struct pool_map_change_in *in)
 	uint32_t            failed;
 	int                 rc = pool_factors_read(svc, &factors);
 
-	if (rc != 0 || are_taken_out(svc->ps_map, in))
+	if (rc != 0 || holds_for_all(svc->ps_map, in, is_given_up_or_drained))
 		return rc;
 	return factors.lowest > 0 && pool_exclusion_fits(svc->ps_map, in->ranks, factors.lowest, &failed) ? 0 : -DER_RF;
 }
@@ -76,7 +88,8 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 		rc = pool_map_exclude(map, ids.v, ids.nr, PO_COMP_ST_DOWN | PO_ST_LOST, &after);
 	if (rc == 0) { /* A faulty disk may work again, but a replaced one never returns. */
 		struct pool_commit commit = {.version = pool_map_version(map),
-					     .forbids_loss = in->change == POOL_MAP_DISK_LOST && !are_taken_out(map, in)};
+					     .forbids_loss =
+						     in->change == POOL_MAP_DISK_LOST && !holds_for_all(map, in, is_given_up)};
 
 		rc = pool_svc_commit(svc, &commit, after);
 	}

@@ -158,6 +158,7 @@ disk_ult(void *arg)
 	struct pool_entry  *entry;
 
 	D_ASSERT_SYS_XS();
+	engine_store_of(disk->eng, BIO_TGT_SYS, &dss_self()->dx_store); /* new replicas go to a device that works */
 	d_list_for_each(entry, &pm->pools, link) {
 		struct one *one = pm->heal_stopping ? NULL : malloc(sizeof(*one));
 

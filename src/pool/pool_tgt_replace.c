@@ -293,19 +293,15 @@ stop_without_shards(struct ds_pool *pool)
 	return 0;
 }
 
-/** Errors: INPROGRESS a read hangs on the device | those of check_service() and note_lost() */
+/** Errors: those of check_service() and note_lost() */
 MAY_YIELD static int
 give_up(struct engine *eng, uint32_t idx, const struct pools *pools)
 {
 	struct bio_dev *dev = dss_self()->dx_store.devs[idx];
-	int             rc = bio_dev_is_pinned(dev) ? -DER_INPROGRESS : 0;
+	int             rc = bio_dev_fault(dev) == BIO_FAULT_ABSENT ? note_unknown_lost(eng) : 0;
 
-	if (rc == 0 && bio_dev_fault(dev) == BIO_FAULT_ABSENT)
-		rc = note_unknown_lost(eng);
 	for (uint32_t i = 0; i < pools->nr && rc == 0; i++)
 		rc = has_only_replica_on(pools->v[i], idx) ? -DER_BUSY : note_lost(pools->v[i], idx);
-	if (rc == 0)
-		bio_dev_abandon(dev);
 	return rc;
 }
 

@@ -40,23 +40,30 @@ pool_tgt_create_handler(crt_rpc_t *rpc)
 	crt_reply_send(rpc);
 }
 
+/** Errors: NVME_IO a faulty or absent disk may keep a part of the pool, and all the rest is destroyed */
+MAY_YIELD static int
+destroy_here(const uuid_t uuid, uint64_t sent)
+{
+	int rc = pool_tgts_destroy(dss_engine(), uuid, sent), svc_rc;
+
+	if (rc != 0 && rc != -DER_NONEXIST && rc != -DER_NVME_IO)
+		return rc;
+	/* The service may have made a replica here after it was asked to end; where no targets are, it makes none. */
+	svc_rc = rsvc_stop(dss_engine(), RSVC_CLASS_POOL, uuid, true);
+	if (svc_rc != 0 && svc_rc != -DER_NONEXIST)
+		return svc_rc;
+	return rc == -DER_NVME_IO || dss_absent_dev_nr(dss_engine()) > 0 ? -DER_NVME_IO : 0;
+}
+
 MAY_YIELD void
 pool_tgt_destroy_handler(crt_rpc_t *rpc)
 {
 	struct pool_tgt_destroy_in  *in = rpc->cr_input;
 	struct pool_tgt_destroy_out *out = rpc->cr_output;
 
-	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_destroy(dss_engine(), in->pool.b, crt_req_hlc(rpc));
-	/* The service may have made a replica here after it was asked to end; where no targets are, it makes none. */
-	if (out->rc == 0)
-		out->rc = rsvc_stop(dss_engine(), RSVC_CLASS_POOL, in->pool.b, true);
-	if (out->rc == -DER_NONEXIST)
-		out->rc = 0;
-	if (out->rc != 0)
-		D_ERROR("pool " DF_UUID ": its targets here cannot be destroyed: " DF_RC, DP_UUID(in->pool.b),
-			DP_RC(out->rc));
-	else if (dss_absent_dev_nr(dss_engine()) > 0) /* that disk may bring shards back */
-		out->rc = -DER_NVME_IO;
+	out->rc = from_client(rpc) ? -DER_NO_PERM : destroy_here(in->pool.b, crt_req_hlc(rpc));
+	if (out->rc != 0 && out->rc != -DER_NVME_IO)
+		D_ERROR("pool " DF_UUID ": its targets here cannot be destroyed: " DF_RC, DP_UUID(in->pool.b), DP_RC(out->rc));
 	crt_reply_send(rpc);
 }
 

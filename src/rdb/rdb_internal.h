@@ -20,6 +20,8 @@ struct rdb_module {
 	d_list_t       dbs;
 	uint32_t       election_ms, request_s, compact_nr;
 	bool           use_leases;
+
+	struct vos_pool_size move_space; /**< rdb_allow_moves(); zero before it */
 };
 
 /** A member whose engine answers that it has nothing stored, or has it on a faulty device. */
@@ -168,3 +170,4 @@ void rdb_msg_abort_all(struct rdb *db);
 
 /* rdb_module.c */
 struct rdb *rdb_lookup(struct engine *eng, const uuid_t uuid);
+bool        rdb_can_move(struct engine *eng, const uuid_t uuid);

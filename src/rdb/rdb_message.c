@@ -365,7 +365,7 @@ msg_handler(crt_rpc_t *rpc)
 	if (!here) {
 		out->rc = -DER_BAD_TARGET;
 	} else if ((db == NULL || db->stopping) && dss_tgt_is_faulty(dss_engine(), in->db.b, BIO_TGT_SYS)) {
-		out->rc = -DER_NVME_IO;
+		out->rc = db == NULL && rdb_can_move(dss_engine(), in->db.b) ? -DER_NOTREPLICA : -DER_NVME_IO;
 	} else if (db == NULL) {
 		/* Who is told that there is none may do without us for good, so look at the device, too. */
 		out->rc = rdb_store_exists(&dss_self()->dx_store, in->db.b) ? -DER_SHUTDOWN : -DER_NOTREPLICA;

@@ -3,10 +3,12 @@
 #define D_LOGFAC LOG_FAC_RDB
 #include <daos_errno.h>
 #include "base/log.h"
+#include "engine/engine_absent.h"
 #include "platform/platform.h"
 #include "base/rank_list.h"
 #include "rdb/rdb_internal.h"
 #include "rdb/rdb_rpc.h"
+#include "rdb/rdb_vacate.h"
 
 #define ELECTION_MS_DEFAULT 5000 /* elections are over when SWIM says that the leader is dead */
 #define REQUEST_MS_DEFAULT  3000
@@ -186,6 +188,33 @@ rdb_list(struct engine *eng, int (*cb)(const uuid_t uuid, void *arg), void *arg)
 {
 	(void)module_of(eng);
 	return rdb_store_list(&dss_self()->dx_store, cb, arg);
+}
+
+/* ---- replicas on faulty disks ---- */
+
+void
+rdb_allow_moves(struct engine *eng, uint64_t bytes)
+{
+	rdb_space(bytes, &module_of(eng)->move_space.wal_bytes, &module_of(eng)->move_space.meta_bytes);
+}
+
+bool
+rdb_can_move(struct engine *eng, const uuid_t uuid)
+{
+	const struct vos_pool_size *space = &module_of(eng)->move_space;
+	struct vos_store            store;
+
+	return space->meta_bytes != 0 && dss_replica_can_move(eng, uuid, space, &store);
+}
+
+MAY_YIELD int
+rdb_vacate(struct engine *eng, const uuid_t uuid)
+{
+	int rc = rdb_lookup(eng, uuid) != NULL ? -DER_BUSY : dss_replica_vacate(eng, uuid);
+
+	if (rc == 0) /* another disk may have the log or the heap */
+		rc = rdb_destroy(eng, uuid);
+	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
 /* ---- questions ---- */

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
-#include "bio/bio_fault.h"
 #include "platform/platform.h"
 #include "umem/umem_carry.h"
 #include "umem/umem_ckpt.h"
@@ -274,22 +273,6 @@ start_media(struct umem *u, uint64_t replay_begin_ns)
 	return 0;
 }
 
-/** The log's writer or the checkpointer may wait for ever, and keep their buffers. Transactions must not wait behind them. */
-static void
-request_is_stuck(void *u, const struct bio_blob *blob)
-{
-	umem_fail(u, -DER_NVME_IO, "waiting for a faulty device", blob);
-}
-
-static void
-set_stuck_fn(struct umem *u, void (*fn)(void *u, const struct bio_blob *blob))
-{
-	bio_blob_set_stuck_fn(u->log->blob, fn, u);
-	bio_blob_set_stuck_fn(u->table->blob, fn, u);
-	if (u->data != NULL)
-		bio_blob_set_stuck_fn(u->data, fn, u);
-}
-
 MAY_YIELD static int
 open_durable(struct umem_attr attr, const unsigned char uuid[16], struct umem **ret_umem)
 {
@@ -318,7 +301,6 @@ open_durable(struct umem_attr attr, const unsigned char uuid[16], struct umem **
 		umem_free_all(u);
 		return rc;
 	}
-	set_stuck_fn(u, request_is_stuck);
 	*ret_umem = u;
 	return 0;
 }
@@ -365,7 +347,6 @@ umem_close(struct umem *u)
 		cache_leave(u->pages);
 		log_stop_writer(u->log);
 		carry_stop(u);
-		set_stuck_fn(u, NULL);
 		/* The writer's last batch, a seal, may have failed. */
 		if (rc == 0)
 			rc = u->err;

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """An engine starts with the disks that it has. The others return, or are replaced or removed."""
-import os, signal
+import os, signal, subprocess
 import pytest
-from cluster import expect_right, wait_until
+from cluster import wait_until
 from installed import Installed
 from life_cycle import addr, wait_redundant
 from test_disk_contents import Host, disks, files, loop, tool  # noqa: F401
 from test_disk_faults import System, bad_disk, check, write  # noqa: F401
+from test_health import NO_URING
 from test_import import Moving
 
 
@@ -138,23 +139,62 @@ def test_a_disk_with_only_some_roles_is_replaced():
         check(c.mount(name='other'), 20)
 
 
-def test_a_disk_is_replaced_while_its_writes_hang(bad_disk):  # noqa: F811
-    with System(engines=3) as c:
+class Hanging(System):
+    def __init__(self, engines, uring):
+        self.launcher = []
+        super().__init__(engines=engines)
+        if not uring:
+            self.launcher = [self.dir / 'no_uring']
+            self.run('gcc', '-xc', '-', '-o', *self.launcher, input=NO_URING, check=True)
+
+    def server_command(self, i):
+        return *self.launcher, *super().server_command(i)
+
+
+@pytest.mark.parametrize('remedy, uring', [('replace', True), ('remove', False)])
+def test_a_disk_is_given_up_while_its_reads_and_writes_hang(bad_disk, remedy, uring):  # noqa: F811
+    with Hanging(3, uring) as c:
         c.up()
         with c.first_disk_behind(bad_disk, 2) as switch:
-            c.pool('tank', '900MB', '--properties=rd_fac:1')
+            c.pool('tank', '600MB', '--properties=rd_fac:1')
             c.cont()
-            mnt = c.mount()
-            write(mnt, range(10))
+            mnt = c.mount('tank', 'home', '--disable-caching')
+            write(mnt, range(30))
             switch('hang').touch()
-            c.cont('tank', 'second')  # the service writes to its log
-            write(mnt, range(10, 20))
-            c.dmg('-l', f'localhost:{10001 + c.server_of(2)}', 'storage', 'replace', 'disk', c.dir / 'new', check=True)
+            c.daos('pool', 'set-attr', 'tank', 'name:value', check=True)  # the service writes to its log
+            check(mnt, 30)
+            wait_until('the disk is faulty', c.faulty)
+            i = c.server_of(2)
+            c.dmg('-l', f'localhost:{10001 + i}', 'storage', remedy, 'disk', c.dir / ('new' if remedy == 'replace' else f'disk{i}'), check=True)
             c.wait_whole()
             switch('hang').unlink()  # the kernel now returns the abandoned requests
-            write(mnt, range(20, 30))
-            check(c.mount(name='other'), 30)
+            write(mnt, range(30, 40))
+            check(mnt, 40)
             assert c.faulty() == []
+
+
+@pytest.mark.parametrize('uring', [True, False])
+def test_a_pool_is_destroyed_and_the_engine_restarts_while_reads_hang(bad_disk, uring):  # noqa: F811
+    with Hanging(1, uring) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 0) as switch:
+            c.pool('tank', '200MB')
+            gone = c.pool('gone', '100MB')['uuid']
+            c.cont()
+            mnt = c.mount('tank', 'home', '--disable-caching')
+            write(mnt, range(10))
+            switch('hang').touch()
+            with subprocess.Popen(['cat', *(mnt / f'file{n}' for n in range(10))], stdout=subprocess.DEVNULL):
+                wait_until('the disk is faulty', c.faulty)
+                c.dmg('pool', 'destroy', 'gone', '--force', '--recursive', check=True)
+                lingering = c.engine_pid(0)
+                restart_after(c, lambda: None)
+                assert os.path.exists(f'/proc/{lingering}') and len(c.faulty()) == 1
+                switch('hang').unlink()
+                wait_until('the old process ends', lambda: not os.path.exists(f'/proc/{lingering}'))
+                restart_after(c, lambda: None)
+            check(c.mount(name='other'), 10)
+            wait_until('the space of the pool is freed', lambda: gone not in stored_pools(c))
 
 
 def test_an_engine_starts_while_a_disk_hangs(bad_disk):  # noqa: F811
@@ -232,6 +272,20 @@ def test_an_absent_disk_with_a_whole_pool_is_kept_until_the_pool_is_destroyed():
         wait_until('the space of the pool is freed', lambda: pool not in stored_pools(c))
 
 
+def test_a_forgotten_disk_is_absent_and_returns_with_its_pool():
+    with Host() as c:
+        both = files(c.dir / 'a', c.dir / 'b')
+        c.serve(both)
+        c.dmg('storage', 'format', check=True)
+        c.pool('tank', '100MB')
+        (c.dir / 'engine0/devices').unlink()
+        c.serve(files(c.dir / 'b'))
+        wait_until('the engine misses the disk', lambda: c.states() == ['ok', 'faulty'])
+        c.serve(both)
+        c.wait_joined()
+        c.dmg('pool', 'query', 'tank', check=True)
+
+
 def test_a_removed_disk_does_not_bring_its_old_shards_back():
     with TwoDisks() as c:
         c.up().pool('tank', '600MB', '--properties=rd_fac:1')
@@ -243,12 +297,11 @@ def test_a_removed_disk_does_not_bring_its_old_shards_back():
         wait_redundant(c)
         c.power_off(2)
         (c.dir / 'engine2/devices').unlink()
-        c.start_server(2)
-        wait_until('the engine refuses the two disks', lambda: 'have the same shard' in (c.dir / 'engine2.log').read_text())
+        c.power_on(2)
+        assert c.states(2) == ['ok']
 
 
-@pytest.mark.known_defect('excluded-disk-is-given-up')
-def test_no_last_copy_is_given_up_without_force():
+def test_no_last_copy_is_given_up_by_an_exclusion():
     with TwoDisks() as c:
         c.up().pool('tank', '600MB', '--properties=rd_fac:1')
         c.cont('tank', 'single', '--properties=rd_fac:0')
@@ -257,7 +310,48 @@ def test_no_last_copy_is_given_up_without_force():
         c.power_on(2)
         c.wait_disabled(1)
         c.dmg('pool', 'exclude', 'tank', '--ranks=2', '--target-idx=0', check=True)
-        expect_right(c.storage(2, 'remove', 'disk', c.disks_of(2)[0]).rc != 0, 'the only copy is given up')
+        assert 'dmg pool accept-loss' in c.storage(2, 'remove', 'disk', c.disks_of(2)[0]).err
+        c.dmg('pool', 'accept-loss', 'tank', '--ranks=2', '--force', check=True)
+        c.storage(2, 'replace', 'disk', c.dir / 'new', check=True)
+        c.wait_disabled(0)
+
+
+def test_a_disk_of_a_pool_without_redundancy_is_given_up_as_the_refusal_says():
+    with System(engines=1) as c:
+        c.up().pool('tank', '400MB')
+        c.cont()
+        restart_after(c, (c.dir / 'disk0b').unlink)
+        c.dmg('pool', 'exclude', 'tank', '--ranks=0', '--target-idx=1', '--force', check=True)
+        assert 'dmg pool accept-loss' in c.dmg('storage', 'replace', 'disk', c.dir / 'new').err
+        c.dmg('pool', 'accept-loss', 'tank', '--ranks=0', '--force', check=True)
+        c.dmg('storage', 'replace', 'disk', c.dir / 'new', check=True)
+        assert c.query()['data_state'] == 'lost'
+        c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
+        c.wait_whole()
+
+
+def test_replicas_of_the_service_move_to_the_other_disk():
+    """One disk is absent, and one fails in service. Both return with their old replicas."""
+    def wait_moved(i):
+        wait_until('the replica moves', lambda: list(c.dir.glob(f'engine{i}/devices.*.{pool}')) and len(c.query().get('svc_reps', ())) == 3, 90)
+        c.cont('tank', f'after{i}')
+    with TwoDisks() as c:
+        pool = c.up().pool('tank', '600MB', '--properties=rd_fac:2')['uuid']
+        c.power_off(2)
+        c.disks_of(2)[0].rename(c.dir / 'away')
+        c.power_on(2)
+        wait_moved(2)
+        [host] = c.storage(1, 'scan', '-j', check=True).json['response']['host_responses'].values()
+        c.storage(1, 'set', 'nvme-faulty', '--force', '--uuid', host['bdevs'][0]['uuid'], check=True)
+        wait_moved(1)
+        (c.dir / 'away').rename(c.disks_of(2)[0])
+        next(c.dir.glob(f'engine1/devices.*.{pool}')).unlink()  # as after an import
+        for i in 1, 2:
+            c.power_off(i)
+            c.power_on(i)
+            assert c.states(i) == ['ok', 'ok']
+        c.power_off(0)
+        wait_until('the new replicas serve', lambda: 'after1' in c.daos('cont', 'list', 'tank').out, 90)
 
 
 def test_a_format_ends_the_attempts_to_start_without_any_disk():

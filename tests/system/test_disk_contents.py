@@ -92,7 +92,7 @@ def test_format_needs_force_for_a_file_system_and_changes_nothing_without():
         assert r.rc != 0 and 'ext4' in r.out and '--force' in r.out, r
         assert not blank.exists() and signatures(used) == ['ext4']
         c.dmg('storage', 'format', '--force', check=True)
-        assert c.states() == ['ok', 'ok'] and signatures(used) == ['dos']
+        assert c.states() == ['ok', 'ok'] and signatures(used) == ['ocfs']
 
 
 def test_a_disk_of_public_daos_needs_force_and_then_shows_our_label(loop):
@@ -103,7 +103,7 @@ def test_a_disk_of_public_daos_needs_force_and_then_shows_our_label(loop):
         r = c.dmg('storage', 'format')
         assert r.rc != 0 and 'SPDK blobstore' in r.out + r.err, r
         c.dmg('storage', 'format', '--force', check=True)
-        assert signatures(disk) == ['dos']
+        assert signatures(disk) == ['ocfs']
 
 
 def partition_of(disk):
@@ -113,26 +113,54 @@ def partition_of(disk):
     return f'{disk}p1'
 
 
-def test_the_partition_of_our_label_is_no_storage(loop):
+@pytest.mark.parametrize('sector', [512, 4096])
+def test_other_tools_see_a_signature_and_no_partition(loop, sector):
+    """lsblk shows what udev has learned from libblkid. kpartx would map a partition."""
+    disk = loop(300 << 20, '--partscan', f'--sector-size={sector}')
+    with Host() as c:
+        c.serve(disks(disk))
+        c.dmg('storage', 'format', check=True)
+        [device] = c.devices()
+    assert tool('lsblk', '--noheadings', '--output=TYPE', disk) == 'loop' and signatures(disk) == ['ocfs']
+    assert {'LABEL=DAOS', f'UUID={device["uuid"]}'} < set(tool('blkid', '--probe', '--output=export', disk).split())
+    asked = subprocess.run(['script', '-qc', f'PATH=$PATH:/sbin mkfs.ext4 {disk}', '/dev/null'], input='n\n', capture_output=True, text=True)
+    assert "labelled 'DAOS'" in asked.stdout and signatures(disk) == ['ocfs'], asked
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
+    return crc ^ 0xffffffff
+
+
+def give_partition_label(disk):
+    with open(disk, 'r+b') as f:
+        block = bytearray(f.read(4096))
+        block[12:16], block[446:512] = bytes(4), b'\0\xfe\xff\xff\xda\xfe\xff\xff' + struct.pack('<II48xH', 2048, 612352, 0xaa55)
+        block[12:16] = struct.pack('<I', crc32c(block))
+        for off, data in (0, block), (512 << 10, block), (8192, bytes(4096)):
+            os.pwrite(f.fileno(), data, off)
+        os.fsync(f.fileno())
+
+
+def test_the_partition_of_an_earlier_label_is_no_storage_and_goes_at_the_next_start(loop):
     disk = loop(300 << 20, '--partscan')
     with Host() as owner:
         owner.serve(disks(disk))
         owner.dmg('storage', 'format', check=True)
-    with Host() as c:
-        c.serve(disks(partition_of(disk)))
-        r = c.dmg('storage', 'format', '--force')
-        assert r.rc != 0 and f'lies inside the DAOS disk {disk}' in r.out + r.err, r
-        assert c.states() == ['busy'] and 'dd if' not in c.dmg('storage', 'scan').out
-
-
-def test_the_label_has_no_partition_where_only_kpartx_would_map_it(loop):
-    """A partition stands in for a multipath disk. The kernel divides neither."""
-    with open(disk := loop(300 << 20, '--partscan'), 'r+b') as f:
-        f.write(bytes(446) + struct.pack('<4xB3xII48xH', 0x83, 2048, 600000, 0xaa55))
-    with Host() as c:
-        c.serve(disks(part := partition_of(disk)))
-        c.dmg('storage', 'format', check=True)
-    assert signatures(part) == ['dos'] and tool('partx', '--noheadings', '--show', '-', part, check=False) == ''
+        owner.stop('server0')
+        give_partition_label(disk)
+        with Host() as c:
+            c.serve(disks(partition_of(disk)))
+            r = c.dmg('storage', 'format', '--force')
+            assert r.rc != 0 and f'lies inside the DAOS disk {disk}' in r.out + r.err, r
+            assert c.states() == ['busy'] and 'dd if' not in c.dmg('storage', 'scan').out
+        owner.start_server()
+        owner.wait_joined()
+    assert signatures(disk) == ['ocfs'] and not os.path.exists(f'{disk}p1')
 
 
 def test_a_mounted_disk_is_never_formatted(loop):
@@ -156,7 +184,7 @@ def test_an_added_disk_is_formatted_only_after_wipefs(loop):
         c.serve(disks(first, second))
         wait_until('the engine refuses it', lambda: f'{second} holds a partition table (dos)' in c.logs())
         c.stop('server0')
-        assert signatures(second) == ['dos']
+        assert signatures(second) == ['ocfs']
         tool('wipefs', '--all', second)
         c.serve(disks(first, second))
         wait_until('the engine has taken it', lambda: all('uuid' in d for d in c.devices()))

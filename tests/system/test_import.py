@@ -73,7 +73,7 @@ class Moving(Installed):
         """The administrator and the client get the new certificates."""
         self.stop('agent')
         for folder in 'certs', 'client/etc/daos', 'agent':
-            shutil.rmtree(self.dir / folder)
+            shutil.rmtree(self.dir / folder, ignore_errors=True)
         shutil.copytree(self.server_yml(i).with_name('certs'), self.dir / 'certs')
         self.configure_dmg()
         self.set_up([*self.with_folders_of('client'), 'daos_agent', 'join', token], 'daos_agent', lambda: self.configure_agent('agent'))
@@ -149,6 +149,8 @@ def test_three_hosts_return_although_the_first_has_an_old_copy():
         first = c.import_host(3)
         assert first['waits_for'] == 'rank 0 (host0), rank 1 (host1)'
         assert c.import_host(4, first['storage_token'])['waits_for'] == 'rank 1 (host1)'
+        [problem] = c.run(*c.on_host(3), 'dmg', '-j', 'status').json['response']['problems']
+        assert (problem['id'], problem['subject']) == ('import_waits', 'rank 1') and 'import TOKEN' in problem['advice'][0]
         assert 'joined as rank' not in c.console('server3') + c.console('server4')
         assert c.import_host(5, first['storage_token'])['ranks'] == [1]
         c.follow(3, first['client_token'])

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Imports that fail half-way, or that meet what an earlier life of the host has left."""
-from cluster import Cluster
+import pathlib, subprocess
+from cluster import Cluster, wait_until
+from test_disk_contents import Host, disks, loop, signatures, tool  # noqa: F401
+from test_disk_faults import bad_disk  # noqa: F401
 from test_import import Moving
 
 
@@ -75,3 +78,47 @@ def test_the_copy_of_a_failing_disk_is_imported():
         c.run('ddb', '-w', '-R', f'dev_replace {old} {c.bay(1)}/copy', old, check=True)
         c.follow(1, c.import_host(1)['client_token'])
         c.cont()
+
+
+def test_a_disk_that_hangs_is_left_out(bad_disk):  # noqa: F811
+    with Moving(1) as c:
+        c.up().pool('tank', '100MB')
+        c.destroy(0)
+        c.move_disks(0, 1)
+        (c.dir / 'bad').mkdir()
+        (c.dir / 'real').write_bytes(bytes(1 << 20))
+        (hang := c.dir / 'real.hang').touch()
+        (disk := c.bay(1) / 'a').symlink_to(c.dir / 'bad/disk')
+        c.env['DAOS_BDEV_TIMEOUT'] = '5'
+        with subprocess.Popen([*c.on_host(1), bad_disk, c.dir / 'real', c.dir / 'bad']) as daemon:
+            try:
+                wait_until('the disk is there', lambda: c.run(*c.on_host(1), 'test', '-e', disk).rc == 0)
+                assert c.import_host(1)['ranks'] == [0]
+            finally:
+                hang.unlink()
+                daemon.terminate()
+
+
+OWN_DEV = '''mkdir "$0" "$0/shm"
+for device in /dev/null /dev/zero /dev/urandom "$@"; do touch "$0/${device##*/}"; mount -n --bind $device "$0/${device##*/}"; done
+mount -n --rbind "$0" /dev'''
+
+
+def test_the_default_scan_finds_two_engines_among_other_disks(loop):  # noqa: F811
+    """The new host's /dev has only disks of this test."""
+    first, second, foreign, blank = loop(), loop(300 << 20, '--sector-size=4096'), loop(), loop()
+    tool('mkfs.ext4', '-q', foreign)
+    with Host() as old:
+        old.serve(disks(first), disks(second))
+        old.dmg('storage', 'format', check=True)
+        old.start_agent()
+        old.pool('tank', '200MB')
+        old.cont()
+        old.daos('filesystem', 'copy', '--src', __file__, '--dst', 'daos://tank/home/', check=True)
+    with Moving(1) as c:
+        c.run(*c.on_host(0), 'sh', '-ec', OWN_DEV, c.dir / 'dev', first, second, foreign, blank, check=True)
+        assert len(c.run(*c.on_host(0), 'ls', '/dev', check=True).out.split()) == 8
+        result = c.set_up([*c.on_host(0), 'daos_server', 'import'], 'daos_server', lambda: c.start_again(0))
+        assert sorted(result['ranks']) == [0, 1] and signatures(foreign) == ['ext4'] and signatures(blank) == []
+        c.follow(0, result['client_token'])
+        assert (c.mount() / pathlib.Path(__file__).name).read_text() == pathlib.Path(__file__).read_text()

@@ -82,5 +82,8 @@ def test_the_last_copy_is_not_replaced():
         wait_until('a faulty disk is kept', lambda: refusal_says('may have the last copy'), 120)
         pool = c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']
         assert pool['data_state'] != 'lost'
-        c.dmg('pool', 'exclude', 'tank', '--ranks', ','.join(map(str, pool['disabled_ranks'])), '--force', check=True)
+        ranks = ','.join(map(str, pool['disabled_ranks']))
+        c.dmg('pool', 'exclude', 'tank', '--ranks', ranks, '--force', check=True)
+        assert refusal_says('dmg pool accept-loss')
+        c.dmg('pool', 'accept-loss', 'tank', '--ranks', ranks, '--force', check=True)
         assert replace(HOST).rc == 0

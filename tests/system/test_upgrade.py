@@ -10,6 +10,7 @@ from hosts import Hosts
 
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
 import stored, stored_features
+from test_import import Moving
 
 OLD = os.environ.get('OLD', str(cluster.bindir))
 
@@ -180,3 +181,26 @@ def test_all_at_once():
         c.env['PATH'] = new_path
         c.up(format=False)
         assert stored.differences(c.mount()) == []
+
+
+def test_import_after_one_start():
+    """The disks of a system that the earlier release made are enough once this release has started on them."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with Moving(3) as c:
+        new_path, c.env['PATH'] = c.env['PATH'], f'{OLD}:{c.env["PATH"]}'
+        c.up().fill()
+        c.env['PATH'] = new_path
+        for i in range(3):
+            c.stop(f'server{i}')
+            c.start_again(i)
+        wait_until('the disks describe the system', lambda: all(b'soaddesc' in c.description(i) for i in range(3)), 120)
+        wait_until('the system is healthy', lambda: c.dmg('status').rc == 0, 120)
+        c.destroy(0, 1, 2)
+        for old_host, new_host in (1, 3), (2, 4), (0, 5):
+            c.move_disks(old_host, new_host)
+        first = c.import_host(3)
+        for i in 4, 5:
+            c.import_host(i, first['storage_token'])
+        c.follow(3, first['client_token'])
+        c.check_data()

@@ -19,7 +19,7 @@ struct fixture {
 	struct bio_ctx  *ctx;
 	struct bio_blob *blob;
 	struct iovec     iov;
-	unsigned         faulty_nr, stuck_nr;
+	unsigned         faulty_nr;
 	void (*body)(struct fixture *f);
 };
 
@@ -29,12 +29,6 @@ static void
 count_faulty(void *arg)
 {
 	((struct fixture *)arg)->faulty_nr++;
-}
-
-static void
-count_stuck(void *arg, const struct bio_blob *blob)
-{
-	((struct fixture *)arg)->stuck_nr++;
 }
 
 static void
@@ -49,10 +43,8 @@ body_in_ult(void *arg)
 	struct fixture *f = arg;
 
 	assert_int_equal(bio_ctx_create(&f->ctx), 0);
-	f->ctx->reg.files_on = false; /* so that the ring notices dup2() */
 	f->ctx->tick_ns = TICK_MS * 1000000ull;
 	assert_int_equal(bio_blob_open(f->ctx, f->dev, &blob_id, &f->blob), 0);
-	bio_blob_set_stuck_fn(f->blob, count_stuck, f);
 	f->body(f);
 	bio_blob_close(f->blob);
 	bio_ctx_destroy(f->ctx);
@@ -171,28 +163,96 @@ hang_end(int fd, struct ult_eventual *done)
 	close(fd);
 }
 
-static void
-request_hangs(struct fixture *f)
+/** Returns the descriptor for complete_late(), or -1. */
+static int
+read_is_abandoned(struct fixture *f)
 {
 	struct ult_eventual done;
 	int                 fd = hang_begin(f, &done);
 
 	if (fd < 0)
-		return;
-	for (int i = 0; i < 100 * LIMIT && f->stuck_nr == 0; i++)
-		ult_sleep_ns(f->ctx->tick_ns);
+		return fd;
+	assert_int_equal(ult_eventual_wait(&done), -DER_NVME_IO);
 	assert_int_equal(bio_dev_fault(f->dev), BIO_FAULT_HUNG);
 	assert_int_equal(bio_readv(f->blob, 0, &f->iov, 1), -DER_NVME_IO);
-	ult_sleep_ns(3 * f->ctx->tick_ns);
 	assert_int_equal(f->faulty_nr, 1);
-	assert_int_equal(f->stuck_nr, 1);
-	hang_end(fd, &done);
+	return fd;
 }
 
 static void
-a_request_that_hangs_makes_it_faulty_and_keeps_its_buffer(void **state)
+complete_late(struct fixture *f, int fd)
 {
-	run_body(request_hangs);
+	static const char block[4096];
+
+	if (fd < 0)
+		return;
+	assert_int_equal(write(fd, block, sizeof(block)), sizeof(block));
+	while (!d_list_empty(&f->ctx->abandoned))
+		ult_sleep_ns(f->ctx->tick_ns);
+	close(fd);
+}
+
+static void
+read_into_own_memory_hangs(struct fixture *f)
+{
+	complete_late(f, read_is_abandoned(f));
+	assert_int_equal(((char *)f->iov.iov_base)[4095], 7);
+}
+
+static void
+read_into_large_buffer_hangs(struct fixture *f)
+{
+	void *own = f->iov.iov_base, *next, *again;
+	int   fd;
+
+	if (!f->ctx->has_ring)
+		return;
+	assert_int_equal(bio_buf_get(f->ctx, BIO_HUGE_BYTES_MIN, &f->iov.iov_base), 0);
+	fd = read_is_abandoned(f);
+	bio_buf_put(f->ctx, f->iov.iov_base, BIO_HUGE_BYTES_MIN);
+	assert_int_equal(bio_buf_get(f->ctx, BIO_HUGE_BYTES_MIN, &next), 0);
+	memset(next, 7, 4096);
+	complete_late(f, fd);
+	assert_int_equal(((char *)next)[4095], 7);
+	assert_int_equal(bio_buf_get(f->ctx, BIO_HUGE_BYTES_MIN, &again), 0);
+	assert_ptr_equal(again, f->iov.iov_base);
+	bio_buf_put(f->ctx, again, BIO_HUGE_BYTES_MIN);
+	bio_buf_put(f->ctx, next, BIO_HUGE_BYTES_MIN);
+	f->iov.iov_base = own;
+}
+
+/** A write to a full pipe hangs. */
+static void
+write_hangs(struct fixture *f)
+{
+	char block[4096] = "";
+	int  fds[2], room;
+
+	if (!f->ctx->has_ring)
+		return;
+	assert_int_equal(pipe(fds), 0);
+	room = fcntl(fds[1], F_GETPIPE_SZ);
+	for (int at = 0; at < room; at += sizeof(block))
+		assert_int_equal(write(fds[1], block, sizeof(block)), sizeof(block));
+	swap_descriptor(f, fds[1]);
+	bio_dev_set_time_limit(f->dev, LIMIT);
+	assert_int_equal(bio_writev(f->blob, 0, &f->iov, 1), -DER_NVME_IO);
+	memset(f->iov.iov_base, 9, 4096);
+	for (int at = 0; at < room; at += sizeof(block))
+		assert_int_equal(read(fds[0], block, sizeof(block)), sizeof(block));
+	while (!d_list_empty(&f->ctx->abandoned))
+		ult_sleep_ns(f->ctx->tick_ns);
+	assert_int_equal(read(fds[0], block, sizeof(block)), sizeof(block));
+	assert_int_equal(block[4095], 7);
+	close(fds[0]);
+}
+
+static void
+a_request_that_hangs_fails_and_its_late_end_is_harmless(void **state)
+{
+	run_body(read_into_own_memory_hangs);
+	run_body(read_into_large_buffer_hangs);
+	run_body(write_hangs);
 }
 
 static void
@@ -223,7 +283,7 @@ main(void)
 		cmocka_unit_test(one_failed_write_makes_it_faulty_and_reads_go_on),
 		cmocka_unit_test(a_full_file_system_is_not_a_full_pool),
 		cmocka_unit_test(a_failed_read_only_counts),
-		cmocka_unit_test(a_request_that_hangs_makes_it_faulty_and_keeps_its_buffer),
+		cmocka_unit_test(a_request_that_hangs_fails_and_its_late_end_is_harmless),
 		cmocka_unit_test(time_without_running_does_not_count),
 	};
 

@@ -162,30 +162,46 @@ read_at(off_t off, void *data, size_t bytes)
 }
 
 static void
-an_old_device_gains_the_label(void **state)
+format_with_partition_label(void)
 {
 	struct bio_super_df df;
-	struct bio_dev     *dev;
 
-	assert_int_equal(bio_dev_format(&attr, owner, false), 0);
+	assert_int_equal(bio_dev_format(&attr, owner, true), 0);
 	read_at(0, &df, sizeof(df));
-	memset(&df.label, 0, sizeof(df.label));
+	df.label = (struct bio_label_df){.first_chs = {0xfe, 0xff, 0xff},
+					 .type = BIO_LABEL_TYPE,
+					 .first_sector = 2048,
+					 .sector_nr = 2048,
+					 .signature = BIO_LABEL_SIGNATURE};
 	df.crc = bio_super_crc(&df);
 	write_at(0, &df, sizeof(df));
 	write_at(BIO_SUPER_COPY_OFF, &df, sizeof(df));
-	assert_int_equal(bio_dev_open(&attr, &dev), 0);
+	zero_block(BIO_SIGNATURE_OFF);
+}
+
+static void
+an_old_device_gains_the_label(void **state)
+{
+	struct bio_signature_df signature;
+	struct bio_super_df     df;
+	struct bio_dev         *dev;
+
 	for (uint64_t bytes = DEV_BYTES; bytes <= 2ull * DEV_BYTES; bytes += DEV_BYTES) {
+		format_with_partition_label();
+		assert_int_equal(bio_dev_open(&attr, &dev), 0);
 		assert_int_equal(bio_dev_enlarge(dev, bytes), 0);
+		bio_dev_close(dev);
 		read_at(0, &df, sizeof(df));
-		assert_int_equal(df.label.first_sector + df.label.sector_nr, bytes / 512);
+		read_at(BIO_SIGNATURE_OFF, &signature, sizeof(signature));
+		assert_int_equal(df.label.signature, 0);
+		assert_string_equal(signature.label, "DAOS");
 	}
-	bio_dev_close(dev);
 }
 
 static void
 only_the_partitions_of_others_are_foreign(void **state)
 {
-	assert_int_equal(bio_dev_format(&attr, owner, false), 0);
+	format_with_partition_label();
 	write_at(3, "damage", 6);
 	assert_int_equal(probe_now().content, BIO_CONTENT_OURS);
 	write_at(offsetof(struct bio_super_df, label.type), "\x83", 1);

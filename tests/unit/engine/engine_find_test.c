@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include <daos_errno.h>
+#include "bio/bio_df.h"
 #include "bio/bio_grow.h"
 #include "bio/bio_probe.h"
 #include "engine/engine_internal.h"
@@ -208,18 +209,65 @@ one_device_under_two_names_is_refused(void **state)
 	assert_int_equal(start_with(false), -DER_EXIST);
 }
 
+/** As an earlier release has left the devices. */
+static void
+clear_rosters(void)
+{
+	for (size_t i = 0; i < ARRAY_NR(bdevs); i++) {
+		struct bio_dev *dev;
+
+		assert_int_equal(bio_dev_open(&bdevs[i].attr, &dev), 0);
+		assert_int_equal(bio_dev_set_roster(dev, &(struct bio_roster_df){0}), 0);
+		bio_dev_close(dev);
+	}
+}
+
 static void
 an_unlisted_device_returns_unless_its_blobs_were_made_again(void **state)
 {
 	attr.bdev_nr = 3;
 	assert_int_equal(start_with(true), 0);
 	for (int again = 0; again <= 1; again++) {
+		clear_rosters();
 		attr.bdev_nr = 2;
 		assert_int_equal(unlink("devices"), 0);
 		assert_int_equal(start_with(again), 0);
 		attr.bdev_nr = 3;
 		assert_int_equal(start_with(false), again ? -DER_EXIST : 0);
 	}
+}
+
+static void
+a_replaced_device_is_not_used_without_the_list(void **state)
+{
+	struct bio_roster_df roster;
+	struct bio_dev      *dev;
+
+	attr.bdev_nr = 3;
+	assert_int_equal(start_with(false), 0);
+	assert_int_equal(bio_dev_open(&bdevs[0].attr, &dev), 0);
+	bio_dev_roster(dev, &roster);
+	roster.of[1].is_retired = true;
+	assert_int_equal(bio_dev_set_roster(dev, &roster), 0);
+	bio_dev_close(dev);
+	attr.bdev_nr = 2;
+	assert_int_equal(unlink("devices"), 0);
+	expect_start("log=log data=data? ");
+	bdevs[1].attr.path = "new";
+	expect_start("log=log data=new ");
+}
+
+static void
+a_locked_device_is_absent_only_if_it_has_hung(void **state)
+{
+	struct bio_dev *dev;
+
+	assert_int_equal(bio_dev_open(&bdevs[1].attr, &dev), 0);
+	assert_int_equal(start_with(false), -DER_BUSY);
+	assert_true(engine_note_add(&(struct engine){.storage_path = dir}, dev, "hung"));
+	expect_start("log=log data=data? ");
+	bio_dev_close(dev);
+	expect_start("log=log data=data ");
 }
 
 static void
@@ -268,6 +316,8 @@ main(void)
 		ON_A_HOST(a_new_device_may_take_an_old_name),
 		ON_A_HOST(one_device_under_two_names_is_refused),
 		ON_A_HOST(an_unlisted_device_returns_unless_its_blobs_were_made_again),
+		ON_A_HOST(a_replaced_device_is_not_used_without_the_list),
+		ON_A_HOST(a_locked_device_is_absent_only_if_it_has_hung),
 		ON_A_HOST(a_damaged_list_is_refused),
 		ON_A_HOST(erasing_follows_the_devices),
 		ON_A_HOST(formatting_checks_all_devices_first),

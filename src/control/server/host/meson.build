@@ -7,6 +7,7 @@ server_sources += files(
   'server_fault.c',
   'server_host.c',
   'server_host_cmd.c',
+  'server_hung.c',
   'server_metrics.c',
   'server_network.c',
   'server_notes.c',

@@ -16,6 +16,7 @@
 #define REPLACE_TIMEOUT_S 280
 #define EXCLUSION_NS      (30 * NSEC_PER_SEC) /* for the pools to exclude the targets of a disk that has just become faulty */
 #define RETRY_US          500000
+#define GIVE_UP           "`dmg pool accept-loss POOL --ranks RANK --force`"
 
 static int
 refuse_not_blank(struct answer *a, const char *path)
@@ -102,7 +103,7 @@ explain_refusal(struct server *srv, int rc, const char *old_uuid, const char *ne
 	case -DER_BUSY:
 		return answer_fail(a, rc,
 				   "%s is in use: it is not faulty, or a pool still depends on its targets; to give up those "
-				   "targets and their data, run `dmg pool exclude --force --target-idx`",
+				   "targets and their data, run `dmg pool exclude --force --target-idx`, and then " GIVE_UP,
 				   old_uuid);
 	case -DER_NOTSUPPORTED:
 		return refuse_last_disk(a, old_uuid);
@@ -118,15 +119,11 @@ explain_refusal(struct server *srv, int rc, const char *old_uuid, const char *ne
 			"%s could not be given up: a write failed. Check that the engine's scm_mount is writable and has "
 			"free space, and repeat the command",
 			old_uuid);
-	case -DER_INPROGRESS:
-		return answer_fail(a, rc,
-				   "the kernel does not return a request of %s: pull or reset the disk, and repeat the command",
-				   old_uuid);
 	case -DER_RF:
 		return answer_fail(
 			a, rc,
 			"%s may have the last copy of some data. If the disk still works, restart its engine, and wait for "
-			"the rebuild. To give that data up, run `dmg pool exclude --force --target-idx`",
+			"the rebuild. To give that data up, run " GIVE_UP,
 			old_uuid);
 	default:
 		return answer_fail(a, rc, "%s could not be given up: %s; `dmg status` shows whether its pools respond", old_uuid,

@@ -5,7 +5,7 @@
  * A thread for each engine does everything that happens to it: it starts the child when the engine is
  * wanted and formatted, joins it to the system when it says it is ready, and notices its end. The child
  * dies with that thread (PR_SET_PDEATHSIG), so a killed server leaves no engine behind. A second thread
- * blocks in waitpid().
+ * waits for its end.
  *
  * An engine that ends by itself is started again: at once the first time, then after 1, 2, 4 .. seconds, at
  * most engine_auto_restart_min_delay; a run longer than that resets the count. An engine that is refused because of its
@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "control/server/keys/server_keys.h"
+#include "control/server/host/server_hung.h"
 #include "control/server/server.h"
 #include "control/server/members/server_replace.h"
 #include "control/server/sysdb/server_db.h"
@@ -63,12 +64,14 @@ set_state(struct server_engine *eng, enum engine_state state)
 /* ---- the child ---- */
 
 static void
-set_child_env(const struct server_engine *eng)
+set_child_env(const struct server_engine *eng, int end_fd)
 {
 	const struct server_config *cfg = eng->srv->cfg;
 	char                        text[64];
 	uint32_t                    i;
 
+	snprintf(text, sizeof(text), "%d", dup(end_fd)); /* the copy outlives the exec */
+	setenv("DAOS_ENGINE_END_FD", text, 1);
 	setenv("D_PROVIDER", cfg->provider, 1);
 	setenv("D_INTERFACE", eng->cfg->fabric_iface, 1);
 	setenv("D_PORT", eng->cfg->fabric_iface_port, 1);
@@ -90,8 +93,7 @@ set_child_env(const struct server_engine *eng)
 		putenv((char *)eng->cfg->env_vars[i]);
 }
 
-static void __attribute__((noreturn))
-exec_engine(const struct server_engine *eng, const char *bdevs)
+static void __attribute__((noreturn)) exec_engine(const struct server_engine *eng, const char *bdevs, int end_fd)
 {
 	const struct server_config *cfg = eng->srv->cfg;
 	char                        binary[4096], targets[16], helpers[16], core[16], node[16], idx[16], heap[32];
@@ -135,7 +137,7 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 		argv[n++] = "-r", argv[n++] = heap;
 	}
 	argv[n] = NULL;
-	set_child_env(eng);
+	set_child_env(eng, end_fd);
 	execv(binary, (char *const *)argv);
 	fprintf(stderr, "ERROR: cannot run %s: %s\n", binary, strerror(errno));
 	_exit(127);
@@ -161,14 +163,19 @@ explain_exit(struct server_engine *eng, int status)
 	snprintf(eng->error, sizeof(eng->error), "exited with status %d; %s", status, cause);
 }
 
+struct child {
+	struct server_engine *eng;
+	int                   end_pipe[2];
+};
+
 static void
 wait_child(void *arg)
 {
-	struct server_engine *eng = arg;
-	int                   status = 0;
+	struct child         *child = arg;
+	struct server_engine *eng = child->eng;
+	int                   status = server_await_engine_end(eng->pid, child->end_pipe[0]);
 
-	while (waitpid(eng->pid, &status, 0) < 0 && errno == EINTR)
-		;
+	free(child);
 	pthread_mutex_lock(&eng->srv->lock);
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL && plat_oom_kills() != eng->oom_kills)
 		snprintf(eng->error, sizeof(eng->error),
@@ -185,13 +192,39 @@ wait_child(void *arg)
 	pthread_mutex_unlock(&eng->srv->lock);
 }
 
+/** Starts the process, and the thread that waits for it. */
+static int
+spawn(struct server_engine *eng, const char *bdevs)
+{
+	struct child *child = malloc(sizeof(*child));
+
+	if (child == NULL || pipe2(child->end_pipe, O_CLOEXEC) != 0) {
+		free(child);
+		return -DER_NOMEM;
+	}
+	child->eng = eng;
+	eng->pid = fork();
+	if (eng->pid == 0)
+		exec_engine(eng, bdevs, child->end_pipe[1]);
+	close(child->end_pipe[1]);
+	if (eng->pid > 0 && plat_thread_create("engine-wait", wait_child, child, &eng->waiter) == 0)
+		return 0;
+	if (eng->pid > 0) {
+		kill(eng->pid, SIGKILL);
+		waitpid(eng->pid, NULL, 0);
+	}
+	eng->pid = 0;
+	close(child->end_pipe[0]);
+	free(child);
+	return -DER_NOMEM;
+}
+
 /** With the lock. Only async-signal-safe work is safe after fork() in a threaded program; this child's setup is
  *  plain string work, and no other thread can hold the allocator over fork() in glibc. */
 static int
 start_child(struct server_engine *eng)
 {
 	char  bdevs[4096] = "";
-	pid_t pid;
 	int   rc = server_bdevs_write(eng, bdevs, sizeof(bdevs));
 
 	if (rc != 0) {
@@ -200,24 +233,14 @@ start_child(struct server_engine *eng)
 		return rc;
 	}
 	eng->oom_kills = plat_oom_kills();
-	pid = fork();
-	if (pid == 0)
-		exec_engine(eng, bdevs);
-	if (pid < 0)
-		return -DER_NOMEM;
-	eng->pid = pid;
+	rc = spawn(eng, bdevs);
+	if (rc != 0)
+		return rc;
 	eng->exited = false;
 	eng->refused = false;
 	eng->error[0] = '\0';
 	eng->started_ns = plat_now_ns();
 	set_state(eng, ENGINE_STARTING);
-	rc = plat_thread_create("engine-wait", wait_child, eng, &eng->waiter);
-	if (rc != 0) {
-		kill(pid, SIGKILL);
-		waitpid(pid, NULL, 0);
-		eng->pid = 0;
-		return rc;
-	}
 	return 0;
 }
 

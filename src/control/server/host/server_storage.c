@@ -20,6 +20,7 @@
 
 #include "bio/bio_probe.h"
 #include "control/common/ctl_dir.h"
+#include "control/server/host/server_hung.h"
 #include "control/server/host/server_disk.h"
 #include "control/server/members/server_replace.h"
 #include "control/server/server.h"
@@ -629,7 +630,7 @@ add_probed(const struct server_engine *eng, json_t *dev, json_t *notes)
 	const char      *path = db_str(dev, "path"), *state;
 	struct bio_probe probe;
 
-	bio_probe_path(path, &probe);
+	server_probe_disk(bio_probe_path, path, &probe);
 	state = probed_state(eng, dev, &probe);
 	json_object_set_new(dev, "state", json_string(state));
 	if (strcmp(state, "busy") == 0)

@@ -11,6 +11,7 @@
 #include "bio/bio_probe.h"
 #include "control/common/ctl_why.h"
 #include "control/hardware/ctl_disk_name.h"
+#include "control/server/host/server_hung.h"
 #include "control/server/setup/server_auto.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_description.h"
@@ -93,7 +94,8 @@ server_scan_disk(struct server_scan *scan, const char *path, char *why)
 {
 	struct bio_probe probe;
 
-	bio_probe_when_free(path, &probe);
+	if (!server_probe_disk(bio_probe_when_free, path, &probe))
+		return CTL_FAIL(why, -DER_UNINIT, "%s does not answer; reset it, or leave it out", path);
 	if (probe.content == BIO_CONTENT_MISSING)
 		return CTL_FAIL(why, -DER_UNINIT, "%s is missing; `lsblk` lists the disks", path);
 	if (probe.content != BIO_CONTENT_OURS)
@@ -101,6 +103,15 @@ server_scan_disk(struct server_scan *scan, const char *path, char *why)
 	if (probe.busy)
 		return CTL_FAIL(why, -DER_BUSY, "%s is in use: stop daos_server on this host first", path);
 	return add_disk(scan, path, &probe, why);
+}
+
+/** Asking whether a disk is busy claims it for a moment, which could disturb the owner of another disk. */
+static void
+probe_if_ours(const char *path, struct bio_probe *ret_probe)
+{
+	bio_probe_content(path, ret_probe);
+	if (ret_probe->content == BIO_CONTENT_OURS)
+		bio_probe_when_free(path, ret_probe);
 }
 
 /** Opening a character device can have effects, such as arming a watchdog. The single paths of a multipath disk are busy. */
@@ -115,9 +126,8 @@ scan_entry(struct server_scan *scan, const char *folder, const char *name, char 
 		return 0;
 	if (!S_ISBLK(st.st_mode) && !(S_ISREG(st.st_mode) && st.st_blocks > 0))
 		return 0;
-	bio_probe_content(path, &probe);
-	if (probe.content == BIO_CONTENT_OURS)
-		bio_probe_when_free(path, &probe);
+	if (!server_probe_disk(probe_if_ours, path, &probe))
+		fprintf(stderr, "%s is left out, because it does not answer.\n", path);
 	if (probe.busy)
 		fprintf(stderr, "%s is left out, because it is in use.\n", path);
 	return probe.content == BIO_CONTENT_OURS && !probe.busy ? add_disk(scan, path, &probe, why) : 0;

@@ -219,6 +219,7 @@ read_member(struct status_facts *f, const struct ms_member *member)
 		.host = host,
 		.idx = member->idx,
 		.rank = member->rank,
+		.is_awaited = member->awaited,
 		.target_nr = member->ntgts,
 		.member = member->silent && member->state == MS_MEMBER_JOINED ? MS_MEMBER_EXCLUDED : member->state,
 		.process = host->reply == STATUS_REPLIED ? STATUS_PROCESS_ABSENT : STATUS_PROCESS_UNKNOWN};

@@ -228,6 +228,29 @@ check_hosts(struct verdict *v)
 	}
 }
 
+/** No engine joins during an import. The other problems only follow from that, and their advice would give intact hosts up. */
+static void
+check_import(struct verdict *v)
+{
+	const struct status_facts *f = v->facts;
+	bool                       is_first = true;
+
+	for (const struct status_engine *eng = f->engines; eng < f->engines + f->engine_nr && f->leader != NULL; eng++) {
+		if (!eng->is_awaited)
+			continue;
+		if (is_first)
+			json_array_clear(v->problems);
+		is_first = false;
+		add_problem(v, CRITICAL, "import_waits", json_sprintf("rank %u", eng->rank),
+			    "The import waits for the disks of rank %u, which were in %s. Until then, all pools stay closed.",
+			    eng->rank, eng->host->name);
+		add_advice(v, "Run `dmg token create storage`, and then `daos_server import TOKEN` on the host that has those "
+			      "disks now.");
+		add_advice(v, "If they are lost, import all other hosts, and then run `daos_server import --missing-hosts` on one "
+			      "of them.");
+	}
+}
+
 /* ---- the fabric ---- */
 
 /** Several hosts find the same closed port, and both ends find a small MTU. */
@@ -742,6 +765,7 @@ status_evaluate(const struct status_facts *facts)
 	}
 	check_completeness(&v);
 	status_check_keys(&v);
+	check_import(&v);
 	report = json_pack("{s:s, s:s, s:i, s:I, s:s?, s:o, s:o}", "system", facts->system, "verdict", severity_names[v.worst],
 			   "level", (int)v.worst, "checked_at", (json_int_t)facts->now_s, "leader",
 			   facts->leader != NULL ? facts->leader->name : NULL, "problems", v.problems, "pools", pools);

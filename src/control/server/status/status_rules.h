@@ -58,6 +58,7 @@ struct status_engine {
 	const char               *error;      /**< of STATUS_PROCESS_FAILED */
 	uint64_t                  damaged_nr; /**< corrupt blocks that are not repaired */
 	bool                      is_removed; /**< from the system, permanently */
+	bool                      is_awaited; /**< by an import */
 	uint32_t                  target_nr;
 	const char               *shards_error; /**< why it has not reported on its shards, or NULL */
 };
