@@ -185,6 +185,7 @@ record_blocking(void *arg)
 	if (rc != 0)
 		return rc;
 	engine_roster_write(slot->eng, &roster);
+	(void)engine_notes_drop(slot->eng, slot->dev);
 	if (slot->kind != BIO_RAM && bio_dev_fault(slot->dev) == BIO_FAULT_ASKED) /* it may later be the only disk that is found */
 		(void)!bio_dev_set_roster(slot->dev, &roster);
 	return 0;

@@ -11,6 +11,7 @@
 #include "drpc/mgmt.pb-c.h"
 #include "pool/pool_internal.h"
 #include "raft/raft.h"
+#include "rdb/rdb_campaign.h"
 
 #define STATE_TIMEOUT_S 5
 #define SEIZE_TIMEOUT_S 60
@@ -76,7 +77,7 @@ reply_replica(crt_rpc_t *rpc, const uuid_t uuid, struct pool_svc_state_out *out)
 	if (db == NULL)
 		return -DER_NOTREPLICA;
 	status = rdb_status(db);
-	if (status.last_index == 0)
+	if (status.last_index == 0 || rdb_gives_way_to_mirror(db))
 		return -DER_NOTREPLICA;
 	out->copies.v = crt_req_alloc(rpc, sizeof(*out->copies.v) * RDB_REPLICA_NR_MAX);
 	if (out->copies.v == NULL)

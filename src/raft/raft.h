@@ -67,6 +67,8 @@ enum {
 	RAFT_GRANTED = 2,     /**< vote result */
 	RAFT_PRE = 4,         /**< vote and its result: only a question */
 	RAFT_BY_HANDOVER = 8, /**< vote: the leader itself wants another one */
+	RAFT_UNSURE = 16,     /**< result of a question: raft.is_unsure */
+	RAFT_AHEAD = 32,      /**< result of a question: the log here is newer */
 };
 
 /**
@@ -154,6 +156,7 @@ struct raft_peer {
 	uint64_t snap_sent_ns;
 	bool     probing; /**< where its log and ours part is not known */
 	bool     granted; /**< to a candidate */
+	bool     is_sure; /**< likewise, and not RAFT_UNSURE */
 	bool     asked;   /**< to take over */
 };
 
@@ -180,6 +183,11 @@ struct raft {
 	uint64_t timer_ns;   /**< since when we wait for a leader, or for votes */
 	uint64_t timeout_ns; /**< 0: to be drawn at the next tick */
 	uint64_t beat_ns;    /**< last heartbeat */
+
+	/* after a restart, which may be from an older image of the log: raft_vote.c */
+	bool     is_unsure;    /**< no leader has brought it up to date since */
+	uint64_t hesitates_ns; /**< since when it could have stood, but for that doubt; 0: it does not */
+	bool     knows_newer;  /**< another server has said RAFT_AHEAD */
 
 	/* as a follower */
 	uint64_t         alike;       /**< entries up to it are the leader's */

@@ -108,6 +108,7 @@ raft_term_set(struct raft *r, uint64_t term)
 	r->alike = r->commit;
 	r->ack_stamp = 0;
 	r->heir = 0;
+	raft_hesitate_end(r);
 }
 
 /** @index has a configuration; the one before is committed by now, or it could not be there (invariant 6). */
@@ -240,6 +241,7 @@ raft_start(struct raft *r, uint64_t now_ns, bool fresh)
 	/* Before it stopped it may have promised a leader to vote for no other. */
 	r->heard_ns = fresh || raft_conf_voter_nr(&r->conf) == 1 ? 0 : MAX_OF(now_ns, (uint64_t)1);
 	r->timer_ns = now_ns;
+	r->is_unsure = !fresh;
 	raft_begin(r, now_ns);
 	if (raft_conf_voter_nr(&r->conf) == 1)
 		raft_ask_votes(r, now_ns, false);
@@ -265,6 +267,8 @@ raft_tick(struct raft *r, uint64_t now_ns, uint64_t random)
 		raft_lead_tick(r, now_ns);
 	else if (now_ns - r->timer_ns >= r->timeout_ns)
 		raft_ask_votes(r, now_ns, false);
+	else if (r->state == RAFT_PRE_CANDIDATE)
+		raft_hesitate_tick(r, now_ns);
 	raft_end(r);
 }
 

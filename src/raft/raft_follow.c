@@ -22,6 +22,7 @@ follow(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 	r->heard_ns = MAX_OF(now_ns, (uint64_t)1);
 	r->timer_ns = now_ns;
 	r->ack_stamp = MAX_OF(r->ack_stamp, m->stamp);
+	raft_hesitate_end(r);
 	return 0;
 }
 
@@ -30,6 +31,7 @@ void
 raft_follow_commit(struct raft *r)
 {
 	raft_commit_set(r, MAX_OF(r->commit, MIN_OF(r->told_commit, MIN_OF(r->alike, r->stored))));
+	r->is_unsure = r->is_unsure && (r->told_commit == 0 || r->commit < r->told_commit);
 }
 
 void

@@ -59,6 +59,8 @@ void raft_forget(struct raft *r, uint64_t index); /**< entries from @index on */
 
 /* raft_vote.c */
 void raft_ask_votes(struct raft *r, uint64_t now_ns, bool by_handover);
+void raft_hesitate_tick(struct raft *r, uint64_t now_ns);
+void raft_hesitate_end(struct raft *r);
 void raft_on_vote(struct raft *r, uint64_t now_ns, const struct raft_msg *m);
 void raft_on_vote_result(struct raft *r, uint64_t now_ns, const struct raft_msg *m);
 void raft_on_handover(struct raft *r, uint64_t now_ns, const struct raft_msg *m);

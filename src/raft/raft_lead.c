@@ -371,6 +371,7 @@ lead_begin(struct raft *r, uint64_t now_ns)
 	r->quorum = 0;
 	r->heir = 0;
 	r->no_lease = false;
+	r->is_unsure = false;
 	for (uint32_t i = 0; i < r->conf.nr; i++)
 		peer_new(r, &r->peers[i]);
 }

@@ -7,26 +7,48 @@
  *
  * A pre-candidate asks in the next term without entering it, so a server that was cut off disturbs nobody when it is back.
  * Only stored entries count, those of who asks and of who votes: others may be gone after the next power failure.
+ *
+ * A server that has restarted may run on an older image of its log, and then votes for a log that lacks committed entries. So a
+ * pre-candidate whose majority depends on such servers *hesitates*. It listens for the other voters, or for its mirror, and leaves
+ * the election to one with a newer log. Both waits are bounded: a silent server may be dead, and a newer log may be unable to win.
  */
 #include "raft/raft_internal.h"
+
+#define LISTEN_PARTS       5 /**< of an election's time */
+#define GIVE_WAY_ELECTIONS 3
+
+static bool
+is_asked(const struct raft *r, uint32_t i)
+{
+	return r->conf.servers[i].role == RAFT_VOTER || (r->conf.servers[i].role == RAFT_MIRROR && r->state == RAFT_PRE_CANDIDATE);
+}
+
+static void
+ask_the_rest(struct raft *r, uint32_t flags)
+{
+	for (uint32_t i = 0; i < r->conf.nr; i++) {
+		struct raft_msg *m;
+
+		if (!is_asked(r, i) || r->peers[i].granted)
+			continue;
+		m = raft_send(r, r->conf.servers[i].id, RAFT_VOTE);
+		m->term = r->state == RAFT_PRE_CANDIDATE ? r->term + 1 : r->term;
+		m->flags = flags;
+		m->index = r->stored;
+		m->log_term = raft_log_term(&r->log, r->stored);
+	}
+}
 
 static void
 ask(struct raft *r, enum raft_state state, uint32_t flags)
 {
 	r->state = state;
-	for (uint32_t i = 0; i < r->conf.nr; i++)
-		r->peers[i] = (struct raft_peer){.granted = r->conf.servers[i].id == r->id};
 	for (uint32_t i = 0; i < r->conf.nr; i++) {
-		struct raft_msg *m;
+		bool is_self = r->conf.servers[i].id == r->id;
 
-		if (r->conf.servers[i].role != RAFT_VOTER || r->conf.servers[i].id == r->id)
-			continue;
-		m = raft_send(r, r->conf.servers[i].id, RAFT_VOTE);
-		m->term = state == RAFT_PRE_CANDIDATE ? r->term + 1 : r->term;
-		m->flags = flags;
-		m->index = r->stored;
-		m->log_term = raft_log_term(&r->log, r->stored);
+		r->peers[i] = (struct raft_peer){.granted = is_self, .is_sure = is_self && !r->is_unsure};
 	}
+	ask_the_rest(r, flags);
 }
 
 static bool
@@ -50,6 +72,61 @@ stand(struct raft *r, uint64_t now_ns, uint32_t flags)
 		raft_lead(r, now_ns);
 }
 
+static bool
+has_mirror(const struct raft *r)
+{
+	return raft_conf_find_role(&r->conf, RAFT_MIRROR) >= 0;
+}
+
+static bool
+is_beyond_doubt(const struct raft *r)
+{
+	uint32_t sure_nr = 0;
+	bool     all = true;
+
+	for (uint32_t i = 0; i < r->conf.nr; i++) {
+		sure_nr += r->conf.servers[i].role == RAFT_VOTER && r->peers[i].is_sure;
+		all = all && (r->peers[i].granted || !is_asked(r, i));
+	}
+	return all || sure_nr > raft_conf_voter_nr(&r->conf) / 2;
+}
+
+/** Other voters have had an election's time to start, but a single voter asks at once. */
+static uint64_t
+patience_ns(const struct raft *r)
+{
+	if (r->knows_newer)
+		return GIVE_WAY_ELECTIONS * r->opts.election_ns;
+	return r->opts.election_ns / (has_mirror(r) ? 1 : LISTEN_PARTS);
+}
+
+/** A majority would vote for this pre-candidate. */
+static void
+stand_or_hesitate(struct raft *r, uint64_t now_ns)
+{
+	if (r->hesitates_ns == 0)
+		r->hesitates_ns = MAX_OF(now_ns, (uint64_t)1);
+	if (is_beyond_doubt(r) || now_ns >= r->hesitates_ns + patience_ns(r))
+		stand(r, now_ns, 0);
+}
+
+void
+raft_hesitate_tick(struct raft *r, uint64_t now_ns)
+{
+	if (!is_elected(r))
+		return;
+	stand_or_hesitate(r, now_ns);
+	if (r->state == RAFT_PRE_CANDIDATE)
+		ask_the_rest(r, RAFT_PRE);
+}
+
+void
+raft_hesitate_end(struct raft *r)
+{
+	r->hesitates_ns = 0;
+	r->knows_newer = false;
+}
+
 void
 raft_ask_votes(struct raft *r, uint64_t now_ns, bool by_handover)
 {
@@ -61,7 +138,7 @@ raft_ask_votes(struct raft *r, uint64_t now_ns, bool by_handover)
 	/* Room for a leader's first entry: once elected, it must not lack it. */
 	if (!raft_conf_votes(&r->conf, r->id) || r->installing != 0 || raft_log_reserve(&r->log, 1) != 0)
 		return;
-	if (by_handover || raft_conf_voter_nr(&r->conf) == 1) {
+	if (by_handover || (raft_conf_voter_nr(&r->conf) == 1 && !(r->is_unsure && has_mirror(r)))) {
 		stand(r, now_ns, by_handover ? RAFT_BY_HANDOVER : 0);
 		return;
 	}
@@ -95,7 +172,9 @@ raft_on_vote(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 	/* Made anew in the place of one that was removed, it doesn't know what that one stored until it is fed: invariant 9. */
 	if (raft_conf_find(&r->conf, r->id) < 0 && !D_PLANTED(RAFT_BUG_EMPTY_VOTES))
 		return;
-	if (m->term >= r->term && !(m->flags & RAFT_BY_HANDOVER) && has_promised(r, now_ns))
+	/* Neither a refusal nor the answer of a mirror helps to elect another leader. */
+	if (m->term >= r->term && !(m->flags & RAFT_BY_HANDOVER) && has_promised(r, now_ns) &&
+	    !(pre && (!is_up_to_date(r, m) || has_mirror(r))))
 		return;
 	if (!pre && m->term > r->term)
 		raft_term_set(r, m->term);
@@ -111,6 +190,8 @@ raft_on_vote(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 	}
 	reply = raft_send(r, m->from, RAFT_VOTE_RESULT);
 	reply->flags = (pre ? RAFT_PRE : 0) | (grant ? RAFT_GRANTED : 0);
+	if (pre)
+		reply->flags |= (r->is_unsure ? RAFT_UNSURE : 0) | (is_up_to_date(r, m) ? 0 : RAFT_AHEAD);
 	reply->term = pre && grant ? m->term : r->term;
 }
 
@@ -120,14 +201,17 @@ raft_on_vote_result(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 	bool    pre = m->flags & RAFT_PRE;
 	int32_t i = raft_conf_find(&r->conf, m->from);
 
+	if (i >= 0 && (m->flags & RAFT_AHEAD) && r->state == RAFT_PRE_CANDIDATE)
+		r->knows_newer = true;
 	if (i < 0 || !(m->flags & RAFT_GRANTED) || r->state != (pre ? RAFT_PRE_CANDIDATE : RAFT_CANDIDATE) ||
 	    m->term != (pre ? r->term + 1 : r->term))
 		return;
 	r->peers[i].granted = true;
+	r->peers[i].is_sure = !(m->flags & RAFT_UNSURE);
 	if (!is_elected(r))
 		return;
 	if (pre)
-		stand(r, now_ns, 0);
+		stand_or_hesitate(r, now_ns);
 	else
 		raft_lead(r, now_ns);
 }

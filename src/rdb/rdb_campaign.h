@@ -8,3 +8,5 @@
 void rdb_campaign(struct rdb *db);
 /** Ranks have left the system. If the leader's process is known to have ended (dss_has_ended()) another one is elected at once. */
 void rdb_rank_left(struct rdb *db);
+/** Has this only voter found after its restart that its mirror has a newer log? It then waits for the mirror to take over. */
+bool rdb_gives_way_to_mirror(struct rdb *db);

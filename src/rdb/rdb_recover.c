@@ -7,6 +7,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "platform/platform.h"
+#include "rdb/rdb_campaign.h"
 #include "rdb/rdb_internal.h"
 
 static d_rank_t
@@ -105,6 +106,12 @@ rdb_mirror_watch(struct rdb *db)
 		missing = !db->fenced && db->raft.state == RAFT_LEADER && mirror_fails(db, mirror, now_ns);
 	if (missing)
 		db->cbs->peer_missing(db, db->cb_arg);
+}
+
+bool
+rdb_gives_way_to_mirror(struct rdb *db)
+{
+	return db->raft.knows_newer && rank_in_role(db, RAFT_MIRROR) != CRT_NO_RANK;
 }
 
 /* ---- forced changes of the configuration ---- */

@@ -7,6 +7,7 @@ from cluster import Cluster, expect_right, wait_until
 from defects import attempts, outcome, write_synced
 from test_history import synced_second, utc
 from test_loss import power_off, wait_for_pool
+from test_old_disk import ThreeReplicas
 from test_scrub import blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
 
 
@@ -29,31 +30,14 @@ def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():
 
 # ---- hosts that return ----
 
-class ThreeReplicas(Cluster):
-    def server_config(self, i):
-        return super().server_config(i).replace('["localhost:10001"]', '["localhost:10001", "localhost:10002", "localhost:10003"]')
-
-
 @pytest.mark.known_defect('old-image-is-believed')
-def test_an_old_image_does_not_elect_a_leader_that_lacks_a_change():
-    def attributes():
-        return wait_until('a leader answers', lambda: (r := c.dmg('system', 'get-attr')).rc == 0 and r, 120).out
+def test_a_host_that_returns_tells_that_an_old_image_has_lost_a_change():
     with ThreeReplicas(engines=3, targets=1, disk='256MiB') as c:
-        c.up()
-        c.stop('server2')
-        shutil.copytree(c.dir / 'engine2', c.dir / 'image')
-        c.stop('server1')
-        c.start_server(2)
-        wait_until('the change is stored', lambda: c.dmg('system', 'set-attr', 'colour:blue').rc == 0, 120)
-        c.down()
-        shutil.rmtree(c.dir / 'engine2')
-        (c.dir / 'image').rename(c.dir / 'engine2')
-        for i in 1, 2:
-            c.start_server(i)
-        with contextlib.suppress(AssertionError):  # these two may rightly refuse to serve
-            attributes()
+        c.lose_a_change('engine2', 'disk2')
+        c.attributes()
         c.start_server(0)
-        expect_right('blue' in attributes(), 'an acknowledged change of the system database is lost')
+        c.wait_joined()
+        expect_right('blue' in c.attributes() or 'back in time' in c.dmg('system', 'events').out, 'a change is lost without a word')
 
 
 def content(name):

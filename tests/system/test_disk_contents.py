@@ -184,7 +184,7 @@ def test_an_added_disk_is_formatted_only_after_wipefs(loop):
         c.serve(disks(first, second))
         wait_until('the engine refuses it', lambda: f'{second} holds a partition table (dos)' in c.logs())
         c.stop('server0')
-        assert signatures(second) == ['ocfs']
+        assert signatures(second) == ['dos']
         tool('wipefs', '--all', second)
         c.serve(disks(first, second))
         wait_until('the engine has taken it', lambda: all('uuid' in d for d in c.devices()))

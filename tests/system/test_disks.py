@@ -54,7 +54,8 @@ def lose_disk(name, rank):
         wait_until('its target is out, and all copies are there', lambda: pool(c)['disabled_targets'] == 1 and pool(c)['state'] == 'Ready', 120)
         check(m, 60)
         if name == f'disk{rank}':
-            wait_until('the spare rank has taken its replica of the service', lambda: sorted(pool(c).get('svc_reps', [])) == [1, 2, 3])
+            wait_until('the spare rank or the other disk has taken its replica of the service',
+                       lambda: len(reps := pool(c).get('svc_reps', [])) == 3 and (rank not in reps or any(c.dir.glob('engine*/devices.*.*'))))
         events = c.dmg('-j', 'system', 'events', check=True).json['response']['events']
         failed = [e for e in events if e['id'] == 'device_set_faulty']
         assert [(e['rank'], e['hw_id'], e['severity']) for e in failed] == [(rank, uuid, 'ERROR')], failed

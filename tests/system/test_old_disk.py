@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A host that starts from an older image of its disk is detected, serves no old data, and is brought up to date."""
 import os
+import pytest
 import cluster
 from cluster import wait_until
+from installed import Installed
+from test_service_recovery import System
 
 NAMES = [f'f{n}' for n in range(30)]
 
@@ -53,3 +56,75 @@ def test_old_image_after_a_restart_of_all_hosts():
         c.stop('server1')
         assert_all_read(c, 'new')
         assert len(rewound_events(c)) == 1
+
+
+def take_image(c, *names):
+    """Returns the function that goes back to it."""
+    paths = [(c.dir / name).resolve() for name in names]
+    for path in paths:
+        c.run('cp', '-a', '--sparse=always', path, f'{path}.image', check=True)
+
+    def go_back():
+        for path in paths:
+            path.rename(f'{path}.lost')
+            os.rename(f'{path}.image', path)
+    return go_back
+
+
+class ThreeReplicas(cluster.Cluster):
+    def server_config(self, i):
+        return super().server_config(i).replace('["localhost:10001"]', '["localhost:10001", "localhost:10002", "localhost:10003"]')
+
+    def attributes(self):
+        return wait_until('a leader answers', lambda: (r := self.dmg('system', 'get-attr')).rc == 0 and r, 120).out
+
+    def lose_a_change(self, *names):
+        """Hosts 0 and 2 store a change. Then only hosts 1 and 2 start, and the files @names are from before it."""
+        self.up()
+        self.stop('server2')
+        go_back = take_image(self, *names)
+        self.stop('server1')
+        self.start_server(2)
+        wait_until('the change is stored', lambda: self.dmg('system', 'set-attr', 'colour:blue').rc == 0, 120)
+        wait_until('the engine joins', lambda: self.console('server2').count('joined as rank') == 2)
+        self.pool('tank', '100MB', '--nranks=1')  # this waits for the copies on the disks
+        self.down()
+        go_back()
+        for i in 1, 2:
+            self.start_server(i)
+
+
+def test_an_old_system_disk_does_not_elect_a_leader_that_lacks_a_change():
+    with ThreeReplicas(engines=3, targets=1, disk='256MiB') as c:
+        c.lose_a_change('engine2')
+        assert 'no_leader' in c.dmg('-j', 'status').out and 'lacks recent changes' in c.console('server2')
+        c.start_server(0)
+        assert 'blue' in c.attributes()
+
+
+@pytest.mark.parametrize('hosts, names', [(1, ['engine0']), (2, ['engine0', 'disk0'])])
+def test_the_only_replica_of_the_database_continues_with_a_newer_copy(hosts, names):
+    with Installed(hosts=hosts, disk='256MiB', targets=1) as c:
+        c.up().stop('server0')
+        go_back = take_image(c, *names)
+        c.start_again(0)
+        c.pool('tank', '100MB', f'--ranks={hosts - 1}')
+        c.stop('server0')
+        go_back()
+        c.start_again(0)
+        c.cont()
+
+
+def test_the_mirror_takes_over_from_an_old_image_of_the_only_voter():
+    with System(engines=2, targets=1, disk='256MiB') as c:
+        c.begin(db_host=1)
+        voter = c.pool('tank', '200MB')['svc_reps'][0]
+        c.dmg('system', 'stop', check=True)
+        go_back = take_image(c, f'disk{voter}')
+        c.dmg('system', 'start', check=True)
+        c.cont()
+        c.dmg('system', 'stop', check=True)
+        go_back()
+        c.dmg('system', 'start', check=True)
+        wait_until('the service answers', c.query, 90)
+        assert c.containers() == ['home']

@@ -10,6 +10,7 @@ from hosts import Hosts
 
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
 import stored, stored_features
+from life_cycle import wait_redundant
 from test_import import Moving
 
 OLD = os.environ.get('OLD', str(cluster.bindir))
@@ -195,7 +196,7 @@ def test_import_after_one_start():
             c.stop(f'server{i}')
             c.start_again(i)
         wait_until('the disks describe the system', lambda: all(b'soaddesc' in c.description(i) for i in range(3)), 120)
-        wait_until('the system is healthy', lambda: c.dmg('status').rc == 0, 120)
+        wait_redundant(c)
         c.destroy(0, 1, 2)
         for old_host, new_host in (1, 3), (2, 4), (0, 5):
             c.move_disks(old_host, new_host)

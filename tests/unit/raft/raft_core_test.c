@@ -571,6 +571,57 @@ test_older_image(void **state)
 	assert_int_equal(raft_apply_index(r), image_last + 3);
 }
 
+static void
+restart_with(uint32_t id, uint64_t last)
+{
+	struct raft      *r = &nodes[id].raft;
+	struct raft_saved saved = {.start_index = 1, .term = r->term, .vote = r->vote};
+	struct raft_opts  opts = r->opts;
+
+	raft_fini(r);
+	assert_int_equal(raft_init(r, id, &opts, &saved), 0);
+	for (uint64_t i = 1; i <= last; i++)
+		assert_int_equal(raft_load(r, &nodes[id].log[i]), 0);
+	assert_int_equal(raft_start(r, now_ns, false), 0);
+}
+
+/** 1 and 3 commit an entry without 2. All restart: 3 from an image without the entry, and 1 too late to stand first. */
+static void
+restart_with_two_old_logs(void)
+{
+	begin_led(3, 0);
+	nodes[2].deaf = true;
+	assert_int_equal(propose(1, 1), 0);
+	settle();
+	assert_int_equal(nodes[1].raft.commit, 3);
+	nodes[1].deaf = true;
+	restart_with(2, 2);
+	restart_with(3, 2);
+	pass(E_NS * 9 / 10);
+	restart_with(1, 3);
+	nodes[1].deaf = nodes[2].deaf = false;
+}
+
+static void
+test_older_image_elects_no_old_log(void **state)
+{
+	restart_with_two_old_logs();
+	pass(2 * E_NS);
+	assert_true(raft_leads(&nodes[1].raft));
+	assert_int_equal(nodes[3].log[3].type, RAFT_COMMAND);
+}
+
+static void
+test_newer_log_is_not_awaited_for_ever(void **state)
+{
+	restart_with_two_old_logs();
+	pass(E_NS / 2);
+	assert_true(nodes[2].raft.knows_newer);
+	nodes[1].deaf = true;
+	pass(4 * E_NS);
+	assert_true(raft_leads(&nodes[2].raft));
+}
+
 /* ---- snapshots ---- */
 
 /** One whose entries are here takes nothing away: others may count on what follows. */
@@ -849,6 +900,8 @@ main(void)
 		cmocka_unit_test_teardown(test_lost_entries, end),
 		cmocka_unit_test_teardown(test_restart, end),
 		cmocka_unit_test_teardown(test_older_image, end),
+		cmocka_unit_test_teardown(test_older_image_elects_no_old_log, end),
+		cmocka_unit_test_teardown(test_newer_log_is_not_awaited_for_ever, end),
 		cmocka_unit_test_teardown(test_snapshot_of_what_is_here, end),
 		cmocka_unit_test_teardown(test_handover_lost, end),
 		cmocka_unit_test_teardown(test_leader_ended, end),

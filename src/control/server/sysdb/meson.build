@@ -22,6 +22,7 @@ server_sources += files(
   'server_replica.c',
   'server_replica_set.c',
   'server_replicas.c',
+  'server_rewind.c',
   'server_sysprop.c',
   'server_users.c',
 )

@@ -13,6 +13,7 @@
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_log.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/sysdb/server_rewind.h"
 #include "platform/platform.h"
 
 #define ASKED_HOSTS_MAX 8 /* of a large system, before a start or a recovery */
@@ -131,6 +132,8 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 		a->response = json_pack("{s:s, s:I, s:o, s:b, s:o*}", "uuid", db_str(own, "uuid"), "recovered_at",
 					(json_int_t)db_int(own, "recovered_at"), "replicas", replica_set_names(&set), "leads",
 					server_leads(srv), SERVER_DB_REPLICA_SET, replica_set_encode(&set));
+	if (sent == NULL && !server_ms_is_here(srv))
+		json_object_set_new(a->response, "copy", read_doc(srv->cfg, SERVER_DB_COPY_NAME));
 	if (sent != NULL && !supersedes(own, sent) && !server_describe(srv, sent))
 		json_object_set_new(a->response, "disks_behind", json_true());
 	json_decref(own);
@@ -237,7 +240,8 @@ int
 server_db_copy_check(struct server *srv)
 {
 	struct replica_set set;
-	json_t            *doc = NULL, *hosts, *answers, *answer;
+	json_t            *doc = NULL, *hosts, *answers, *answer, *newest = NULL;
+	int                rc;
 	const char        *addr;
 	bool               superseded = false;
 
@@ -249,14 +253,19 @@ server_db_copy_check(struct server *srv)
 		json_object_set_new(hosts, set.of[i].addr, json_true()); /* before this host begins a new system */
 	answers = ask_hosts(srv->cfg, hosts, srv->addr);
 	json_object_foreach(answers, addr, answer) {
+		json_t *copy = json_object_get(answer, "copy");
+
 		if (replica_set_decode(json_object_get(answer, SERVER_DB_REPLICA_SET), &set) == 0)
 			server_ms_hosts_learn(srv, &set);
 		superseded =
 			superseded || report_if_superseded(srv, doc, addr, answer) || report_if_overtaken(srv, doc, addr, answer);
+		if (server_db_is_doc(copy) && server_rewind_lacks(newest != NULL ? newest : doc, copy))
+			newest = copy;
 	}
+	rc = superseded ? -DER_STALE : server_rewind_check(srv, newest);
 	json_decref(answers);
 	json_decref(doc);
-	return superseded ? -DER_STALE : 0;
+	return rc;
 }
 
 /* ---- the leader sends copies ---- */

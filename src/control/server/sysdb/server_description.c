@@ -22,16 +22,31 @@
 
 /* ---- the document ---- */
 
+static const char *const left_out[] = {"events", "tokens", "check", "receipts", SERVER_DB_REPLICA_SET, "mgmt_svc_wanted"};
+
 /** Returns the part of the database that disks keep. */
 static json_t *
 lasting_part(json_t *doc)
 {
-	static const char *const left_out[] = {"events", "tokens", "check", "receipts", SERVER_DB_REPLICA_SET, "mgmt_svc_wanted"};
-	json_t                  *kept = json_copy(doc);
+	json_t *kept = json_copy(doc);
 
 	for (size_t i = 0; i < ARRAY_NR(left_out); i++)
 		json_object_del(kept, left_out[i]);
 	return kept;
+}
+
+json_t *
+server_description_complete(json_t *copy, const json_t *own)
+{
+	json_t *doc = json_copy(copy);
+
+	json_object_del(doc, SERVER_DB_REPLICA_SET); /* it has to match the log of @own */
+	for (size_t i = 0; i < ARRAY_NR(left_out); i++)
+		if (json_object_get(doc, left_out[i]) == NULL)
+			json_object_set(doc, left_out[i], json_object_get(own, left_out[i]));
+	if (json_object_get(doc, "attrs") == NULL)
+		json_object_set(doc, "attrs", json_object_get(own, "attrs"));
+	return doc;
 }
 
 bool

@@ -18,3 +18,5 @@ json_t *server_description_read(const char *path, const uuid_t disk);
 json_t *server_description_decode(const void *data, size_t bytes);
 /** Compares two descriptions of one engine. Either may be NULL. */
 bool server_description_is_newer(const json_t *a, const json_t *b);
+/** Returns a new document: @copy of the database, with those parts of @own that disks do not keep. */
+json_t *server_description_complete(json_t *copy, const json_t *own);

@@ -12,15 +12,26 @@
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica.h"
+#include "control/server/sysdb/server_rewind.h"
 
 #define PATIENCE_MS 8000 /* with an election */
 
 /* ---- leading ---- */
 
+/** Such a request for votes is neither sent nor received. */
+static bool
+is_of_outdated_candidate(const struct server *srv, const json_t *msg)
+{
+	return server_rewind_lacks(json_object_get(msg, "candidate"), srv->ms->committed);
+}
+
 static void
 on_send(void *arg, uint64_t to, json_t *msg)
 {
-	server_peers_send(((struct server *)arg)->ms->peers, db_str(msg, "receiver"), msg);
+	if (is_of_outdated_candidate(arg, msg))
+		json_decref(msg);
+	else
+		server_peers_send(((struct server *)arg)->ms->peers, db_str(msg, "receiver"), msg);
 }
 
 static void
@@ -174,6 +185,8 @@ method_ms_message(struct server *srv, json_t *req, struct answer *a)
 {
 	struct server_raft *raft = server_raft_of(srv);
 
+	if (is_of_outdated_candidate(srv, req))
+		return 0;
 	return raft != NULL ? server_raft_receive(raft, req) : answer_fail(a, -DER_CANCELED, "%s is still starting", srv->addr);
 }
 

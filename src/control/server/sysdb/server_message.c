@@ -43,6 +43,14 @@ db_in(const json_t *obj)
 	return db != NULL ? db : json_object_get(obj, "db");
 }
 
+/** The result can stand for @db in server_rewind_lacks(). */
+static json_t *
+age_of(const json_t *db)
+{
+	return json_pack("{s:s, s:I, s:I}", "uuid", db_str(db, "uuid"), "recovered_at", (json_int_t)db_int(db, "recovered_at"),
+			 "serial", (json_int_t)db_int(db, "serial"));
+}
+
 json_t *
 server_message_encode(const struct raft_msg *msg, const struct server_log *log)
 {
@@ -54,6 +62,8 @@ server_message_encode(const struct raft_msg *msg, const struct server_log *log)
 		json_object_set_new(doc, numbers[i].key, json_integer((json_int_t)*number(msg, i)));
 	if (e != NULL)
 		json_object_set_new(doc, "entry", json_pack("{s:I, s:O?}", "term", (json_int_t)e->term, key_for(e->doc), e->doc));
+	if (msg->type == RAFT_VOTE)
+		json_object_set_new(doc, "candidate", age_of(server_log_newest(log)));
 	if (msg->type == RAFT_SNAPSHOT) {
 		json_object_set_new(doc, "index", json_integer((json_int_t)log->snap.index));
 		json_object_set_new(doc, "log_term", json_integer((json_int_t)log->snap.term));

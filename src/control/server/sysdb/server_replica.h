@@ -21,6 +21,7 @@ struct server_ms {
 	struct server       *srv;
 	char                 path[4200];
 	json_t              *alone; /**< what was here when this host kept it alone; NULL: nothing */
+	json_t              *committed; /**< a copy that was newer than the replica at its start, or NULL: server_rewind.h */
 	struct server_log    log;   /**< of a replica that has begun, until `raft` has it */
 	struct server_raft  *raft;  /**< of MS_REPLICA, else NULL; atomic */
 	enum ms_role         role;  /**< atomic */
