@@ -34,13 +34,15 @@ struct quarantined {
 static struct iovec
 span_of(const struct iovec *iov, int nr)
 {
-	uintptr_t start = UINTPTR_MAX, end = 0;
+	void     *start = iov[0].iov_base;
+	uintptr_t end = 0;
 
 	for (int i = 0; i < nr; i++) {
-		start = MIN_OF(start, (uintptr_t)iov[i].iov_base);
+		if ((uintptr_t)iov[i].iov_base < (uintptr_t)start)
+			start = iov[i].iov_base;
 		end = MAX_OF(end, (uintptr_t)iov[i].iov_base + iov[i].iov_len);
 	}
-	return (struct iovec){(void *)start, end - start};
+	return (struct iovec){start, end - (uintptr_t)start};
 }
 
 static void
@@ -60,6 +62,7 @@ bio_abandon_prepare(struct bio_io *io, const struct iovec **iov, int *nr)
 {
 	struct iovec       span = span_of(*iov, *nr);
 	struct bio_bounce *bounce;
+	char              *room;
 
 	if (bio_reg_mem_find(io->ctx, span.iov_base, span.iov_len) >= 0 ||
 	    bio_huge_contains(io->ctx, span.iov_base, span.iov_len)) {
@@ -69,7 +72,8 @@ bio_abandon_prepare(struct bio_io *io, const struct iovec **iov, int *nr)
 	bounce = malloc(sizeof(*bounce) + *nr * sizeof(**iov) + BIO_BLOCK_BYTES + io->bytes);
 	if (bounce == NULL)
 		return -DER_NOMEM;
-	bounce->own = (struct iovec){(void *)align_up((uintptr_t)&bounce->callers[*nr], BIO_BLOCK_BYTES), io->bytes};
+	room = (char *)&bounce->callers[*nr];
+	bounce->own = (struct iovec){room + (align_up((uintptr_t)room, BIO_BLOCK_BYTES) - (uintptr_t)room), io->bytes};
 	bounce->nr = *nr;
 	memcpy(bounce->callers, *iov, *nr * sizeof(**iov));
 	if (io->op == BIO_OP_WRITE)

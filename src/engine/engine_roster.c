@@ -3,7 +3,7 @@
  * Each disk names all disks that its engine has or had. The file `devices` can be lost or old, and bdev_list can be wrong. Any one
  * disk then still tells that another one is missing, or that it was replaced and holds old data.
  *
- * Entries are only added, and their fields only rise. So the rosters of disks that were absent at different times merge in any order.
+ * Entries are only added, and their fields only rise. So the rosters of any ages merge in any order.
  */
 #define D_LOGFAC LOG_FAC_BIO
 #include "engine/engine_roster.h"

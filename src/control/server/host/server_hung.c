@@ -32,17 +32,24 @@ reap(pid_t pid)
 static void *
 reaper_main(void *pid)
 {
-	(void)reap((pid_t)(intptr_t)pid);
+	(void)reap(*(pid_t *)pid);
+	free(pid);
 	return NULL;
 }
 
 static void
 reap_later(pid_t pid)
 {
+	pid_t    *arg = malloc(sizeof(*arg));
 	pthread_t thread;
 
-	if (pthread_create(&thread, NULL, reaper_main, (void *)(intptr_t)pid) == 0)
+	if (arg == NULL)
+		return;
+	*arg = pid;
+	if (pthread_create(&thread, NULL, reaper_main, arg) == 0)
 		pthread_detach(thread);
+	else
+		free(arg);
 }
 
 /* ---- engines ---- */
