@@ -11,6 +11,7 @@
 #ifndef __DAOS_HISTORY_H__
 #define __DAOS_HISTORY_H__
 
+#include <time.h>
 #include <daos.h>
 
 #if defined(__cplusplus)
@@ -33,9 +34,16 @@ int daos_cont_query_history(daos_handle_t coh, struct daos_history_info *info);
 /**
  * Finds the latest moment at or before @time. The moment has all writes that were acknowledged before its second began.
  * @param kept_time  NULL, or gets the time of that moment
- * Errors: NO_HDL | NONEXIST the history is off, or begins later | INVAL @time is in the future | NOTSUPPORTED
+ * Errors: NO_HDL | NONEXIST the history is off, or begins later | INVAL @time is in the future | NOTSUPPORTED |
+ * HLC_SYNC a wrong clock has made @time ambiguous
  */
 int daos_cont_find_moment(daos_handle_t coh, uint64_t time, daos_epoch_t *epoch, uint64_t *kept_time);
+
+/**
+ * Returns the time of day of an epoch. Unlike daos_hlc2timespec(), it is right after a wrong clock has moved the epochs ahead. It
+ * may then wait a few seconds for the pool's service. With a handle that is not open, both give the same.
+ */
+struct timespec daos_cont_epoch_time(daos_handle_t coh, daos_epoch_t epoch);
 
 /**
  * Turns the moment @epoch into a snapshot, which stays until it is destroyed. The snapshot has the same epoch.

@@ -60,6 +60,7 @@ struct sim_opts {
 	uint32_t    crowd_nr;   /**< with @scale, in place of its steps: so many clients overload a target */
 	bool        handles;    /**< the same: handles are fetched, closed and evicted while messages are delayed or lost */
 	bool        limits;     /**< the same: limits of pools and containers are measured */
+	bool        clocks;     /**< the same: hosts and a client get wrong clocks */
 	bool        io500;      /**< with @scale, in place of its steps: the phases of the IO500 list are counted */
 	FILE       *trace;
 	bool        trace_bytes;
@@ -73,7 +74,7 @@ struct sim_opts {
 static inline bool
 sim_is_load(const struct sim_opts *opts)
 {
-	return opts->crowd_nr > 0 || opts->limits || opts->cores || opts->handles;
+	return opts->crowd_nr > 0 || opts->limits || opts->cores || opts->handles || opts->clocks;
 }
 
 enum sim_file_step { SIM_FILE_CREATE, SIM_FILE_EXAMINE, SIM_FILE_READ, SIM_FILE_REMOVE, SIM_FILE_STEP_NR };
@@ -360,6 +361,8 @@ bool sim_fault_excuses(int rc, uint64_t since_ns);
 bool sim_fault_ruins(void);
 /** Another skew and drift for a node's clock. */
 void sim_clock_set(uint32_t node);
+/** The same with --clocks, which chooses them itself. */
+void sim_clocks_apply(uint32_t node);
 /** Nobody but some clients reaches it for a while, if the profile has such faults (leader). */
 void sim_engine_cut_off(const struct sim_engine *se);
 /** Within a moment the client is paused, partitioned or killed, as far as the profile has these faults. */

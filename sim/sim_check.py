@@ -75,6 +75,8 @@ planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
             (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
 # Of handles.
 planted += [(51, ['--handles']), (52, ['--handles'])]
+# Of clocks.
+planted += [(77, ['--clocks']), (78, ['--clocks'])]
 # Of past states.
 past = '--work past --clients 2 --targets 1 --seconds 150'.split()
 planted += [(bug, [*past, '--nodes', '1', '--faults', 'none']) for bug in range(68, 73)]
@@ -237,6 +239,8 @@ for options in ('--faults none --seconds 10 --seeds 1..4', '--faults storm --sec
 for options in '--nodes 3 --seeds 1..10', '--ec 2 --seeds 1..4':
     code, out = sim(*past, '--faults', 'storm', *options.split(), '--jobs', jobs)
     say(code == 0, f'moments, rollbacks and lists of changes match their model, {options}: {last(out)}', out[-3000:])
+code, out = sim('--clocks', '--seeds', '1..12')
+say(code == 0, 'wrong clocks neither move the epochs nor harm a history, seeds 1..12', out[-3000:])
 code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)

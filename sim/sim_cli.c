@@ -39,6 +39,7 @@ static const char usage[] =
 	"  --cores            calls a second of one engine, whose --targets have a core each\n"
 	"  --handles          evicted handles stop working on 40 engines, whatever the network does to the messages\n"
 	"  --limits           max_iops and max_bw of pools and containers hold, and are reached\n"
+	"  --clocks           wrong clocks neither move the epochs nor expire or mislead a history, on 1, 3 or 5 hosts\n"
 	"  --disasters        hosts die, boot late, lose disks or return with old ones, also beyond what --rf survives;\n"
 	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
@@ -112,7 +113,7 @@ enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
        OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
        OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES, OPT_DISASTERS, OPT_HOSTS, OPT_COUNT,
-       OPT_PROGRESSIVE, OPT_IO500, OPT_SPLITS };
+       OPT_PROGRESSIVE, OPT_IO500, OPT_CLOCKS, OPT_SPLITS };
 
 static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
 					     {"cache", 1, NULL, OPT_CACHE},
@@ -148,6 +149,7 @@ static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
 					     {"crowd", 1, NULL, OPT_CROWD},
 					     {"handles", 0, NULL, OPT_HANDLES},
 					     {"limits", 0, NULL, OPT_LIMITS},
+					     {"clocks", 0, NULL, OPT_CLOCKS},
 					     {"helpers", 1, NULL, OPT_HELPERS},
 					     {"cores", 0, NULL, OPT_CORES},
 					     {"disasters", 0, NULL, OPT_DISASTERS},
@@ -291,6 +293,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_CROWD:
 		o->crowd_nr = strtoul(arg, NULL, 0);
 		return o->crowd_nr >= 1000 && o->crowd_nr <= 100000 ? 0 : -1;
+	case OPT_CLOCKS:
+		o->clocks = true;
+		return 0;
 	case OPT_HANDLES:
 		o->handles = true;
 		return 0;
@@ -370,6 +375,7 @@ option_applies(int option, enum sim_scenario scenario)
 	case OPT_CROWD:
 	case OPT_LIMITS:
 	case OPT_CORES:
+	case OPT_CLOCKS:
 	case OPT_HANDLES:
 		return scenario == SIM_SCENARIO_NONE;
 	default:

@@ -742,7 +742,10 @@ sim_clock_set(uint32_t node)
 				   .boot_ns = psim_below(1000 * SIM_SEC) + SIM_SEC};
 
 	clock.skew_ns = sim.opts.io500 ? (int64_t)psim_below(SIM_MS) : clock_skew(); /* a benchmark runs with NTP */
-	psim_node_clock(node, &clock);
+	if (sim.opts.clocks)
+		sim_clocks_apply(node);
+	else
+		psim_node_clock(node, &clock);
 }
 
 static const struct profile *

@@ -46,6 +46,7 @@ void load_stop(struct load *loads, uint32_t nr);
 void load_cont_set(const char *cont, const char *props);
 
 /** In place of the steps of sim_scale.c. */
+void sim_clocks_direct(void *arg);
 void sim_cores_direct(void *arg);
 void sim_crowd_direct(void *arg);
 void sim_handles_direct(void *arg);

@@ -392,7 +392,7 @@ scale_all(struct cli *cli)
 	return failed;
 }
 
-/** --crowd, --cores, --handles and --limits: each seed in a system of the size that they are written for. */
+/** --clocks, --crowd, --cores, --handles and --limits: each seed in a system of the size that they are written for. */
 static int
 load_all(const struct cli *cli)
 {
@@ -413,6 +413,10 @@ load_all(const struct cli *cli)
 		struct child  child;
 		struct report report;
 
+		if (opts.clocks) {
+			opts.engine_nr = opts.seed % 4 == 1 ? 1 : opts.seed % 3 == 0 ? 5 : 3;
+			opts.redun_fac = opts.engine_nr > 1;
+		}
 		failed = child_start(&child, &opts, cli->trace_path) != 0 || child_end(&child, &report) != 0;
 		if (failed)
 			printf("seed %lu FAILED\n", (unsigned long)opts.seed);

@@ -587,6 +587,8 @@ direct_by_options(void *arg)
 		sim_cores_direct(arg);
 	else if (sim.opts.handles)
 		sim_handles_direct(arg);
+	else if (sim.opts.clocks)
+		sim_clocks_direct(arg);
 	else if (sim.opts.io500)
 		sim_io500_direct();
 	else

@@ -13,6 +13,7 @@
 #include <daos_history.h>
 #include <stdlib.h>
 #include <string.h>
+#include "client/client_time.h"
 #include "placement/pool_history.h"
 
 #define OBJ_NR      2U
@@ -115,7 +116,7 @@ past_call_end(struct past *p, int rc, const struct past_state *state)
 
 	if (state->time == 0 || (rc != -DER_NONEXIST && rc != -DER_EP_OLD))
 		return sim_call_end(p->w, rc, 0);
-	if (sim_call_end(p->w, daos_cont_query_history(p->coh, &info), 0))
+	if (sim_call_end(p->w, client_query_logical_history(p->coh, &info), 0))
 		SIM_CHECK(state->time < info.hi_seconds_from && (sim.fills || state->time + HISTORY_S <= info.hi_now),
 			  "worker %u: moment %lx is gone after %lu seconds", p->w->id, (unsigned long)state->epoch,
 			  (unsigned long)(info.hi_now - state->time));
@@ -206,14 +207,14 @@ static int
 await_moment(struct past *p, struct past_state *state)
 {
 	struct daos_history_info info;
-	int                      rc = daos_cont_query_history(p->coh, &info);
+	int                      rc = client_query_logical_history(p->coh, &info);
 
 	if (rc != 0 || info.hi_bytes == UINT64_MAX)
 		return rc != 0 ? rc : -DER_ALREADY;
 	state->time = info.hi_now + 1;
 	do {
 		psim_sleep_ns(SIM_SEC / 2);
-		rc = daos_cont_find_moment(p->coh, state->time, &state->epoch, &info.hi_now);
+		rc = client_find_logical_moment(p->coh, state->time, &state->epoch, &info.hi_now);
 	} while (rc == -DER_INVAL && !sim_work_over(p->w));
 	if (rc == 0 && info.hi_now != state->time)
 		return -DER_NONEXIST;

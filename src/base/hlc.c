@@ -3,7 +3,7 @@
  * Invariant: `last` only grows. The physical part of a reading is the largest of wall clock, last
  * reading and received one; where the wall clock is behind by less than HLC_STEP_NS, the number is counted up, and the
  * logical bits may then carry into the physical ones: order is never lost, only precision. Where it is behind by
- * more, physical time is wall clock + (meet_ns - wall clock) / 16.
+ * more, physical time is wall clock + (meet_ns - wall clock) / 16. During a kept lead, the steady clock drives it instead.
  *
  * Threads may store different meet_ns at once; each is right for a reading of that moment.
  */
@@ -13,6 +13,7 @@
 
 #define NS_PER_SEC 1000000000ULL
 #define START_NS   (HLC_START_UNIX_SEC * NS_PER_SEC)
+#define END_NS     (HLC_END_UNIX_SEC * NS_PER_SEC)
 
 #define HLC_MEET_RATIO 16 /**< a lead of a second is gone after 16 seconds */
 
@@ -24,6 +25,28 @@ hlc_init(struct hlc *hlc, uint64_t (*realtime_ns)(void))
 	atomic_init(&hlc->read, 0);
 	atomic_init(&hlc->meet_ns, 0);
 	hlc->realtime_ns = realtime_ns;
+	hlc->steady_ns = NULL;
+	atomic_init(&hlc->lead_origin_ns, 0);
+	hlc->start = hlc->start_steady_ns = 0;
+}
+
+void
+hlc_keep_leads(struct hlc *hlc, uint64_t (*steady_ns)(void))
+{
+	hlc->steady_ns = steady_ns;
+	hlc->start = hlc_get(hlc);
+	hlc->start_steady_ns = steady_ns();
+}
+
+/** Makes the kept lead so large that physical time has reached @t. */
+static void
+hlc_lead_raise(struct hlc *hlc, uint64_t t)
+{
+	uint64_t origin_ns = hlc_to_unix_ns(t & ~HLC_LOGICAL_MASK) - hlc->steady_ns();
+	uint64_t old_ns = atomic_load(&hlc->lead_origin_ns);
+
+	while (old_ns < origin_ns && !atomic_compare_exchange_weak(&hlc->lead_origin_ns, &old_ns, origin_ns))
+		;
 }
 
 /** Wall clock, with what is left of its lead. */
@@ -31,7 +54,15 @@ static uint64_t
 hlc_ahead_ns(struct hlc *hlc, uint64_t now_ns)
 {
 	uint64_t meet_ns = atomic_load_explicit(&hlc->meet_ns, memory_order_relaxed);
+	uint64_t origin_ns = atomic_load_explicit(&hlc->lead_origin_ns, memory_order_relaxed);
 
+	if (UNLIKELY(origin_ns != 0)) {
+		uint64_t led_ns = origin_ns + hlc->steady_ns();
+
+		if (led_ns >= now_ns + HLC_KEPT_LEAD_NS / 2)
+			return led_ns;
+		(void)atomic_compare_exchange_strong(&hlc->lead_origin_ns, &origin_ns, 0); /* The wall clock has caught up. */
+	}
 	return meet_ns > now_ns ? now_ns + (meet_ns - now_ns) / HLC_MEET_RATIO : now_ns;
 }
 
@@ -41,18 +72,31 @@ hlc_lead(struct hlc *hlc, uint64_t now_ns, uint64_t last)
 {
 	uint64_t last_ns = hlc_to_unix_ns(last);
 
-	atomic_store_explicit(&hlc->meet_ns, now_ns + (last_ns - now_ns) * HLC_MEET_RATIO, memory_order_relaxed);
+	if (hlc->steady_ns != NULL && (last_ns - now_ns >= HLC_KEPT_LEAD_NS || hlc_is_leading(hlc))) {
+		hlc_lead_raise(hlc, last);
+		atomic_store_explicit(&hlc->meet_ns, 0, memory_order_relaxed);
+	} else {
+		atomic_store_explicit(&hlc->meet_ns, now_ns + (last_ns - now_ns) * HLC_MEET_RATIO, memory_order_relaxed);
+	}
 	return last & ~HLC_LOGICAL_MASK;
+}
+
+/** A wall clock outside the range counts as its start, so the clock continues from what it has stored or received. */
+static uint64_t
+hlc_wall_ns(const struct hlc *hlc)
+{
+	uint64_t now_ns = hlc->realtime_ns();
+
+	return now_ns < START_NS || now_ns > END_NS ? START_NS : now_ns;
 }
 
 static uint64_t
 hlc_physical(struct hlc *hlc)
 {
-	uint64_t now_ns = hlc->realtime_ns();
-	uint64_t last = atomic_load_explicit(&hlc->last, memory_order_relaxed);
+	uint64_t last = atomic_load_explicit(&hlc->last, memory_order_relaxed); /* first, or a pause here would look like a lead */
+	uint64_t now_ns = hlc_wall_ns(hlc);
 	uint64_t now;
 
-	now_ns = MAX_OF(now_ns, START_NS); /* a machine whose clock stands before 2021 still counts, from 0 */
 	now = ((hlc_ahead_ns(hlc, now_ns) - START_NS) * HLC_UNITS_PER_NS) & ~HLC_LOGICAL_MASK;
 	if (last > now && last - now > HLC_STEP_NS * HLC_UNITS_PER_NS)
 		now = hlc_lead(hlc, now_ns, last);
@@ -116,8 +160,10 @@ hlc_merge(struct hlc *hlc, uint64_t remote)
 int
 hlc_follow(struct hlc *hlc, uint64_t t)
 {
-	if (t > hlc_from_unix_ns(MAX_OF(hlc->realtime_ns(), START_NS) + HLC_LEAD_MAX_NS))
+	if (hlc_to_unix_ns(t) > MIN_OF(hlc_wall_ns(hlc) + HLC_LEAD_MAX_NS, END_NS))
 		return -DER_HLC_SYNC;
+	if (hlc_is_leading(hlc))
+		hlc_lead_raise(hlc, t);
 	(void)hlc_advance(hlc, t + 1);
 	(void)hlc_physical(hlc);
 	return 0;

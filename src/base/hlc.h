@@ -17,7 +17,9 @@
 #define HLC_MAX             UINT64_MAX
 #define HLC_EPSILON_NS      1000000000ULL /**< default: clocks are at most a second apart */
 #define HLC_STEP_NS         1000000000ULL /**< a smaller lead is counted away in logical bits */
-#define HLC_LEAD_MAX_NS     (2 * 365 * 86400 * 1000000000ULL) /**< a clock further ahead is not believed */
+#define HLC_KEPT_LEAD_NS    5000000000ULL /**< see hlc_keep_leads() */
+#define HLC_LEAD_MAX_NS     (30ULL * 365 * 86400 * 1000000000ULL) /**< a clock further ahead is not believed */
+#define HLC_END_UNIX_SEC    2713910400ULL /**< 2056-01-01: nor is a later one, because the range ends soon after */
 
 struct hlc {
 	_Atomic uint64_t last;
@@ -25,10 +27,25 @@ struct hlc {
 	_Atomic uint64_t read;    /**< physical part of the last reading */
 	_Atomic uint64_t meet_ns; /**< wall clock time at which a lead ends: it is 1/16 of what is left until then */
 	uint64_t (*realtime_ns)(void);
+
+	uint64_t (*steady_ns)(void);             /**< NULL without hlc_keep_leads() */
+	_Atomic uint64_t lead_origin_ns;         /**< during a kept lead, physical time is this plus steady_ns(); otherwise 0 */
+	uint64_t         start, start_steady_ns; /**< both clocks at hlc_keep_leads() */
 };
 
 /** @param realtime_ns  wall clock, ns since 1970: plat_realtime_ns */
 void     hlc_init(struct hlc *hlc, uint64_t (*realtime_ns)(void));
+/**
+ * A lead over the wall clock normally shrinks by a sixteenth of the time that passes. From now on, one of HLC_KEPT_LEAD_NS or more
+ * stays constant, so that a subtraction gives the time of day (base/calendar.h). Call it before other threads use the clock.
+ */
+void hlc_keep_leads(struct hlc *hlc, uint64_t (*steady_ns)(void));
+/** Did the last reading have a kept lead? */
+static inline bool
+hlc_is_leading(struct hlc *hlc)
+{
+	return atomic_load_explicit(&hlc->lead_origin_ns, memory_order_relaxed) != 0;
+}
 /** The time of a local event or of sending a message: greater than all returned or received. */
 uint64_t hlc_get(struct hlc *hlc);
 /**
@@ -43,7 +60,7 @@ int      hlc_msg(struct hlc *hlc, uint64_t remote, uint64_t *ret_hlc) MUST_CHECK
 int      hlc_merge(struct hlc *hlc, uint64_t remote) MUST_CHECK;
 /**
  * Be greater than @t from now on, however far the wall clock is behind: @t is stored, or another engine's.
- * Errors: HLC_SYNC @t is more than HLC_LEAD_MAX_NS ahead; the clock is unchanged.
+ * Errors: HLC_SYNC @t is beyond HLC_LEAD_MAX_NS or HLC_END_UNIX_SEC; the clock is unchanged.
  */
 int      hlc_follow(struct hlc *hlc, uint64_t t) MUST_CHECK;
 /** Largest offset between two clocks of the system that is tolerated. */

@@ -7,7 +7,7 @@
 #include "cart/crt_internal.h"
 #include "cart/crt_path_internal.h"
 #include "na/auth/na_secure.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 static void
 crt_free(struct crt *crt)
@@ -92,7 +92,7 @@ crt_init(const struct crt_attr *attr, struct crt **ret_crt)
 	crt_attr_set(crt, attr);
 	pthread_mutex_init(&crt->ctx_lock, NULL);
 	pthread_mutex_init(&crt->grp_lock, NULL);
-	hlc_init(&crt->own_hlc, plat_realtime_ns);
+	hlc_init(&crt->own_hlc, plat_system_ns);
 	crt->hlc = attr->hlc != NULL ? attr->hlc : &crt->own_hlc;
 	crt_faults_init(&crt->faults);
 	d_list_init(&crt->subgroups);

@@ -258,13 +258,16 @@ hdr_valid(const struct crt_hdr_wire *hdr, const struct na_msg *msg)
 	return left == hdr->body_bytes;
 }
 
-/** An engine's clock is believed, or its newest data would be in the future here; a client's as far as clocks may differ. */
+/**
+ * An engine's epochs are followed, or its newest data would be in the future here. They come from the system time, which one wrong
+ * host does not move. During a lead, they are all that keeps the engines in step. A client is followed as far as clocks may differ.
+ */
 static void
 clock_merge(struct crt_ctx *ctx, uint64_t remote, d_rank_t src_rank)
 {
 	int rc = hlc_merge(ctx->crt->hlc, remote);
 
-	if (rc != 0 && src_rank != CRT_NO_RANK)
+	if ((rc != 0 || hlc_is_leading(ctx->crt->hlc)) && src_rank != CRT_NO_RANK)
 		rc = hlc_follow(ctx->crt->hlc, remote);
 	if (rc != 0)
 		D_DEBUG("a peer's clock is too far ahead: " DF_RC "\n", DP_RC(rc));

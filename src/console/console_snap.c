@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Snapshots of a container. Epochs travel as hexadecimal text, because a number of JavaScript has only 53 bits. */
+#include <daos_history.h>
 #include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
@@ -25,7 +26,7 @@ list_snapshots(daos_handle_t coh, json_t *list)
 			names[i] = texts[i];
 		rc = daos_cont_list_snap(coh, &nr, epochs, names, &anchor, NULL);
 		for (int i = 0; rc == 0 && i < BATCH && epochs[i] != 0; i++) {
-			daos_hlc2timespec(epochs[i], &taken);
+			taken = daos_cont_epoch_time(coh, epochs[i]);
 			json_array_append_new(list, json_pack("{s:o, s:o?, s:I}", "epoch",
 							      json_sprintf("%llx", (unsigned long long)epochs[i]), "name",
 							      json_string(names[i]), "taken", (json_int_t)taken.tv_sec));

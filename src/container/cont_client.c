@@ -8,6 +8,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "container/cont_client_calendar.h"
 #include "container/cont_client_creation.h"
 #include "container/cont_client_int.h"
 #include "dc/dc.h"
@@ -241,6 +242,8 @@ open_take(struct dc_cont *cont, const struct cont_open_out *out, daos_handle_t *
 	cont->dc_snap = out->snapshot;
 	cont->dc_last_rollback = out->last_rollback;
 	rc = cont_seal_opened(cont, prop, out);
+	if (rc == 0)
+		rc = dc_calendar_learn(cont->dc_pool, &out->calendar);
 	daos_prop_free(prop);
 	return rc != 0 ? rc : dc_hdl_insert(cont->dc_pool->dp_client, &cont->dc_hlink, ret_coh);
 }

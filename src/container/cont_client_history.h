@@ -12,6 +12,7 @@ struct dc_cont_history_args {
 	daos_epoch_t             *ret_epoch;
 	uint64_t                 *ret_time;
 	struct daos_history_info *ret_info;
+	bool                      is_logical; /**< Times are seconds of the logical clock, and not times of day. */
 };
 
 int dc_cont_find_moment(tse_task_t *task);

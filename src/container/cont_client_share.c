@@ -12,6 +12,7 @@
 #define CONT_DESC_MAGIC   0xda05c0417a000001ULL
 #define CONT_SEALED_MAGIC 0xda05c0417a000002ULL /**< a release that seals nothing refuses it */
 #define CONT_PROP_NR      (sizeof(struct dc_cont_props) / sizeof(uint64_t))
+#define CAPAS_HAS_LEADS   (1ULL << 63) /**< The pool's calendar is needed. Earlier releases ignore this bit. */
 
 /** All numbers little endian; the properties are those of struct dc_cont_props, in its order. */
 struct cont_desc {
@@ -39,7 +40,7 @@ dc_cont_share(struct client *cl, daos_handle_t coh, d_iov_t *glob)
 	if (cont->dc_sealer != NULL)
 		desc.seal = *sealer_conf(cont->dc_sealer);
 	desc.flags = htole64(cont->dc_flags);
-	desc.capas = htole64(cont->dc_capas);
+	desc.capas = htole64(cont->dc_capas | (cont->dc_pool->dp_has_leads ? CAPAS_HAS_LEADS : 0));
 	desc.snap = htole64(cont->dc_snap);
 	uuid_copy(desc.pool_hdl, cont->dc_pool->dp_hdl);
 	uuid_copy(desc.cont, cont->dc_uuid);
@@ -55,7 +56,9 @@ static void
 cont_take(struct dc_cont *cont, struct cont_desc *desc)
 {
 	cont->dc_shared = true;
-	cont->dc_capas = le64toh(desc->capas);
+	cont->dc_capas = le64toh(desc->capas) & ~CAPAS_HAS_LEADS;
+	if ((le64toh(desc->capas) & CAPAS_HAS_LEADS) != 0)
+		cont->dc_pool->dp_has_leads = true;
 	cont->dc_snap = le64toh(desc->snap);
 	uuid_copy(cont->dc_uuid, desc->cont);
 	uuid_copy(cont->dc_hdl, desc->hdl);

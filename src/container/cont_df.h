@@ -7,6 +7,7 @@
  *   chdls    handle UUID -> struct cont_hdl_df
  *   gone     container UUID -> HLC of its destruction, while targets may have some of it; made with its first entry
  *   creating container UUID -> its creator and its label, while it is hidden (cont_svc_creation.c); made with its first entry
+ *   calendar a value: struct calendar (cont_svc_calendar.c)
  *   cont     parent of a store for each container, named by its UUID, which is the parent of
  *              props   property number -> value
  *              attrs   attribute -> value

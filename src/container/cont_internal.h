@@ -22,7 +22,7 @@ struct cont_svc {
 	uuid_t               frozen;     /**< The container whose rollback is being decided; null: none */
 	d_list_t         budgets;    /**< of cont_svc_limit.c */
 	struct cont_holders *holders;    /**< of cont_svc_holders.c */
-	uint64_t             term_wall_ns, term_boot_ns; /**< both clocks when this leader took office */
+	struct cont_calendar *calendar;   /**< of cont_svc_calendar.c */
 };
 
 /* cont_svc_db.c: records in the rdb */
@@ -223,6 +223,8 @@ MAY_YIELD int cont_op_moment_find(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_history_query(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_history_trim(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_history_unlock(struct pool_svc *svc, crt_rpc_t *rpc);
+/* cont_svc_calendar.c */
+MAY_YIELD int cont_op_calendar(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_rollback.c */
 MAY_YIELD int cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc);
@@ -234,8 +236,6 @@ MAY_YIELD int cont_op_eviction_query(struct pool_svc *svc, crt_rpc_t *rpc);
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
 /** Brings this engine's clock past theirs. Errors: NOTSUPPORTED one of them would ignore a timeline */
 MAY_YIELD int cont_tgts_probe(struct pool_svc *svc) MUST_CHECK;
-/** The same. It also returns the earliest of their wall clocks, or DAOS_EPOCH_MAX if none tells it. */
-MAY_YIELD int cont_tgts_slowest_clock(struct pool_svc *svc, daos_epoch_t *ret_clock) MUST_CHECK;
 MAY_YIELD int cont_tgts_history_space(struct pool_svc *svc, const uuid_t cont, uint64_t *ret_bytes) MUST_CHECK;
 MAY_YIELD int cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;

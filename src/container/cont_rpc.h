@@ -50,7 +50,8 @@
 	SVC(EVICTION_QUERY, eviction_query, cont_history) \
 	SVC(MOMENT_PIN, moment_pin, cont_moment_pin) \
 	SVC(CREATE_BEGIN, create, cont_create) \
-	SVC(CREATE_END, create_end, cont_create_end)
+	SVC(CREATE_END, create_end, cont_create_end) \
+	SVC(CALENDAR, calendar, cont_history)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -113,7 +114,7 @@ CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 	F(bool, knows_copies)
 #define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props) \
 	F(uint32_t, seal_version) F(iov, seal) F(uint64_t, snapshot) /* not 0: all reads use it (cont_copy.h) */ \
-	F(uint64_t, last_rollback)
+	F(uint64_t, last_rollback) F(iov, calendar)
 CRT_RPC_DECLARE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 
 #define CONT_CLOSE_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F)
@@ -166,10 +167,13 @@ CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
 /**
  * ROLLBACK returns to @epoch. MOMENT_FIND returns the last @moment up to @epoch. HISTORY_QUERY returns the newest @moment and the
  * other fields. HISTORY_TRIM has no handle, and its @epoch is the cut of cont_history_begin().
+ * With @by_time, the @epoch of MOMENT_FIND is a time of day. Replies to clients carry the pool's @calendar if it has leads. CALENDAR
+ * also returns calendar_confirmed_ns().
  */
-#define CONT_HISTORY_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint64_t, epoch)
+#define CONT_HISTORY_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint64_t, epoch) F(bool, by_time)
 #define CONT_HISTORY_OUT(F) \
-	POOL_OUT_HEAD(F) F(uint64_t, moment) F(uint64_t, oldest) F(uint64_t, hours_from) F(uint64_t, seconds_from) F(uint64_t, bytes)
+	POOL_OUT_HEAD(F) F(uint64_t, moment) F(uint64_t, oldest) F(uint64_t, hours_from) F(uint64_t, seconds_from) F(uint64_t, bytes) \
+	F(iov, calendar) F(uint64_t, confirmed_ns)
 CRT_RPC_DECLARE(cont_history, CONT_HISTORY_IN, CONT_HISTORY_OUT)
 
 /** @action: enum cont_pin_action, which says what the other fields mean. */
@@ -234,10 +238,9 @@ CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 #define CONT_TGT_DESTROY_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_destroy, CONT_TGT_DESTROY_IN, CONT_TGT_DESTROY_OUT)
 
-/** @none_new: a snapshot was removed, so the list has none that a target could refuse as too late.
- *  @wall_clock: the engine's time of day, as an epoch. Unlike its logical clock, it does not follow other engines. */
+/** @none_new: a snapshot was removed, so the list has none that a target could refuse as too late. */
 #define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps) F(bool, none_new) F(u64s, timeline)
-#define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc) F(bool, knows_timeline) F(uint64_t, wall_clock)
+#define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc) F(bool, knows_timeline)
 CRT_RPC_DECLARE(cont_tgt_snaps, CONT_TGT_SNAPS_IN, CONT_TGT_SNAPS_OUT)
 
 /** They were set. @cont null: of the pool. */

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
+#include "container/cont_svc_calendar.h"
 #include "container/cont_svc_copy.h"
 #include "container/cont_svc_creation.h"
 #include "platform/platform.h"
@@ -158,6 +159,8 @@ create_tx(struct pool_op *op, void *given)
 	if (rc != -DER_NONEXIST)
 		return rc;
 	rc = create_new(op, &hdl, given);
+	if (rc == 0) /* A new pool must not get data before it has stored its calendar. */
+		rc = cont_calendar_put(op->svc, op->tx);
 	return rc == 0 && cont_props_have_history(given) ? cont_history_create(op, in->cont.b, given) : rc;
 }
 
@@ -418,6 +421,8 @@ open_tx(struct pool_op *op, struct opening *o)
 		rc = reply_props(op->rpc, prop, &out->props);
 	if (rc == 0)
 		rc = cont_last_rollback(op->tx, o->cont, op->rpc, &out->last_rollback);
+	if (rc == 0)
+		rc = cont_calendar_reply(op->svc, op->rpc, &out->calendar);
 	daos_prop_free(prop);
 	return rc != 0 ? rc : cont_info_fill(op->tx, op->rpc, o->cont, &out->info);
 }
@@ -773,10 +778,8 @@ cont_step_up(struct pool_svc *svc)
 	d_list_init(&cs->destroying);
 	d_list_init(&cs->budgets);
 	ult_mutex_init(&cs->snap_lock);
-	cs->term_wall_ns = plat_realtime_ns();
-	cs->term_boot_ns = plat_boot_ns();
 	svc->ps_cont = cs;
-	return 0;
+	return cont_calendar_open(svc);
 }
 
 MAY_YIELD static void
@@ -786,6 +789,7 @@ cont_step_down(struct pool_svc *svc)
 
 	D_ASSERT(cs == NULL || d_list_empty(&cs->destroying));
 	if (cs != NULL) {
+		cont_calendar_close(svc);
 		cont_budgets_drop(cs, NULL);
 		cont_holders_free(cs->holders);
 	}

@@ -3,8 +3,7 @@
  * The history of a container in the pool service. Only the service decides which moments exist, so all targets agree on them as
  * they do on snapshots. It has no timer: targets ask for the expiry of old moments (cont_tgt_history.c).
  *
- * Moments do not expire by the logical clock, which follows the fastest host of the whole system. They expire by the slowest
- * wall clock of the pool's engines, and no faster than time passes at the leader.
+ * Moments expire by the time that has passed according to the pool's calendar, and not by any clock.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
@@ -12,24 +11,12 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
-#include "platform/platform.h"
-
-#define DRIFT_SHARE 64U /**< A wall clock that was set forward is believed by this part of the time that passes. */
+#include "container/cont_svc_calendar.h"
 
 static daos_epoch_t
 now(void)
 {
 	return hlc_get(dss_hlc(dss_engine()));
-}
-
-/** The leader's wall clock, without the jumps forward that it has made in this term. */
-static daos_epoch_t
-steady_now(const struct pool_svc *svc)
-{
-	const struct cont_svc *cs = svc->ps_cont;
-	uint64_t               elapsed_ns = plat_boot_ns() - cs->term_boot_ns;
-
-	return hlc_from_unix_ns(MIN_OF(plat_realtime_ns(), cs->term_wall_ns + elapsed_ns + elapsed_ns / DRIFT_SHARE));
 }
 
 /* ---- settings ---- */
@@ -59,7 +46,7 @@ settings_apply(struct pool_op *op, const uuid_t cont, const daos_prop_t *prop, s
 	history->locked = prop_list_num(prop, DAOS_PROP_CO_HISTORY_LOCK, history->locked);
 	if (!cont_history_may_become(&before, history))
 		return -DER_NO_PERM;
-	cont_history_begin(history, now(), 0, 0);
+	cont_history_begin(history, now(), NULL, 0);
 	if (history->locked && cont_history_period(history, VOS_DAYS) == 0)
 		return -DER_INVAL;
 	return cont_pins_put_timeline(op->tx, op->rpc, cont, &before, false, ret_snaps);
@@ -99,8 +86,7 @@ cont_history_check_unlocked(struct pool_op *op, const uuid_t cont)
 enum step { STEP_BEGIN, STEP_FINISH };
 
 MAY_YIELD static int
-step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step step, daos_epoch_t reached, daos_epoch_t cut,
-	    struct cont_snaps *ret_snaps)
+step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step step, daos_epoch_t cut, struct cont_snaps *ret_snaps)
 {
 	struct cont_history before;
 	struct rdb_tx      *tx;
@@ -113,7 +99,9 @@ step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step s
 		return pool_tx_end(svc, tx, true, rc);
 	before = *cont_history_of(ret_snaps);
 	if (step == STEP_BEGIN) {
-		cont_history_begin(&cont_timeline_edit(ret_snaps)->history, now(), reached, cut);
+		const struct calendar *cal = cont_calendar_now(svc);
+
+		cont_history_begin(&cont_timeline_edit(ret_snaps)->history, now(), cal, cut);
 		rc = cont_pins_put_timeline(tx, rpc, cont, &before, cut != 0, ret_snaps);
 	} else {
 		cont_history_finish(&cont_timeline_edit(ret_snaps)->history, now());
@@ -126,15 +114,14 @@ MAY_YIELD int
 cont_history_settle(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, daos_epoch_t cut)
 {
 	struct cont_snaps first, second;
-	daos_epoch_t      slowest;
-	int               rc = cont_tgts_slowest_clock(svc, &slowest);
+	int               rc = cont_tgts_probe(svc);
 
 	if (rc == 0)
-		rc = step_commit(svc, rpc, cont, STEP_BEGIN, MIN_OF(slowest, steady_now(svc)), cut, &first);
+		rc = step_commit(svc, rpc, cont, STEP_BEGIN, cut, &first);
 	if (rc == 0)
 		rc = cont_tgts_snaps(svc, cont, first, true);
 	if (rc == 0)
-		rc = step_commit(svc, rpc, cont, STEP_FINISH, 0, 0, &second);
+		rc = step_commit(svc, rpc, cont, STEP_FINISH, 0, &second);
 	/* A target that misses the second step asks for it later. */
 	if (rc == 0 && cont_history_is_changing(cont_history_of(&first)))
 		(void)!cont_tgts_snaps(svc, cont, second, true);
@@ -166,9 +153,9 @@ history_read(struct pool_svc *svc, crt_rpc_t *rpc, struct cont_history *ret_hist
 }
 
 static bool
-needs_steps(const struct pool_svc *svc, const struct cont_history *history, daos_epoch_t epoch)
+needs_steps(struct pool_svc *svc, const struct cont_history *history, daos_epoch_t epoch)
 {
-	return cont_history_due(history) <= cont_history_clock(history, now(), steady_now(svc)) ||
+	return cont_history_is_due(history, now(), cont_calendar_now(svc)) ||
 	       vos_moments_last(&history->offered, epoch) > history->final;
 }
 
@@ -213,15 +200,20 @@ cont_op_moment_find(struct pool_svc *svc, crt_rpc_t *rpc)
 	const struct cont_history_in *in = rpc->cr_input;
 	struct cont_history_out      *out = rpc->cr_output;
 	struct cont_history           history;
-	int                           rc = in->epoch > now() ? -DER_INVAL : history_read_settled(svc, rpc, in->epoch, &history);
+	daos_epoch_t                  epoch = in->epoch;
+	int                           rc = cont_calendar_reply(svc, rpc, &out->calendar);
 
+	if (rc == 0 && in->by_time && !calendar_epoch_of(cont_calendar_now(svc), in->epoch, &epoch))
+		rc = -DER_HLC_SYNC;
+	if (rc == 0)
+		rc = epoch > now() ? -DER_INVAL : history_read_settled(svc, rpc, epoch, &history);
 	if (rc != 0)
 		return rc;
-	out->moment = vos_tier_floor(VOS_SECONDS, in->epoch);
+	out->moment = vos_tier_floor(VOS_SECONDS, epoch);
 	rc = cont_history_offers(&history, out->moment) ? 0 : check_snapshot(svc, in->cont.b, out->moment);
 	if (rc != -DER_NONEXIST)
 		return rc;
-	out->moment = vos_moments_last(&history.offered, in->epoch);
+	out->moment = vos_moments_last(&history.offered, epoch);
 	return cont_history_offers(&history, out->moment) ? 0 : -DER_NONEXIST;
 }
 
@@ -233,6 +225,8 @@ cont_op_history_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	struct cont_history           history;
 	int                           rc = history_read(svc, rpc, &history);
 
+	if (rc == 0)
+		rc = cont_calendar_reply(svc, rpc, &out->calendar);
 	if (rc != 0 || history.offered.from[VOS_DAYS] == 0)
 		return rc;
 	if (cont_tgts_history_space(svc, in->cont.b, &out->bytes) != 0)
@@ -247,11 +241,12 @@ cont_op_history_query(struct pool_svc *svc, crt_rpc_t *rpc)
 }
 
 static void
-report_full(const crt_rpc_t *rpc, const struct cont_history *history)
+report_full(struct pool_svc *svc, const crt_rpc_t *rpc, const struct cont_history *history)
 {
 	const struct cont_history_in *in = rpc->cr_input;
 	struct dss_ras                event = {.id = "history_shortened", .sev = DSS_RAS_WARNING, .pool = in->pool.b};
-	time_t                        cut = (time_t)(hlc_to_unix_ns(vos_tier_ceil(VOS_SECONDS, in->epoch)) / 1000000000);
+	daos_epoch_t                  first = calendar_time_of(cont_calendar_now(svc), vos_tier_ceil(VOS_SECONDS, in->epoch));
+	time_t                        cut = (time_t)(hlc_to_unix_ns(first) / 1000000000);
 	struct tm                     tm;
 	char                          text[32];
 
@@ -284,7 +279,7 @@ cont_op_history_trim(struct pool_svc *svc, crt_rpc_t *rpc)
 	ult_mutex_lock(&cs->snap_lock);
 	rc = history_read(svc, rpc, &history);
 	if (rc == 0 && in->epoch > vos_moments_first(&history.kept, 0)) {
-		report_full(rpc, &history);
+		report_full(svc, rpc, &history);
 		rc = cont_history_settle(svc, rpc, in->cont.b, in->epoch);
 	}
 	ult_mutex_unlock(&cs->snap_lock);

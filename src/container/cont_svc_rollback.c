@@ -13,9 +13,18 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_internal.h"
+#include "rdb/rdb_entry.h"
 
-/** Ransomware must not use up all rollbacks. The last ones need an administrator, who removes the lock. */
-#define LOCKED_ROLLBACK_NR_MAX (CONT_ROLLBACK_NR_MAX - 24)
+#define ROLLBACK_NR_MAX ((RDB_VALUE_MAX - sizeof(struct cont_timeline)) / sizeof(struct vos_rollback))
+#define RESERVED_NR     1024U /**< So many fit even into a database that users have filled. */
+#define UNLOCKED_NR     24U
+
+/** Ransomware must not use up a limit. The last rollbacks need an administrator, who removes the lock. */
+static bool
+is_within(const struct cont_snaps *snaps, uint32_t nr, size_t limit)
+{
+	return nr + (cont_history_of(snaps)->locked ? UNLOCKED_NR : 0) < limit;
+}
 
 static bool
 is_kept(const struct cont_snaps *snaps, daos_epoch_t epoch)
@@ -58,8 +67,7 @@ check_request(struct pool_op *op, struct cont_snaps *ret_snaps)
 	free(hdls.v);
 	if (!is_kept(ret_snaps, in->epoch))
 		return -DER_NONEXIST;
-	if (count_needed(ret_snaps, in->epoch) >=
-	    (cont_history_of(ret_snaps)->locked ? LOCKED_ROLLBACK_NR_MAX : CONT_ROLLBACK_NR_MAX))
+	if (!is_within(ret_snaps, count_needed(ret_snaps, in->epoch), ROLLBACK_NR_MAX))
 		return -DER_OVERFLOW;
 	return hdls.nr > 1 ? -DER_BUSY : 0;
 }
@@ -118,8 +126,9 @@ decide_tx(struct pool_op *op, void *ret_snaps)
 	uuid_clear(cs->frozen); /* Nobody reads the timeline before this transaction has ended. */
 	if (rc != 0)
 		return rc;
-	rdb_tx_set_level(op->tx, RDB_PREFERRED);
 	nr = count_needed(snaps, in->epoch);
+	if (is_within(snaps, nr, RESERVED_NR))
+		rdb_tx_set_level(op->tx, RDB_PREFERRED);
 	timeline = cont_timeline_edit(snaps);
 	timeline->rollbacks[nr++] = (struct vos_rollback){.to = in->epoch, .at = snaps->version};
 	snaps->timeline.nr = CONT_TIMELINE_HEAD_NR + 2 * nr;

@@ -17,7 +17,6 @@ struct cast {
 	bool             again; /**< nobody waits for it: ranks that are out of service are left out */
 	int (*examine)(struct cast *cast, const void *out); /**< NULL, or gets each successful reply. */
 	uint64_t     bytes;
-	daos_epoch_t slowest_clock;
 };
 
 _Static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
@@ -123,32 +122,18 @@ examine_probe(struct cast *cast, const void *reply)
 {
 	const struct cont_tgt_snaps_out *out = reply;
 
-	if (out->wall_clock != 0) /* An engine of an earlier release does not tell it. */
-		cast->slowest_clock = MIN_OF(cast->slowest_clock, out->wall_clock);
 	return out->knows_timeline ? 0 : -DER_NOTSUPPORTED;
 }
 
 /** It recalls the leases of no container, which all releases answer. */
 MAY_YIELD int
-cont_tgts_slowest_clock(struct pool_svc *svc, daos_epoch_t *ret_clock)
+cont_tgts_probe(struct pool_svc *svc)
 {
 	struct cast              cast = {.svc = svc, .what = "asking for the release", .again = true, .examine = examine_probe};
 	struct cont_tgt_snaps_in in = {0};
-	int                      rc;
 
-	cast.slowest_clock = DAOS_EPOCH_MAX;
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
-	rc = cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
-	*ret_clock = cast.slowest_clock;
-	return rc;
-}
-
-MAY_YIELD int
-cont_tgts_probe(struct pool_svc *svc)
-{
-	daos_epoch_t clock;
-
-	return cont_tgts_slowest_clock(svc, &clock);
+	return cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
 }
 
 static int

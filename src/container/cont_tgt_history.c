@@ -7,11 +7,12 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_internal.h"
-#include "container/cont_tgt_history.h"
 #include "platform/platform.h"
 
 #define ASK_PAUSE_NS    (5 * NSEC_PER_SEC)
 #define LOCKED_PAUSE_NS (60 * NSEC_PER_SEC)
+#define PATIENCE_S_MAX  600U
+#define PATIENCE_SHARE  64U
 #define COUNT_NS_CHEAP  (500 * NSEC_PER_MSEC)
 #define COUNT_SHARE     20U /**< The result of a longer count is used for so many times as long as the count has taken. */
 
@@ -59,6 +60,18 @@ ask_service(struct cont_child *cc, daos_epoch_t cut)
 
 /* ---- expiry ---- */
 
+/** After downtime, moments look older than they are. The service then declines for a while, so a long history asks rarely. */
+static uint64_t
+patience_ns(const struct cont_history *history)
+{
+	uint64_t seconds = PATIENCE_S_MAX;
+
+	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++)
+		if (history->periods[tier] != 0)
+			seconds = MIN_OF(seconds, history->periods[tier] / PATIENCE_SHARE);
+	return seconds * NSEC_PER_SEC;
+}
+
 static uint64_t
 expiry_ns(const struct cont_child *cc)
 {
@@ -70,7 +83,9 @@ expiry_ns(const struct cont_child *cc)
 	due = cont_child_is_informed(cc) ? cont_history_due(&cc->cc_timeline.history) : 0;
 	if (due == DAOS_EPOCH_MAX)
 		return UINT64_MAX;
-	now = cont_history_clock(&cc->cc_timeline.history, now_of(cc->cc_tgt), hlc_from_unix_ns(plat_realtime_ns()));
+	if (due != 0 && quiet_ns != 0 && !cont_history_is_changing(&cc->cc_timeline.history))
+		quiet_ns += patience_ns(&cc->cc_timeline.history);
+	now = now_of(cc->cc_tgt);
 	now_ns = plat_now_ns();
 	return MAX_OF(due > now ? hlc_span_to_ns(due - now) : 0, quiet_ns > now_ns ? quiet_ns - now_ns : 0);
 }
@@ -175,21 +190,6 @@ cont_tgt_trim_history(struct cont_tgt *tgt)
 }
 
 /* ---- for queries ---- */
-
-bool
-ds_cont_tgt_has_history(const struct ds_pool_child *child)
-{
-	const struct cont_tgt   *tgt = child->spc_cont_data;
-	const struct cont_child *cc;
-
-	if (tgt == NULL)
-		return false;
-	d_list_for_each(cc, &tgt->conts, cc_link) {
-		if (cc->cc_timeline.history.kept.from[VOS_DAYS] != 0)
-			return true;
-	}
-	return false;
-}
 
 MAY_YIELD static int
 count_space(struct cont_child *cc)

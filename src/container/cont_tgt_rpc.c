@@ -169,7 +169,6 @@ cont_tgt_snaps_handler(crt_rpc_t *rpc)
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, snaps_in_iv, snaps_one, in);
 	out->knows_timeline = true;
-	out->wall_clock = hlc_from_unix_ns(plat_realtime_ns());
 	crt_reply_send(rpc);
 }
 

@@ -27,7 +27,7 @@ cont_timeline_rollbacks(const uint64_t *words, uint32_t nr)
 {
 	if (nr == 0)
 		return (struct vos_rollbacks){0};
-	return (struct vos_rollbacks){((struct cont_timeline *)words)->rollbacks, (nr - CONT_TIMELINE_HEAD_NR) / 2};
+	return (struct vos_rollbacks){.v = ((struct cont_timeline *)words)->rollbacks, .nr = (nr - CONT_TIMELINE_HEAD_NR) / 2};
 }
 
 daos_epoch_t
@@ -75,10 +75,26 @@ cont_history_may_become(const struct cont_history *before, const struct cont_his
 	return true;
 }
 
+static uint64_t
+span_with_slack(const struct cont_history *history, enum vos_tier tier)
+{
+	uint64_t period = cont_history_period(history, tier);
+
+	return span_of(period + MAX_OF(period / SLACK_SHARE, SLACK_S_MIN));
+}
+
+static bool
+tier_is_due(const struct cont_history *history, enum vos_tier tier, const struct calendar *cal)
+{
+	daos_epoch_t from = history->offered.from[tier];
+
+	return from != 0 && cal != NULL && from <= calendar_epoch_before(cal, span_with_slack(history, tier));
+}
+
 static daos_epoch_t
 tier_due(const struct cont_history *history, enum vos_tier tier)
 {
-	uint64_t period = cont_history_period(history, tier), span = span_of(period + MAX_OF(period / SLACK_SHARE, SLACK_S_MIN));
+	uint64_t     span = span_with_slack(history, tier);
 	daos_epoch_t from = history->offered.from[tier];
 
 	return from == 0 || from > DAOS_EPOCH_MAX - span ? DAOS_EPOCH_MAX : from + span;
@@ -102,26 +118,28 @@ cont_history_due(const struct cont_history *history)
 	return due;
 }
 
-daos_epoch_t
-cont_history_clock(const struct cont_history *history, daos_epoch_t now, daos_epoch_t reached)
+bool
+cont_history_is_due(const struct cont_history *history, daos_epoch_t now, const struct calendar *cal)
 {
-	return cont_history_is_changing(history) ? now : MIN_OF(now, reached);
+	if (cont_history_is_changing(history))
+		return cont_history_due(history) <= now;
+	return tier_is_due(history, VOS_SECONDS, cal) || tier_is_due(history, VOS_HOURS, cal) ||
+	       tier_is_due(history, VOS_DAYS, cal);
 }
 
 void
-cont_history_begin(struct cont_history *history, daos_epoch_t now, daos_epoch_t reached, daos_epoch_t cut)
+cont_history_begin(struct cont_history *history, daos_epoch_t now, const struct calendar *cal, daos_epoch_t cut)
 {
-	reached = MIN_OF(reached, now);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++) {
 		uint64_t      span = span_of(cont_history_period(history, tier));
 		daos_epoch_t *offered = &history->offered.from[tier], *kept = &history->kept.from[tier];
-		daos_epoch_t  from = reached > span ? reached - span : 0;
+		daos_epoch_t  from = cal == NULL ? 0 : calendar_epoch_before(cal, span);
 
 		if (!history->locked && cut > from)
 			from = MIN_OF(cut, now);
 		if (span == 0)
 			*offered = 0;
-		else if (*offered != 0 && (cut != 0 || reached >= tier_due(history, tier)))
+		else if (*offered != 0 && (cut != 0 || tier_is_due(history, tier, cal)))
 			*offered = MAX_OF(*offered, vos_tier_ceil(tier, from));
 		history->readable.from[tier] = span != 0 && *offered == 0 ? vos_tier_ceil(tier, now) : *offered;
 		if (*kept == 0)

@@ -8,9 +8,8 @@
  */
 #pragma once
 
+#include "base/calendar.h"
 #include "vos/vos_timeline.h"
-
-#define CONT_ROLLBACK_NR_MAX 1024U
 
 struct cont_history {
 	uint64_t           periods[VOS_TIER_NR]; /**< The properties, in seconds. */
@@ -44,15 +43,15 @@ uint64_t cont_history_period(const struct cont_history *history, enum vos_tier t
 bool cont_history_may_become(const struct cont_history *before, const struct cont_history *after);
 /** Will the second step add or remove moments? */
 bool cont_history_is_changing(const struct cont_history *history);
-/** Returns the epoch from which on the history needs another change, or DAOS_EPOCH_MAX. */
+/** Returns the epoch from which on the history may need another change, or DAOS_EPOCH_MAX. */
 daos_epoch_t cont_history_due(const struct cont_history *history);
-/** Returns the clock that cont_history_due() is compared with: @now for a change that has begun, and @reached for an expiry. */
-daos_epoch_t cont_history_clock(const struct cont_history *history, daos_epoch_t now, daos_epoch_t reached);
+/** Does it need that change now? A target, which has no calendar, may ask too early. */
+bool cont_history_is_due(const struct cont_history *history, daos_epoch_t now, const struct calendar *cal);
 /**
  * The first step. With @cut 0, it gives up expired moments only if that is due. Otherwise it gives up all expired moments, and
- * those before @cut unless the history is locked. @now is the logical clock, which one wrong host can push far ahead. Moments
- * therefore expire by @reached, a time that has surely come; with 0, none expires.
+ * those before @cut unless the history is locked. Moments expire by the time that has passed according to @cal.
+ * With NULL, none does.
  */
-void cont_history_begin(struct cont_history *history, daos_epoch_t now, daos_epoch_t reached, daos_epoch_t cut);
+void cont_history_begin(struct cont_history *history, daos_epoch_t now, const struct calendar *cal, daos_epoch_t cut);
 /** The second step. @now is later than the clocks of the targets when they received the first. */
 void cont_history_finish(struct cont_history *history, daos_epoch_t now);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "dfs/dfs_bucket.h"
 
+#include "client/client_time.h"
 #include "container/cont_client_eviction.h"
 #include "dc/dc_call.h"
 #include "dfs/dfs_internal.h"
@@ -39,7 +40,9 @@ dfs_super_changed_at(dfs_t *dfs, struct timespec *ret_time)
 	daos_epoch_t epoch = 0;
 	int          rc = daos_obj_query_max_epoch(dfs->super_oh, DAOS_TX_NONE, &epoch, NULL);
 
-	return daos_der2errno(rc != 0 ? rc : daos_hlc2timespec(epoch, ret_time));
+	if (rc == 0)
+		*ret_time = daos_cont_epoch_time(dfs->coh, epoch);
+	return daos_der2errno(rc);
 }
 
 time_t
@@ -49,6 +52,6 @@ dfs_rolled_back_at(dfs_t *dfs)
 	struct timespec when = {0};
 
 	if (epoch != 0)
-		(void)daos_hlc2timespec(epoch, &when);
+		when = client_known_time_of(dfs->coh, epoch);
 	return when.tv_sec;
 }

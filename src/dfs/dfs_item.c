@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "dfs/dfs_item.h"
 
+#include <daos_history.h>
 #include "client/client_array.h"
 #include "dfs/dfs_internal.h"
 #include "dfs/dfs_sorted.h"
@@ -235,6 +236,6 @@ dfs_item_read_whole(struct dfs_item *item, void *buf, size_t bytes, struct stat 
 	ret_st->st_size = (off_t)bytes;
 	ret_st->st_blocks = (blkcnt_t)((bytes + 511) / 512);
 	if (item->data_epoch > item->entry.epoch)
-		(void)daos_hlc2timespec(item->data_epoch, &ret_st->st_mtim);
+		ret_st->st_mtim = daos_cont_epoch_time(item->obj->dfs->coh, item->data_epoch);
 	return 0;
 }

@@ -5,6 +5,7 @@
 #include <daos_history.h>
 #include "base/hlc.h"
 #include "client/client_history.h"
+#include "client/client_time.h"
 #include "dfs/dfs_snap.h"
 #include "platform/platform.h"
 
@@ -64,7 +65,7 @@ dfs_past_epoch_check(daos_handle_t coh, daos_epoch_t epoch)
 
 	if (rc != ENOENT)
 		return rc;
-	rc = daos_cont_find_moment(coh, (hlc_to_unix_ns(epoch) + NSEC_PER_SEC / 2) / NSEC_PER_SEC, &found, NULL);
+	rc = client_find_logical_moment(coh, (hlc_to_unix_ns(epoch) + NSEC_PER_SEC / 2) / NSEC_PER_SEC, &found, NULL);
 	return rc == -DER_INVAL || rc == -DER_NOTSUPPORTED || (rc == 0 && found != epoch) ? ENOENT : daos_der2errno(rc);
 }
 

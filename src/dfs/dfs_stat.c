@@ -7,6 +7,7 @@
  * time of modification. Reading does not change the access time: dfs_accessed() does.
  */
 #include "dfs/quota/quota_charge.h"
+#include "client/client_time.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <sys/sysmacros.h>
@@ -71,11 +72,11 @@ st_set_size(struct stat *st, const struct client_array_usage *data)
 }
 
 static void
-st_set_times(struct stat *st, const struct dfs_entry *entry, daos_epoch_t epoch)
+st_set_times(dfs_t *dfs, struct stat *st, const struct dfs_entry *entry, daos_epoch_t epoch)
 {
 	st->st_mtim = entry->mtime;
 	if (epoch > entry->epoch)
-		(void)daos_hlc2timespec(epoch, &st->st_mtim);
+		st->st_mtim = daos_cont_epoch_time(dfs->coh, epoch);
 	st->st_ctim = dfs_is_later(&entry->ctime, &st->st_mtim) ? entry->ctime : st->st_mtim;
 	st->st_atim = entry->has_atime ? entry->atime : st->st_mtim;
 }
@@ -95,7 +96,7 @@ entry_to_stat(dfs_t *dfs, const struct dfs_entry *entry, const struct client_arr
 	if (dfs_is_device(entry->mode))
 		st->st_rdev = makedev((uint32_t)(entry->device >> 32), (uint32_t)entry->device);
 	st_set_size(st, data);
-	st_set_times(st, entry, dfs->reads_copy ? 0 : data->newest);
+	st_set_times(dfs, st, entry, dfs->reads_copy ? 0 : data->newest);
 }
 
 static struct client_array_usage
@@ -174,7 +175,7 @@ dfs_obj_changed_at(dfs_obj_t *obj, daos_epoch_t *ret_epoch, struct timespec *ret
 	if (obj->tx_at > *ret_epoch)
 		*ret_epoch = obj->tx_at;
 	if (rc == 0 && *ret_epoch != 0)
-		rc = daos_hlc2timespec(*ret_epoch, ret_mtime);
+		*ret_mtime = client_known_time_of(obj->dfs->coh, *ret_epoch);
 	return daos_der2errno(rc);
 }
 

@@ -5,6 +5,7 @@
 #include <dfuse_ioctl.h>
 #include <linux/fuse.h>
 #include <unistd.h>
+#include "client/client_time.h"
 #include "dfuse/dfuse_bypass.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
@@ -204,11 +205,9 @@ reply_bypass_dir(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 
 /** One from the future would hide all changes by others until then. */
 static bool
-is_plausible(daos_epoch_t epoch)
+is_plausible(const struct dfuse_inode *inode, daos_epoch_t epoch)
 {
-	struct timespec at;
-
-	return daos_hlc2timespec(epoch, &at) == 0 && (uint64_t)at.tv_sec <= plat_realtime_ns() / NSEC_PER_SEC + 1;
+	return (uint64_t)client_known_time_of(inode->cont->coh, epoch).tv_sec <= plat_realtime_ns() / NSEC_PER_SEC + 1;
 }
 
 /**
@@ -222,7 +221,7 @@ bypass_learn(struct dfuse *d, struct dfuse_inode *inode, const struct dfuse_bypa
 
 	ult_rwlock_wrlock(&inode->lock);
 	inode->st_until_ns = inode->asked_ns = 0; /* only the engines know its time and its blocks */
-	if (is_plausible(range->epoch))
+	if (is_plausible(inode, range->epoch))
 		inode->pages_at = MAX_OF(inode->pages_at, range->epoch);
 	ult_rwlock_unlock(&inode->lock);
 	if ((uint64_t)end > range->size_before || end > dfuse_file_size(inode)) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "dfuse/dfuse_snap.h"
 
+#include <daos_history.h>
 #include <time.h>
 #include "dfs/dfs_snap.h"
 
@@ -67,7 +68,7 @@ dfuse_snap_get(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, con
 
 /** What has no name is called by its time. */
 static const char *
-dir_name(const char *name, daos_epoch_t epoch, char buf[64])
+dir_name(daos_handle_t coh, const char *name, daos_epoch_t epoch, char buf[64])
 {
 	struct timespec ts = {0};
 	struct tm       tm;
@@ -75,7 +76,7 @@ dir_name(const char *name, daos_epoch_t epoch, char buf[64])
 
 	if (name[0] != '\0')
 		return name;
-	(void)daos_hlc2timespec(epoch, &ts);
+	ts = daos_cont_epoch_time(coh, epoch);
 	gmtime_r(&ts.tv_sec, &tm);
 	len = strftime(buf, 64, "%Y-%m-%dT%H:%M:%S", &tm);
 	snprintf(buf + len, 64 - len, ".%09ldZ", ts.tv_nsec);
@@ -100,7 +101,7 @@ each(struct dfuse_cont *cont, each_cb_t cb, void *arg)
 		memset(epochs, 0, sizeof(epochs));
 		rc = daos_der2errno(daos_cont_list_snap(cont->coh, &nr, epochs, names, &anchor, NULL));
 		for (int i = 0; rc == 0 && i < SNAPS_AT_ONCE && epochs[i] != 0; i++)
-			rc = cb(arg, dir_name(names[i], epochs[i], time), epochs[i]);
+			rc = cb(arg, dir_name(cont->coh, names[i], epochs[i], time), epochs[i]);
 	}
 	return rc;
 }

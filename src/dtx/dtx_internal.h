@@ -34,7 +34,8 @@ struct dtx_peer {
 	uint32_t           hold_life;
 	uint64_t           hold_ns; /**< it left a group, and may read until then, if hold_life has not ended */
 	daos_epoch_t       clock;   /**< ours when the last request that it answered was sent: it is ahead of that */
-	daos_epoch_t       asked_clock; /**< ours when its last request arrived: it may read up to DTX_AHEAD beyond that */
+	daos_epoch_t       read_bound; /**< by its last request, it may read up to this epoch */
+	bool               reads_near; /**< it keeps to DTX_AHEAD, and not only to DTX_AHEAD_OLD */
 	uint32_t           greeted; /**< version of the map under which it told what it has; 0: never */
 	bool               asked;   /**< a ULT asks whether it knows that it left */
 	bool               telling; /**< a ULT tells it news */
@@ -214,6 +215,8 @@ void dtx_marks_renew(struct dtx_tgt *tgt);
 void dtx_marks_told(struct dtx_tgt *tgt);
 /** Before the first epoch under a map: moves the clock past all reads that leaders which have left may have served. */
 MAY_YIELD void dtx_marks_pass_reads(struct dtx_tgt *tgt);
+/** As dtx_asked_by(), for a request that tells how far its sender reads. */
+void dtx_marks_called(struct dtx_tgt *tgt, const struct dtx_member *leader, bool reads_near);
 /** A member has replied under the present map, so the clock is past all reads that it served as a leader before. */
 void dtx_marks_greeted(struct dtx_tgt *tgt);
 /** Until changes that are not led have ended: no new ones begin. */
@@ -255,7 +258,8 @@ MAY_YIELD int dtx_ids_forget(struct ds_pool_child *child, daos_epoch_t before) M
 /* dtx_lease.c */
 void dtx_lease_heard(struct dtx_peer *peer, uint64_t sent_ns, uint32_t version, daos_epoch_t clock);
 /** How far a leader's transactions may read ahead of the clocks of the other members: dtx_marks.c. */
-#define DTX_AHEAD hlc_span_from_ns(NSEC_PER_SEC)
+#define DTX_AHEAD     hlc_span_from_ns(80 * NSEC_PER_MSEC)
+#define DTX_AHEAD_OLD hlc_span_from_ns(NSEC_PER_SEC) /**< up to release d558e95 */
 /** Before anything is acknowledged or committed for a group: until nobody who left it reads any more. */
 MAY_YIELD void dtx_hold(struct dtx_tgt *tgt);
 

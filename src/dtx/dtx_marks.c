@@ -9,10 +9,9 @@
  *
  * A new leader must also issue epochs above all reads that an earlier leader has served. If the earlier leader is still a member,
  * the new one greets it, and the reply carries its clock. A leader that has left cannot be asked. It has read at most DTX_AHEAD
- * beyond the clock of its last request here, so the new leader moves its clock there. That point has usually passed, because it
- * takes longer to exclude a dead rank. Otherwise epochs, and so file times, lead the wall clock by up to DTX_AHEAD. Such leads do
- * not add up: the leader first waits until an earlier one has passed. In a pool with a history it waits out its own lead too,
- * because a write with an epoch in the future would be missing from the next moment.
+ * beyond the clock of its last request here, so the new leader waits until its clock is there. That point has usually passed,
+ * because it takes longer to exclude a dead rank. Moving the clock instead would give the writes of all pools epochs in the future,
+ * and they would be missing from the next moment of a history.
  *
  * Changes of objects that are stored once are not listed by their leader, until there are tables.
  */
@@ -20,7 +19,6 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/planted.h"
-#include "container/cont_tgt_history.h"
 #include "dtx/dtx_internal.h"
 #include "platform/platform.h"
 
@@ -138,9 +136,19 @@ dtx_asked_by(struct ds_pool_child *child, const struct dtx_member *leader)
 	daos_epoch_t     clock = dss_hlc(child->spc_pool->sp_engine)->last; /* The request has advanced it. */
 
 	if (peer != NULL)
-		peer->asked_clock = clock;
+		peer->read_bound = MAX_OF(peer->read_bound, clock + (peer->reads_near ? DTX_AHEAD : DTX_AHEAD_OLD));
 	else /* The sender counts as one that asked before this target's start. */
 		child->spc_dtx->first_map_clock = clock;
+}
+
+void
+dtx_marks_called(struct dtx_tgt *tgt, const struct dtx_member *leader, bool reads_near)
+{
+	struct dtx_peer *peer = dtx_peer_get(tgt, leader);
+
+	if (peer != NULL)
+		peer->reads_near = reads_near;
+	dtx_asked_by(tgt->child, leader);
 }
 
 void
@@ -159,7 +167,7 @@ dtx_marks_greeted(struct dtx_tgt *tgt)
 		tgt->marks->read_floor = hlc_get(dss_hlc(pool->sp_engine));
 }
 
-/** The clock of the last request from any target that may have left a group since the last call; 0: there is none. */
+/** The highest epoch at which a target can have read that may have left a group since the last call; 0: there is none. */
 static daos_epoch_t
 clock_of_leavers(const struct dtx_tgt *tgt, const struct pool_map *map)
 {
@@ -168,13 +176,13 @@ clock_of_leavers(const struct dtx_tgt *tgt, const struct pool_map *map)
 	const struct dtx_peer *peer;
 
 	if (moved || pool_map_count(map, PO_ST_HAS_ALL) < pool_map_target_nr(map))
-		clock = tgt->first_map_clock; /* This target does not know who asked before its start. */
+		clock = tgt->first_map_clock + DTX_AHEAD_OLD; /* This target does not know who asked before its start. */
 	d_list_for_each(peer, &tgt->peers, link) {
 		const struct pool_target *pt = pool_map_find(map, peer->who.rank, peer->who.tgt_idx);
 
 		/* A target that has lost its disk no longer knows what it has read. */
 		if (moved || pt == NULL || (pt->status & PO_ST_SERVES) == 0 || (pt->status == PO_COMP_ST_UP && pt->fseq == 1))
-			clock = MAX_OF(clock, peer->asked_clock);
+			clock = MAX_OF(clock, peer->read_bound);
 	}
 	return clock;
 }
@@ -185,7 +193,7 @@ dtx_marks_pass_reads(struct dtx_tgt *tgt)
 	struct ds_pool  *pool = tgt->child->spc_pool;
 	struct hlc      *hlc = dss_hlc(pool->sp_engine);
 	struct pool_map *map;
-	daos_epoch_t     clock, now, wall;
+	daos_epoch_t     clock, now;
 	uint32_t         version;
 
 	if (tgt->passed == pool->sp_map_version || D_PLANTED(D_PLANTED_LOW_CLOCK))
@@ -196,13 +204,9 @@ dtx_marks_pass_reads(struct dtx_tgt *tgt)
 	clock = clock_of_leavers(tgt, map);
 	pool_map_decref(map);
 	now = hlc_get(hlc);
-	if (clock != 0 && clock + DTX_AHEAD > now) {
-		wall = hlc_from_unix_ns(hlc->realtime_ns());
-		if (clock + DTX_AHEAD > wall && ds_cont_tgt_has_history(tgt->child))
-			(void)dtx_pause(tgt->child, hlc_span_to_ns(MIN_OF(clock + DTX_AHEAD - wall, 2 * DTX_AHEAD)));
-		else if (clock > wall)
-			(void)dtx_pause(tgt->child, hlc_span_to_ns(MIN_OF(clock - wall, clock + DTX_AHEAD - now)));
-		(void)!hlc_follow(hlc, clock + DTX_AHEAD);
+	if (clock > now) {
+		(void)dtx_pause(tgt->child, hlc_span_to_ns(clock - now));
+		(void)!hlc_follow(hlc, clock);
 	}
 	dtx_marks_greeted(tgt);
 	tgt->passed = MAX_OF(tgt->passed, version);

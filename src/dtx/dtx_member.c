@@ -249,7 +249,7 @@ admit_call(struct dtx_tgt *tgt, crt_rpc_t *rpc, struct refs refs)
 	int                       rc = check_version(tgt, in, rpc->cr_output);
 
 	if (rc == 0 && in->op != DTX_KNOWS)
-		dtx_asked_by(tgt->child, &from);
+		dtx_marks_called(tgt, &from, in->reads_near != 0);
 	if (rc == 0 && in->op == DTX_COMMIT) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &from);
 

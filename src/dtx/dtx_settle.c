@@ -42,6 +42,7 @@ dtx_call(struct dtx_tgt *tgt, const struct dtx_member *to, enum dtx_op op, const
 	uuid_copy(in->pool.b, pool->sp_uuid);
 	in->map_version = version;
 	in->op = op;
+	in->reads_near = 1;
 	in->tgt = tgt->child->spc_tgt_idx;
 	d_iov_set(&in->refs, (void *)refs, nr * sizeof(*refs));
 	rc = crt_req_set_timeout(rpc, CALL_TIMEOUT_S);

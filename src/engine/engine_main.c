@@ -22,6 +22,7 @@
 #include "drpc/mgmt.pb-c.h"
 #include "engine/engine_options.h"
 #include "engine/engine_stall.h"
+#include "platform/platform_time.h"
 
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2 };
 
@@ -164,8 +165,12 @@ MAY_YIELD static int
 run(const struct engine_options *opts, const sigset_t *signals)
 {
 	struct engine *eng;
-	int            sig, rc = engine_start(&opts->attr, &eng);
+	int            sig, rc = plat_origin_inherit();
 
+	if (rc == 0)
+		rc = engine_start(&opts->attr, &eng);
+	else
+		D_ERROR("DAOS_CLOCK_FD does not name the clock of daos_server; remove it from the environment");
 	if (rc != 0) {
 		report_failed_start(opts, rc);
 		return EXIT_FAILED;

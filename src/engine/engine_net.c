@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "engine/engine_internal.h"
+#include "platform/platform.h"
 
 #define SECONDARY_SKIP_NR_MAX 16u
 
@@ -139,6 +140,8 @@ instance_open(struct engine *eng, const struct crt_attr *given)
 			attr.interface != NULL ? attr.interface : "any", attr.port, DP_RC(rc));
 		return rc;
 	}
+	if (idx == 0)
+		hlc_keep_leads(dss_hlc(eng), plat_boot_ns);
 	eng->net_nr++;
 	return 0;
 }

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "drpc/mgmt.pb-c.h"
 #include "engine/engine_internal.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 MAY_YIELD int
 engine_event_call(struct engine *eng, const Mgmt__ClusterEventReq *req)
@@ -105,7 +105,7 @@ dss_ras(struct engine *eng, const struct dss_ras *event, const char *fmt, ...)
 	ras->sev = event->sev;
 	ras->state_change = event->state_change;
 	ras->of_rank = event->of_rank;
-	ras->at_ns = plat_realtime_ns();
+	ras->at_ns = plat_system_ns();
 	snprintf(ras->id, sizeof(ras->id), "%s", event->id);
 	if (event->pool != NULL)
 		uuid_unparse_lower(event->pool, ras->pool);

@@ -19,7 +19,7 @@
 #include "cart/crt_swim.h"
 #include "drpc/mgmt.pb-c.h"
 #include "engine/engine_internal.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define CUT_OFF_ASK_PERIODS 8 /* of a second: how often to ask whether we are a member */
 #define REPEAT_PERIODS      4 /* of a second: the pause before an unconfirmed report is repeated */
@@ -43,7 +43,7 @@ death_report(struct engine *eng, d_rank_t rank, uint64_t incarnation)
 	req.id = "swim_rank_dead";
 	req.rank = rank;
 	req.msg = msg;
-	req.timestamp_ns = plat_realtime_ns();
+	req.timestamp_ns = plat_system_ns();
 	req.reporter = crt_rank_self(dss_crt(eng));
 	req.incarnation = incarnation;
 	rc = engine_event_call(eng, &req);

@@ -8,7 +8,7 @@
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_internal.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 /** Pack @req, call, unpack the reply as @desc. @ret_msg: protobuf_c_message_free_unpacked(). */
 MAY_YIELD static int
@@ -165,7 +165,7 @@ up_svc_changed(struct engine *eng, void *arg, const uuid_t pool, const d_rank_li
 	req.svc_reps = ranks->rl_ranks;
 	req.n_svc_reps = ranks->rl_nr;
 	req.rank = req.reporter = crt_rank_self(dss_crt(eng));
-	req.timestamp_ns = plat_realtime_ns();
+	req.timestamp_ns = plat_system_ns();
 	rc = upcall(eng, DRPC_MODULE_SRV, DRPC_METHOD_SRV_CLUSTER_EVENT, &req.base, &mgmt__daos_resp__descriptor, &resp);
 	if (rc != 0)
 		return rc;

@@ -9,7 +9,8 @@ if get_option('sim')
   endforeach
   platform_sources = ['platform_sim.c', 'platform_sim_mem.c', 'platform_sim_wait.c']
 else
-  platform_sources = ['platform_real.c', 'platform_wait.c', 'platform_cgroup.c', 'platform_memory.c', 'platform_numa.c']
+  platform_sources = ['platform_real.c', 'platform_wait.c', 'platform_cgroup.c', 'platform_memory.c', 'platform_numa.c',
+    'platform_time.c']
 endif
 platform_lib = static_library('daos_platform', platform_sources, include_directories: inc, pic: true,
   dependencies: [base_dep, threads_dep])

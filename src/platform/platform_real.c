@@ -158,7 +158,8 @@ plat_thread_join_within(struct plat_thread *thread, uint32_t seconds)
 {
 	struct timespec until;
 
-	for (uint32_t i = 0; i < seconds; i++) {
+	/* The wait is by the wall clock, which can jump, so the stopwatch decides when to give up. */
+	for (uint64_t end_ns = plat_now_ns() + seconds * NSEC_PER_SEC; plat_now_ns() < end_ns;) {
 		clock_gettime(CLOCK_REALTIME, &until);
 		until.tv_sec++;
 		if (pthread_timedjoin_np(thread->id, NULL, &until) == 0) {

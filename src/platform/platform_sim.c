@@ -29,6 +29,7 @@
 #include <xxhash.h>
 #include "base/invariants.h"
 #include "base/util.h"
+#include "platform/platform_time.h"
 
 #define STACK_BYTES   (256u << 10)
 #define HOOK_NR_MAX   8
@@ -322,6 +323,12 @@ plat_realtime_ns(void)
 {
 	return WALL_START_NS + psim_node_ns(psim_node_self()) - w.nodes[psim_node_self()].clock.boot_ns +
 	       w.nodes[psim_node_self()].clock.skew_ns;
+}
+
+uint64_t
+plat_system_ns(void)
+{
+	return plat_time_by_origin(w.nodes[psim_node_self()].clock.origin_ns);
 }
 
 uint64_t

@@ -62,6 +62,7 @@ struct psim_clock {
 	int64_t  skew_ns;   /**< of the wall clock */
 	int32_t  drift_ppm;
 	uint64_t boot_ns;   /**< what its monotonic clock shows when the world begins */
+	int64_t  origin_ns; /**< of its system time (platform_time.h), or 0 */
 };
 /** Its clock from now on; @node 1.. */
 void psim_node_clock(uint32_t node, const struct psim_clock *clock);

@@ -34,6 +34,7 @@ pool_free(struct d_hlink *hlink)
 		dc_svc_fini(&pool->dp_svc);
 	pool_losses_free(pool->dp_losses);
 	pthread_mutex_destroy(&pool->dp_lock);
+	free(pool->dp_calendar);
 	free(pool);
 }
 

@@ -31,6 +31,11 @@ struct dc_pool {
 	uint32_t         dp_cont_nr; /**< open container handles: disconnect is refused while there are any */
 	bool             dp_closing;
 	bool             dp_shared; /**< the connection of another process: disconnecting ends only this handle */
+
+	/* These belong to container/cont_client_calendar.c. The atomic ones are read without the lock. */
+	struct calendar *dp_calendar;    /**< NULL while epochs are times of day */
+	_Atomic bool     dp_has_leads;   /**< There is a calendar, here or in the process that has shared a container. */
+	_Atomic uint64_t dp_calendar_ns; /**< It is not requested again before this time. */
 };
 
 /** The pool behind a handle, with a reference for the caller; NULL: no such handle. */

@@ -138,7 +138,7 @@ clock_follow(struct ds_pool *pool, const struct vos_pool *vos)
 	int rc = D_PLANTED(D_PLANTED_CLOCK_BACK) ? 0 : hlc_follow(dss_hlc(pool->sp_engine), vos_pool_epoch_max(vos));
 
 	if (rc != 0)
-		D_ERROR("pool " DF_UUID ": its data is more than two years newer than this machine's clock; set the clock",
+		D_ERROR("pool " DF_UUID ": its data is dated after 2055, or 30 years after the system time; check the clocks",
 			DP_UUID(pool->sp_uuid));
 	return rc;
 }

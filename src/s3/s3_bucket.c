@@ -19,6 +19,7 @@
 
 #include "base/crc32c.h"
 #include "base/invariants.h"
+#include "client/client_time.h"
 #include "dfs/dfs_bucket.h"
 #include "dfs/dfs_connect.h"
 #include "dfs/dfs_sorted.h"
@@ -675,7 +676,7 @@ describe_container(struct s3_connection *conn, void *arg)
 
 	if (rc != 0)
 		return rc;
-	(void)daos_hlc2timespec(info.ci_md_mtime, &when);
+	when = client_known_time_of(coh, info.ci_md_mtime);
 	if (dfs_cont_has_files(coh) && s3_config_read(coh, &config) == 0)
 		d->result = json_pack("{s:s, s:s, s:O*}", "name", d->name, "created",
 				      json_string_value(json_object_get(config, "created")) ?: s3_time_iso(when, changed), "owner",

@@ -405,17 +405,19 @@ apply_rules(struct s3_pool *pool, struct s3_bucket *b, time_t now)
 static void
 bucket_job(void *pool, const char *name)
 {
-	time_t            now = time(NULL);
+	int64_t           now_ms, latest_ms;
 	struct s3_bucket *b;
 	json_t           *config;
 
 	if (s3_bucket_get(pool, name, &b) != S3_OK)
 		return;
-	config = s3_bucket_config(pool, b);
-	s3_recover_and_clean(b, config, now - LEFT_S);
-	json_decref(config);
 	(void)s3_lock_record(b); /* earlier releases did not */
-	apply_rules(pool, b, now);
+	if (s3_time_bounds(b, &now_ms, &latest_ms) == 0) {
+		config = s3_bucket_config(pool, b);
+		s3_recover_and_clean(b, config, now_ms / 1000 - LEFT_S);
+		json_decref(config);
+		apply_rules(pool, b, now_ms / 1000);
+	}
 	s3_bucket_put_idle(pool, b);
 	s3_bucket_close_idle(pool, name); /* no other gateway can delete a bucket that is open here */
 }
@@ -447,9 +449,9 @@ keep(void *arg)
 	while (!k->stop) {
 		struct timespec until;
 
-		clock_gettime(CLOCK_REALTIME, &until);
+		clock_gettime(CLOCK_MONOTONIC, &until);
 		until.tv_sec += TICK_S;
-		pthread_cond_timedwait(&k->wake, &k->lock, &until);
+		pthread_cond_clockwait(&k->wake, &k->lock, CLOCK_MONOTONIC, &until);
 		if (k->stop)
 			break;
 		pthread_mutex_unlock(&k->lock);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/client_time.h"
 #include "dfs/dfs_feature.h"
 #include "platform/platform.h"
 
@@ -28,10 +29,35 @@ s3_lock_record(struct s3_bucket *b)
 	return is_missing ? s3_bucket_configure(b->pool, b, "object_lock", json_true()) : S3_OK;
 }
 
-int64_t
-s3_lock_now_ms(void)
+static int64_t
+own_now_ms(void)
 {
 	return (int64_t)(plat_realtime_ns() / NSEC_PER_MSEC);
+}
+
+int
+s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret_latest_ms)
+{
+	uint64_t confirmed_ns;
+	int      rc = client_confirmed_time(b->coh, &confirmed_ns);
+
+	*ret_earliest_ms = *ret_latest_ms = own_now_ms();
+	if (rc != 0) /* Servers of an earlier release leave it to the gateway. */
+		return rc == -DER_NOTSUPPORTED ? 0 : EIO;
+	*ret_earliest_ms = MIN_OF(*ret_earliest_ms, (int64_t)(confirmed_ns / NSEC_PER_MSEC));
+	*ret_latest_ms = MAX_OF(*ret_latest_ms, (int64_t)(confirmed_ns / NSEC_PER_MSEC));
+	return 0;
+}
+
+int64_t
+s3_lock_time_for(const struct s3_bucket *b, const json_t *meta)
+{
+	struct s3_retention retention = s3_retention_of(meta);
+	int64_t             now_ms = own_now_ms(), latest_ms;
+
+	if (retention.mode == S3_RETAIN_NONE || retention.until_ms > now_ms)
+		return now_ms;
+	return s3_time_bounds(b, &now_ms, &latest_ms) == 0 ? now_ms : 0;
 }
 
 enum s3_code
@@ -50,7 +76,7 @@ s3_lock_read_date(struct s3_req *r, const char *text, int64_t *ret_ms)
 {
 	if (!s3_retention_parse_date(text, ret_ms))
 		return s3_fail(r, S3_INVALID_ARGUMENT, "The retain-until date must be in UTC, and look like 2030-01-31T12:00:00Z");
-	return *ret_ms > s3_lock_now_ms() ? S3_OK : s3_fail(r, S3_INVALID_ARGUMENT, "The retain-until date must be in the future");
+	return *ret_ms > own_now_ms() ? S3_OK : s3_fail(r, S3_INVALID_ARGUMENT, "The retain-until date must be in the future");
 }
 
 static enum s3_code
@@ -99,16 +125,20 @@ int
 s3_lock_apply_default(struct s3_bucket *b, json_t *meta)
 {
 	json_t *config;
-	bool    stored;
+	int64_t earliest_ms, now_ms = own_now_ms();
+	int     rc = 0;
 
 	if (!s3_lock_is_enabled(b) || s3_retention_of(meta).mode != S3_RETAIN_NONE)
 		return 0;
 	if (!s3_bucket_refresh(b->pool, b)) /* the body may have taken hours */
 		return EIO;
 	config = s3_bucket_config(b->pool, b);
-	stored = s3_retention_store(meta, s3_retention_default(config, s3_lock_now_ms()));
+	if (s3_retention_default(config, now_ms).mode != S3_RETAIN_NONE) /* A slow clock must not shorten it. */
+		rc = s3_time_bounds(b, &earliest_ms, &now_ms);
+	if (rc == 0 && !s3_retention_store(meta, s3_retention_default(config, now_ms)))
+		rc = ENOMEM;
 	json_decref(config);
-	return stored ? 0 : ENOMEM;
+	return rc;
 }
 
 /* ---- stored objects ---- */
@@ -166,5 +196,5 @@ s3_lock_refusal(enum s3_protection protection)
 enum s3_code
 s3_lock_guard(const struct s3_bucket *b, const json_t *meta, bool bypass)
 {
-	return s3_lock_is_enabled(b) ? s3_lock_refusal(s3_protection_of(meta, s3_lock_now_ms(), bypass)) : S3_OK;
+	return s3_lock_is_enabled(b) ? s3_lock_refusal(s3_protection_of(meta, s3_lock_time_for(b, meta), bypass)) : S3_OK;
 }

@@ -17,7 +17,10 @@
 bool    s3_lock_is_enabled(const struct s3_bucket *b);
 /** If the bucket has object lock, its configuration gets the member "object_lock", which outlasts a rollback. */
 enum s3_code s3_lock_record(struct s3_bucket *b);
-int64_t s3_lock_now_ms(void);
+/** Gives the earlier and the later of the gateway's clock and the pool's confirmed time. Returns an errno. */
+int s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret_latest_ms) MUST_CHECK;
+/** Returns the time by which the retention in @meta is judged. It ends only when both the gateway and the pool say so. */
+int64_t s3_lock_time_for(const struct s3_bucket *b, const json_t *meta);
 
 /** Adds the retention and the legal hold that the request's headers ask for to the metadata of a new object. */
 enum s3_code s3_lock_read_headers(struct s3_req *r, json_t *meta) MUST_CHECK;

@@ -175,6 +175,7 @@ get_legal_hold(struct s3_req *r)
 /* ---- changing the lock of a version ---- */
 
 struct lock_edit {
+	const struct s3_bucket *b;
 	const char         *hold; /**< NULL: the retention is changed instead */
 	struct s3_retention retention;
 	bool                bypass;
@@ -189,7 +190,8 @@ edit_lock(void *arg, struct s3_object *obj)
 
 	if (e->hold != NULL)
 		return json_object_set_new(obj->meta, "legal_hold", json_string(e->hold)) == 0 ? S3_OK : S3_INTERNAL;
-	obstacle = s3_retention_check_change(s3_retention_of(obj->meta), e->retention, s3_lock_now_ms(), e->bypass);
+	obstacle =
+		s3_retention_check_change(s3_retention_of(obj->meta), e->retention, s3_lock_time_for(e->b, obj->meta), e->bypass);
 	if (obstacle != S3_UNPROTECTED)
 		return s3_lock_refusal(obstacle);
 	return s3_retention_store(obj->meta, e->retention) ? S3_OK : S3_INTERNAL;
@@ -200,7 +202,7 @@ static enum s3_code
 put_retention(struct s3_req *r)
 {
 	static const struct s3_xml_shape shapes[] = {{"Retention", "Mode RetainUntilDate"}, {0}};
-	struct lock_edit                 e = {.bypass = s3_lock_is_bypassed(r, r->key, s3_arg(r, "versionId"))};
+	struct lock_edit                 e = {.b = r->b, .bypass = s3_lock_is_bypassed(r, r->key, s3_arg(r, "versionId"))};
 	struct s3_xml                   *doc = NULL;
 	enum s3_code                     code = s3_lock_require(r);
 	const char                      *mode, *date;

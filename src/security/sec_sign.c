@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
+#include "platform/platform_time.h"
 #include "security/sec_sign.h"
 
 #define PEM_BYTES_MAX (1u << 20)
@@ -100,6 +101,7 @@ check_chain(X509 *cert, X509 *ca)
 
 	if (store != NULL && ctx != NULL) {
 		rc = -DER_BAD_CERT;
+		X509_VERIFY_PARAM_set_time(X509_STORE_get0_param(store), (time_t)(plat_system_ns() / NSEC_PER_SEC));
 		if (X509_STORE_add_cert(store, ca) == 1 && X509_STORE_CTX_init(ctx, store, cert, NULL) == 1 &&
 		    X509_verify_cert(ctx) == 1)
 			rc = 0;

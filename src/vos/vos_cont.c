@@ -268,7 +268,7 @@ rollbacks_set(struct vos_cont *cont, const struct vos_rollbacks *rollbacks)
 
 	if (rollbacks->nr == own->nr && (bytes == 0 || memcmp(rollbacks->v, own->v, bytes) == 0))
 		return 0;
-	copy = calloc(rollbacks->nr + 1, sizeof(*copy));
+	copy = calloc(2 * (size_t)rollbacks->nr + 1, sizeof(*copy));
 	if (copy == NULL)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < rollbacks->nr; i++)
@@ -277,7 +277,8 @@ rollbacks_set(struct vos_cont *cont, const struct vos_rollbacks *rollbacks)
 	vos_tx_begin(cont->pool);
 	umem_tx_abort(cont->pool->umem);
 	free(own->v);
-	*own = (struct vos_rollbacks){copy, rollbacks->nr};
+	*own = (struct vos_rollbacks){.v = copy, .nr = rollbacks->nr};
+	vos_rollbacks_index(own, copy + own->nr);
 	return 0;
 }
 

@@ -91,6 +91,8 @@ add_rollbacks(struct vos_readers *readers, const struct vos_rollbacks *rollbacks
 		    !D_PLANTED(D_PLANTED_NO_FORK))
 			add_fork(readers, rollback->to);
 	}
+	readers->abandoned.chain = readers->abandoned.v; /* They do not overlap. */
+	readers->abandoned.chain_nr = readers->abandoned.nr;
 	free(ends);
 	return 0;
 }

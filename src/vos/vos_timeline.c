@@ -48,24 +48,59 @@ vos_moments_last(const struct vos_moments *moments, daos_epoch_t epoch)
 	return 0;
 }
 
-daos_epoch_t
-vos_rollbacks_shown(const struct vos_rollbacks *rollbacks, daos_epoch_t reader, daos_epoch_t epoch)
+/** Returns how many of @v [nr] are before @epoch. */
+static uint32_t
+search(const struct vos_rollback *v, uint32_t nr, daos_epoch_t epoch)
 {
-	for (uint32_t i = rollbacks->nr; i > 0 && rollbacks->v[i - 1].at >= MIN_OF(epoch, reader); i--)
-		if (rollbacks->v[i - 1].at < reader)
-			reader = rollbacks->v[i - 1].to;
-	return MIN_OF(epoch, reader);
+	uint32_t lo = 0;
+
+	while (lo < nr) {
+		uint32_t mid = lo + (nr - lo) / 2;
+
+		if (v[mid].at < epoch)
+			lo = mid + 1;
+		else
+			nr = mid;
+	}
+	return lo;
 }
 
-/** Returns the number of rollbacks before @epoch. */
 static uint32_t
 count_before(const struct vos_rollbacks *rollbacks, daos_epoch_t epoch)
 {
-	uint32_t nr = rollbacks->nr;
+	return search(rollbacks->v, rollbacks->nr, epoch);
+}
 
-	while (nr > 0 && rollbacks->v[nr - 1].at >= epoch)
-		nr--;
-	return nr;
+void
+vos_rollbacks_index(struct vos_rollbacks *rollbacks, struct vos_rollback *space)
+{
+	uint32_t first = rollbacks->nr;
+
+	for (uint32_t nr = rollbacks->nr; nr > 0; nr = search(rollbacks->v, nr - 1, rollbacks->v[nr - 1].to))
+		space[--first] = rollbacks->v[nr - 1];
+	rollbacks->chain = space + first;
+	rollbacks->chain_nr = rollbacks->nr - first;
+}
+
+static daos_epoch_t
+shown_now(const struct vos_rollbacks *rollbacks, daos_epoch_t epoch)
+{
+	uint32_t i = search(rollbacks->chain, rollbacks->chain_nr, epoch);
+
+	return i < rollbacks->chain_nr ? MIN_OF(epoch, rollbacks->chain[i].to) : epoch;
+}
+
+daos_epoch_t
+vos_rollbacks_shown(const struct vos_rollbacks *rollbacks, daos_epoch_t reader, daos_epoch_t epoch)
+{
+	for (uint32_t i = count_before(rollbacks, reader); i > 0 && rollbacks->v[i - 1].at >= MIN_OF(epoch, reader); i--) {
+		if (rollbacks->v[i - 1].at >= reader)
+			continue;
+		if (rollbacks->chain != NULL && shown_now(rollbacks, reader) == reader) /* It has the same past as the present. */
+			return shown_now(rollbacks, MIN_OF(epoch, reader));
+		reader = rollbacks->v[i - 1].to;
+	}
+	return MIN_OF(epoch, reader);
 }
 
 const struct vos_rollback *

@@ -47,7 +47,13 @@ struct vos_rollback {
 struct vos_rollbacks {
 	struct vos_rollback *v;
 	uint32_t             nr;
+	/** An optional index: the rollbacks that hide something from the present, and do not overlap. */
+	const struct vos_rollback *chain;
+	uint32_t                   chain_nr;
 };
+
+/** Builds the index in @space [nr], which it borrows. */
+void vos_rollbacks_index(struct vos_rollbacks *rollbacks, struct vos_rollback *space);
 
 /** Returns the latest epoch up to @epoch that is not hidden from a reader at @reader. */
 daos_epoch_t vos_rollbacks_shown(const struct vos_rollbacks *rollbacks, daos_epoch_t reader, daos_epoch_t epoch);

@@ -14,7 +14,8 @@ endforeach
 executable('daos_s3_planted', 's3_planted.c', objects: daos_s3.extract_all_objects(recursive: false), include_directories: inc,
   link_args: s3_planted_args, dependencies: daos_s3_deps)
 s3_gated_args = []
-foreach name : ['dfs_mount', 'dfs_umount', 'dfs_item_open', 'dfs_txn_remove', 'dfs_txn_set_xattr', 's3_commit_delete', 'time']
+foreach name : ['dfs_mount', 'dfs_umount', 'dfs_item_open', 'dfs_txn_remove', 'dfs_txn_set_xattr', 's3_commit_delete', 'time',
+    's3_time_bounds']
   s3_gated_args += '-Wl,--wrap=' + name
 endforeach
 executable('daos_s3_gated', 's3_gated.c', objects: daos_s3.extract_all_objects(recursive: false), include_directories: inc,

@@ -7,7 +7,7 @@
  *     read.NAME                     It reads a directory entry.
  *     delete.NAME                   It is about to begin the transaction that deletes a key with that last name.
  *     remove.NAME, mark.NAME        A transaction has done its reads, and removes the file or sets an attribute of it.
- *     time                          Not a gate: time() returns the modification time of this file.
+ *     time                          Not a gate: time() returns the modification time of this file, and the pool confirms it.
  *
  * A thread that finds its gate appends a byte to it, and waits until the test has unlocked the file.
  */
@@ -19,6 +19,7 @@
 
 #include "dfs/dfs_internal.h"
 #include "s3/s3_commit.h"
+#include "s3/s3_lock.h"
 
 #define WRAPPED(function) __typeof__(function) __real_##function, __wrap_##function
 WRAPPED(dfs_mount);
@@ -28,6 +29,7 @@ WRAPPED(dfs_txn_remove);
 WRAPPED(dfs_txn_set_xattr);
 WRAPPED(s3_commit_delete);
 WRAPPED(time);
+WRAPPED(s3_time_bounds);
 
 static void
 pass_gate(const char *kind, const char *name)
@@ -112,4 +114,11 @@ __wrap_time(time_t *ret_now)
 	if (ret_now != NULL)
 		*ret_now = st.st_mtime;
 	return st.st_mtime;
+}
+
+int
+__wrap_s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret_latest_ms)
+{
+	*ret_earliest_ms = *ret_latest_ms = (int64_t)__wrap_time(NULL) * 1000;
+	return 0;
 }

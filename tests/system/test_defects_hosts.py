@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""The right results for the known defects of disks, hosts and clocks (docs/reference/known-defects.md)."""
-import contextlib, mmap, os, pathlib, shutil, sys, time
+"""The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
+import contextlib, mmap, shutil, sys
 import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
-from defects import attempts, outcome, write_synced
-from test_history import synced_second, utc
+from defects import outcome
 from test_loss import power_off, wait_for_pool
 from test_old_disk import ThreeReplicas
 from test_scrub import blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
@@ -119,59 +118,3 @@ def test_a_backup_without_a_rank_is_complete_or_fails():
         if backup.rc == 0:
             sizes = c.run(sys.executable, '-c', program, 'restored', check=True).out.split()
             expect_right(sizes == ['1'] * 20, f'a backup that has succeeded lacks objects: {sizes}')
-
-
-# ---- clocks ----
-
-@pytest.mark.known_defect('moment-lacks-its-last-second')
-def test_a_moment_is_complete_while_another_pool_changes():
-    """After a running rank has left a pool, the next transaction in that pool moves the engine's clock a second ahead."""
-    def work():
-        (busy / 'a/file').rename(busy / 'b/file')
-        (busy / 'b/file').rename(busy / 'a/file')
-        (mnt / (name := str(time.time()))).touch()
-        last_of_second[int(time.time()) + 1] = name
-    with Cluster(engines=2, targets=1, disk='512MiB') as c:
-        c.up().pool('tank', '100MB', '--ranks=0')
-        c.pool('other', '200MB', '--properties=rd_fac:1')
-        c.cont('tank', 'home', '--properties=history:1d')
-        c.cont('other', 'home')
-        mnt, busy = (c.mount(pool, 'home', '--disable-caching', '-o', 'dirsync', name=pool) for pool in ('tank', 'other'))
-        for name in 'ab':
-            (busy / name).mkdir()
-        (busy / 'a/file').touch()
-        for nr in attempts():
-            last_of_second, verb = {}, ('exclude', 'reintegrate')[nr % 2]
-            change = c.start('dmg', 'dmg', '-o', c.dir / 'dmg.yml', 'pool', verb, 'other', '--ranks=1', '--wait')
-            while change.poll() is None or len(last_of_second) < 2:
-                work()
-            wait_until('the last moment has begun', lambda: time.time() > max(last_of_second) + 1.1)
-            for second, name in last_of_second.items():
-                expect_right(name in os.listdir(mnt / f'.snapshots/@{utc(second)}'), 'a moment lacks an acknowledged file')
-
-
-@pytest.mark.known_defect('fast-clock-misleads-the-history')
-def test_an_undo_is_right_after_one_clock_was_fast():
-    def is_ahead():
-        write_synced(mnt / 'work/report', b'old draft')
-        return (mnt / 'work/report').stat().st_mtime > time.time() + 30
-    with Cluster(engines=2, targets=1, disk='256MiB') as c:
-        library, switch = c.dir / 'wrong_clock.so', c.dir / 'ahead'
-        c.run('cc', '-shared', '-fPIC', '-o', library, pathlib.Path(__file__).with_name('wrong_clock.c'), check=True)
-        c.up().pool('tank', '100MB', '--ranks=0')
-        c.cont('tank', 'home', '--properties=history:1d')
-        mnt = c.mount('tank', 'home', '--disable-caching')
-        (mnt / 'work').mkdir()
-        synced_second(mnt)
-        c.stop('server1')
-        switch.touch()
-        c.start('server1', 'daos_server', 'start', '-o', c.server_yml(1),
-                env={'LD_PRELOAD': str(library), 'WRONG_CLOCK': str(switch)})
-        with contextlib.suppress(AssertionError):  # the host may rightly be refused
-            wait_until('the other engine follows that clock', is_ahead, 240)
-        switch.unlink()
-        write_synced(mnt / 'work/report', b'good text')
-        good = synced_second(mnt)
-        write_synced(mnt / 'work/report', b'a mistake')
-        undo = c.daos('fs', 'undo', mnt / 'work', '--to', utc(good))
-        expect_right(undo.rc != 0 or outcome((mnt / 'work/report').read_bytes) == b'good text', 'another state is restored')

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`dmg status` names each fault and exits with 1, and the commands of its advice end the fault.
 NAMED_WITHIN is the limit in seconds. It is 60 on an idle machine; the default allows for a loaded one."""
-import contextlib, errno, os, pathlib, re, signal, time, urllib.request
+import contextlib, errno, os, re, signal, time, urllib.request
 import pytest
 import cluster, test_disk_faults
 from cluster import wait_until
 from hosts import Hosts, sh
 from test_membership import Network
+from wrong_clock import WrongClocks
 
 NAMED_WITHIN = int(os.environ.get('NAMED_WITHIN', 240))
 META_HEADER_MAGIC = b'ddaometa'
@@ -261,18 +262,16 @@ def test_small_mtu():
 
 
 def test_wrong_clock():
-    with Named(replicas=1) as c:
+    class Clocked(WrongClocks, Named):
+        pass
+    with Clocked(replicas=1) as c:
+        c.set_clock('server2', 0)
         c.up()
-        library, switch = c.dir / 'wrong_clock.so', c.dir / 'ahead'
-        sh(f'cc -shared -fPIC -o {library} {pathlib.Path(__file__).with_name("wrong_clock.c")}')
-        c.stop('server2')
-        c.start('server2', 'daos_server', 'start', '-o', c.server_yml(2),
-                env={'LD_PRELOAD': str(library), 'WRONG_CLOCK': str(switch)})
         wait_healthy(c)
-        switch.touch()
+        c.set_clock('server2', 60)
         problem = wait_named(c, 'clock_wrong', 'The clock of node2', 's ahead of')
         assert advice(problem, 'Run `timedatectl set-ntp true` on node2')
-        switch.unlink()
+        c.set_clock('server2', 0)
         wait_healthy(c)
 
 

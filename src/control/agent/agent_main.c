@@ -40,7 +40,7 @@
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "na/auth/na_ticket.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define CACHE_NS (5 * NSEC_PER_SEC)
 #define SILENT_NS      (30 * NSEC_PER_SEC)
@@ -157,6 +157,44 @@ ask_servers(const struct agent_config *cfg, struct ctl_http *http, const char *m
 			   method, req, ret_resp, errors, errors_bytes);
 }
 
+/**
+ * Credentials carry the system time, so that a wrong clock on this host does not lock its users out. Returns by how many
+ * milliseconds that clock is at least ahead, or behind if negative. A server of an earlier release does not tell the time.
+ */
+static int64_t
+learn_time(const json_t *resp, uint64_t sent_ns)
+{
+	int64_t system_ns = json_integer_value(json_object_get(resp, "system_ns")), wall_ns = plat_wall_origin_ns(), origin_ns;
+
+	if (system_ns <= 0)
+		return 0;
+	origin_ns = MAX_OF(MIN_OF(wall_ns, system_ns - (int64_t)sent_ns), system_ns - (int64_t)plat_boot_ns());
+	plat_origin_set(origin_ns);
+	return (wall_ns - origin_ns) / (int64_t)NSEC_PER_MSEC;
+}
+
+/** Lets `dmg status` name this host if its clock is wrong. The server forgets a report that is not repeated. */
+static void
+compare_clocks(const struct agent_config *cfg, struct ctl_http *http)
+{
+	uint64_t sent_ns = plat_boot_ns();
+	char     errors[1024], name[256] = "";
+	json_t  *req, *resp;
+	int64_t  off_ms;
+
+	if (ask_servers(cfg, http, "clock", NULL, &resp, errors, sizeof(errors)) != 0)
+		return;
+	off_ms = learn_time(resp, sent_ns);
+	json_decref(resp);
+	if (plat_clocks_agree(off_ms * (int64_t)NSEC_PER_MSEC, 0))
+		return;
+	(void)gethostname(name, sizeof(name) - 1);
+	req = json_pack("{s:s, s:I}", "client", name, "off_ms", (json_int_t)off_ms);
+	if (ask_servers(cfg, http, "clock", req, &resp, errors, sizeof(errors)) == 0)
+		json_decref(resp);
+	json_decref(req);
+}
+
 /** Any reply updates the cached hosts. A failure is reported when a client needs the servers. */
 static void
 refresh_hosts(void *arg)
@@ -173,6 +211,7 @@ refresh_hosts(void *arg)
 	if (ask_servers(cfg, http, "system/get-replicas", NULL, &resp, errors, sizeof(errors)) == 0) {
 		ag->silent_ns = 0;
 		json_decref(resp);
+		compare_clocks(cfg, http);
 	}
 	ctl_http_close(http);
 }
@@ -184,7 +223,7 @@ refresh_hosts(void *arg)
 static int
 attach_info(struct agent *ag, bool with_grant, char *errors, size_t errors_bytes)
 {
-	uint64_t now = plat_now_ns();
+	uint64_t now = plat_now_ns(), sent_ns = plat_boot_ns();
 	json_t  *req, *resp, *selected;
 	int      rc;
 
@@ -208,6 +247,7 @@ attach_info(struct agent *ag, bool with_grant, char *errors, size_t errors_bytes
 	}
 	if (rc != 0)
 		return rc;
+	(void)learn_time(resp, sent_ns);
 	rc = agent_attach_select(resp, ag->cfg->provider_idx, &selected, errors, errors_bytes);
 	json_decref(resp);
 	if (rc != 0)

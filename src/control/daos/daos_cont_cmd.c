@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: create, list, query, destroy, attributes. Properties and ACLs are in daos_cont_prop_cmd.c. */
+#include <daos_history.h>
 #include <daos_creation.h>
 #include <daos_damage.h>
 #include <daos_fs.h>
@@ -331,13 +332,12 @@ run_create(struct cli *cli)
 /* ---- query ---- */
 
 void
-cont_epoch_text(daos_epoch_t epoch, char *buf, size_t bytes)
+cont_epoch_text(daos_handle_t coh, daos_epoch_t epoch, char *buf, size_t bytes)
 {
-	struct timespec ts = {0};
+	struct timespec ts = daos_cont_epoch_time(coh, epoch);
 	struct tm       tm;
 	char            date[32];
 
-	daos_hlc2timespec(epoch, &ts);
 	gmtime_r(&ts.tv_sec, &tm);
 	strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S", &tm);
 	snprintf(buf, bytes, "%#llx (%s.%09ld +0000 UTC)", (unsigned long long)epoch, date, ts.tv_nsec);
@@ -363,6 +363,7 @@ layout_text(uint64_t layout)
 }
 
 struct cont_facts {
+	daos_handle_t            coh;
 	struct daos_history_info history;
 	uint32_t         lacking_nr; /**< cells of each stripe of its files that have no node */
 	daos_cont_info_t info;
@@ -413,6 +414,7 @@ gather(struct cli *cli, struct cont_facts *f)
 	int                   rc;
 
 	f->props = daos_prop_alloc(ARRAY_NR(types));
+	f->coh = s->coh;
 	f->reach = json_object();
 	if (f->props == NULL || f->reach == NULL)
 		return -DER_NOMEM;
@@ -456,14 +458,14 @@ reach_text(const struct cont_facts *f, char *buf, size_t bytes)
 
 /** Public DAOS has a date in the member @name, and leaves it out for the epoch 0. The number moves to "NAME_epoch". */
 static void
-epoch_member_convert(json_t *doc, const char *name)
+epoch_member_convert(daos_handle_t coh, json_t *doc, const char *name)
 {
 	daos_epoch_t epoch = (daos_epoch_t)json_integer_value(json_object_get(doc, name));
 	char         text[80], key[64], *date;
 
 	snprintf(key, sizeof(key), "%s_epoch", name);
 	json_object_set(doc, key, json_object_get(doc, name));
-	cont_epoch_text(epoch, text, sizeof(text));
+	cont_epoch_text(coh, epoch, text, sizeof(text));
 	date = strchr(text, '(') + 1;
 	if (epoch == 0)
 		json_object_del(doc, name);
@@ -502,9 +504,9 @@ facts_json(const struct cont_facts *f)
 	}
 	if (!ctl_json_is_legacy()) {
 		ctl_json_ranks_convert(doc);
-		epoch_member_convert(doc, "latest_snapshot");
-		epoch_member_convert(doc, "open_time");
-		epoch_member_convert(doc, "close_modify_time");
+		epoch_member_convert(f->coh, doc, "latest_snapshot");
+		epoch_member_convert(f->coh, doc, "open_time");
+		epoch_member_convert(f->coh, doc, "close_modify_time");
 	}
 	return doc;
 }
@@ -524,13 +526,13 @@ facts_print(const struct cont_facts *f, bool verbose)
 	printf("  Pool UUID                   : %s\n", uuid_text(f->pool, a));
 	printf("  Container redundancy factor : %u\n", (unsigned)prop_list_num(f->props, DAOS_PROP_CO_REDUN_FAC, 0));
 	printf("  Number of open handles      : %u\n", f->info.ci_nhandles);
-	cont_epoch_text(f->info.ci_md_otime, b, sizeof(b));
+	cont_epoch_text(f->coh, f->info.ci_md_otime, b, sizeof(b));
 	printf("  Latest open time            : %s\n", b);
-	cont_epoch_text(f->info.ci_md_mtime, b, sizeof(b));
+	cont_epoch_text(f->coh, f->info.ci_md_mtime, b, sizeof(b));
 	printf("  Latest close/modify time    : %s\n", b);
 	printf("  Number of snapshots         : %u\n", f->info.ci_nsnapshots);
 	if (f->info.ci_lsnapshot != 0) {
-		cont_epoch_text(f->info.ci_lsnapshot, b, sizeof(b));
+		cont_epoch_text(f->coh, f->info.ci_lsnapshot, b, sizeof(b));
 		printf("  Latest Persistent Snapshot  : %s\n", b);
 	}
 	history_print(&f->history);

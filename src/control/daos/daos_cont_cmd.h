@@ -16,7 +16,7 @@ int cont_acl_from_options(struct cli *cli, struct daos_acl **ret_acl);
 int daos_errno_to_der(int err);
 
 /** "0x10dd92ddb5880000 (2023-05-30 02:45:59.711932416 +0000 UTC)" */
-void cont_epoch_text(daos_epoch_t epoch, char *buf, size_t bytes);
+void cont_epoch_text(daos_handle_t coh, daos_epoch_t epoch, char *buf, size_t bytes);
 
 /** What a snapshot command does is its data. */
 enum snap_verb { SNAP_CREATE, SNAP_LIST, SNAP_DESTROY };

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos filesystem diff: the paths that have changed between two states of a container. */
+#include <daos_history.h>
 #include <daos_fs_diff.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/hlc.h"
 #include "base/moment.h"
 #include "cli/cli_interrupt.h"
 #include "control/daos/daos_fs_cmd.h"
@@ -82,20 +82,21 @@ json_change_add(const struct dfs_change *change, void *rows)
 }
 
 static json_t *
-json_state(daos_epoch_t epoch)
+json_state(const struct daos_cli *s, daos_epoch_t epoch)
 {
 	char number[24], time[MOMENT_TEXT_BYTES];
 
 	snprintf(number, sizeof(number), "%#jx", (uintmax_t)epoch);
-	return json_pack("{s:s, s:s}", "epoch", number, "time", moment_format(hlc_to_unix_ns(epoch) / NSEC_PER_SEC, time));
+	return json_pack("{s:s, s:s}", "epoch", number, "time",
+			 moment_format((uint64_t)daos_cont_epoch_time(s->coh, epoch).tv_sec, time));
 }
 
 static int
 json_step_print(struct cli *cli, const struct dfs_diff_info *info, json_t *rows)
 {
-	json_t *response =
-		json_pack("{s:o, s:o, s:O, s:I, s:I}", "from", json_state(info->di_from), "to", json_state(info->di_to), "changes",
-			  rows, "visited", (json_int_t)info->di_visited_nr, "scanned", (json_int_t)info->di_scanned_nr);
+	json_t *response = json_pack("{s:o, s:o, s:O, s:I, s:I}", "from", json_state(cli->data, info->di_from), "to",
+				     json_state(cli->data, info->di_to), "changes", rows, "visited",
+				     (json_int_t)info->di_visited_nr, "scanned", (json_int_t)info->di_scanned_nr);
 
 	if (response == NULL)
 		return ENOMEM;

@@ -5,6 +5,7 @@
  */
 #include "control/daos/daos_export.h"
 
+#include <daos_history.h>
 #include <daos/dfs_lib_int.h>
 #include <daos/dfs_mtime.h>
 #include <errno.h>
@@ -154,8 +155,8 @@ emit_write_time(struct job *job)
 
 	if (rc != 0 || newest <= job->ex->args->base)
 		return rc == -DER_NONEXIST ? 0 : rc;
-	rc = daos_hlc2timespec(newest, &mtime);
-	return rc != 0 ? rc : emit_time(job, RECORD_WRITE_TIME, dfs_oid_to_ino(job->oid), mtime);
+	mtime = daos_cont_epoch_time(job->ex->args->coh, newest);
+	return emit_time(job, RECORD_WRITE_TIME, dfs_oid_to_ino(job->oid), mtime);
 }
 
 /* ---- the changes of a dkey ---- */

@@ -3,6 +3,7 @@
  * daos container backup --follow: sends the changes of a container to a receiver, again and again. The copy records which snapshot
  * of the source it has. The follower stores nothing, so any signal may end it.
  */
+#include <daos_history.h>
 #include <daos_uns.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/errno_map.h"
+#include "base/hlc.h"
 #include "cli/cli_number.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_export.h"
@@ -135,6 +137,15 @@ stop_receiver(struct follower *f)
 	}
 }
 
+static void
+note_copied(struct follower *f, daos_epoch_t epoch)
+{
+	struct timespec time = daos_cont_epoch_time(f->coh, epoch);
+
+	f->metrics.copied_epoch = epoch;
+	f->metrics.copied_time = hlc_from_timespec(&time);
+}
+
 static int
 accept_state(struct follower *f, const struct link_message *message)
 {
@@ -146,7 +157,7 @@ accept_state(struct follower *f, const struct link_message *message)
 	is_valid = is_valid && message->kind == LINK_STATE && uuid_parse(copy, f->copy) == 0;
 	if (is_valid) {
 		snprintf(f->series, sizeof(f->series), "follow-%.13s-", copy);
-		f->metrics.copied_epoch = (uint64_t)epoch;
+		note_copied(f, (daos_epoch_t)epoch);
 	}
 	json_decref(state);
 	return is_valid ? 0 : fail_with(f, -DER_PROTO, "the receiver sent an invalid reply");

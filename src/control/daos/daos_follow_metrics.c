@@ -22,12 +22,12 @@ print_name(FILE *out, const struct follow_metrics *metrics, const char *name, co
 }
 
 static void
-print_lag(FILE *out, daos_epoch_t copied_epoch)
+print_lag(FILE *out, daos_epoch_t copied_time)
 {
 	struct timespec now, copied;
 
 	clock_gettime(CLOCK_REALTIME, &now);
-	if (copied_epoch == 0 || daos_hlc2timespec(copied_epoch, &copied) != 0)
+	if (copied_time == 0 || daos_hlc2timespec(copied_time, &copied) != 0)
 		fprintf(out, "+Inf\n");
 	else
 		fprintf(out, "%.3f\n",
@@ -38,7 +38,7 @@ static void
 print_metrics(FILE *out, const struct follow_metrics *metrics)
 {
 	print_name(out, metrics, "daos_follow_lag_seconds", "gauge", "The age of the state that the copy has.");
-	print_lag(out, metrics->copied_epoch);
+	print_lag(out, metrics->copied_time);
 	print_name(out, metrics, "daos_follow_connected", "gauge", "Whether the follower is connected to the copy.");
 	fprintf(out, "%d\n", (int)metrics->is_connected);
 	print_name(out, metrics, "daos_follow_transfers_total", "counter", "Completed transfers.");

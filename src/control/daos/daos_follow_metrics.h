@@ -7,6 +7,7 @@
 struct follow_metrics {
 	char               labels[640];
 	_Atomic uint64_t   copied_epoch; /**< the state of the source that the copy has; 0: none, or not known yet */
+	_Atomic uint64_t   copied_time;  /**< its time of day, in the units of an epoch */
 	_Atomic uint64_t   transfer_nr, failure_nr, sent_bytes;
 	_Atomic bool       is_connected;
 	struct MHD_Daemon *server;

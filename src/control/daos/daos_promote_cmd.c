@@ -15,7 +15,7 @@ report_promotion(struct cli *cli, const struct cont_copy_df *state)
 	if (cli->json)
 		return daos_cli_json(cli,
 				     json_pack("{s:s, s:I}", "source", source, "source_epoch", (json_int_t)state->source_epoch));
-	cont_epoch_text(state->source_epoch, epoch, sizeof(epoch));
+	cont_epoch_text(DAOS_HDL_INVAL, state->source_epoch, epoch, sizeof(epoch));
 	printf("container %s is writable, and has the contents of its source at epoch %s\n", s->cont, epoch);
 	return CLI_OK;
 }

@@ -26,7 +26,7 @@ refusal_text(int err)
 	case -DER_NOTSUPPORTED:
 		return "an engine of the pool runs an earlier release. Finish the upgrade first";
 	case -DER_OVERFLOW:
-		return "it has reached the limit of 1,024 rollbacks, or of 1,000 while its history is locked. "
+		return "its list of rollbacks is full, with about 262,000 entries. "
 		       "Use `daos filesystem undo`, or continue in a clone";
 	default:
 		return NULL;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: create-snap, list-snap, destroy-snap. */
+#include <daos_history.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,16 +14,15 @@
 #define SNAPS_AT_ONCE 64
 
 static json_t *
-snap_json(daos_epoch_t epoch, const char *name)
+snap_json(daos_handle_t coh, daos_epoch_t epoch, const char *name)
 {
-	struct timespec ts = {0};
+	struct timespec ts = daos_cont_epoch_time(coh, epoch);
 	struct tm       tm;
 	char            time[80], date[32];
 
-	daos_hlc2timespec(epoch, &ts);
 	strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%S", gmtime_r(&ts.tv_sec, &tm));
 	if (ctl_json_is_legacy())
-		cont_epoch_text(epoch, time, sizeof(time));
+		cont_epoch_text(coh, epoch, time, sizeof(time));
 	else
 		snprintf(time, sizeof(time), "%s.%03ld+00:00", date, ts.tv_nsec / 1000000);
 	return json_pack("{s:I, s:s, s:s}", "epoch", (json_int_t)epoch, "timestamp", time, "name", name != NULL ? name : "");
@@ -49,11 +49,11 @@ create(struct cli *cli)
 	if (!cli->json) {
 		char time[80];
 
-		cont_epoch_text(epoch, time, sizeof(time));
+		cont_epoch_text(s->coh, epoch, time, sizeof(time));
 		printf("snapshot/epoch %#llx has been created (timestamp: %s)\n", (unsigned long long)epoch,
 		       strchr(time, '(') ?: time);
 	}
-	rc = daos_cli_json(cli, snap_json(epoch, cli_get(cli, "snap")));
+	rc = daos_cli_json(cli, snap_json(s->coh, epoch, cli_get(cli, "snap")));
 	return rc < 0 ? CLI_OK : rc;
 }
 
@@ -114,9 +114,9 @@ list(struct cli *cli)
 		char epoch[32], time[80];
 
 		snprintf(epoch, sizeof(epoch), "%#llx", (unsigned long long)snaps[i].epoch);
-		cont_epoch_text(snaps[i].epoch, time, sizeof(time));
+		cont_epoch_text(s->coh, snaps[i].epoch, time, sizeof(time));
 		text_table_row(t, (const char *[]){epoch, strchr(time, '(') ?: time, snaps[i].name});
-		json_array_append_new(doc, snap_json(snaps[i].epoch, snaps[i].name));
+		json_array_append_new(doc, snap_json(s->coh, snaps[i].epoch, snaps[i].name));
 	}
 	if (!cli->json && nr == 0)
 		printf("No snapshots.\n");

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 
 #include "base/key_file.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define DAY_S   86400
 #define PEM_MAX (1 << 20)
@@ -57,7 +57,7 @@ ctl_date_text(time_t at, char *buf, size_t bytes)
 enum ctl_cert_state
 ctl_cert_state(const char *path, char *text, size_t bytes)
 {
-	time_t now = (time_t)(plat_realtime_ns() / NSEC_PER_SEC), end;
+	time_t now = (time_t)(plat_system_ns() / NSEC_PER_SEC), end;
 	char   date[32];
 	bool   expired;
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 #include "security/sec_sign.h"
 
 /* ---- making ---- */
@@ -47,7 +47,7 @@ fill_sys(uid_t uid, gid_t gid, const char *host, Auth__Sys *sys)
 	int   nr = ARRAY_NR(gids), i, rc;
 
 	auth__sys__init(sys);
-	sys->stamp = plat_realtime_ns() / NSEC_PER_SEC;
+	sys->stamp = plat_system_ns() / NSEC_PER_SEC;
 	sys->machinename = (char *)host;
 	sys->user = NULL;
 	rc = daos_acl_uid_to_principal(uid, &sys->user);
@@ -173,7 +173,7 @@ ctl_cred_make_named(const char *user, const struct ctl_cred_maker *maker, d_iov_
 	if (pw != NULL)
 		return ctl_cred_make(pw->pw_uid, pw->pw_gid, maker, ret_cred);
 	auth__sys__init(&sys);
-	sys.stamp = plat_realtime_ns() / NSEC_PER_SEC;
+	sys.stamp = plat_system_ns() / NSEC_PER_SEC;
 	sys.machinename = (char *)maker->host;
 	sys.secctx = (char *)"";
 	sys.user = sys.group = principal(user, 0);
@@ -260,7 +260,7 @@ ctl_cred_check_age(const Auth__Credential *cred, uint64_t life_s)
 
 	if (sys == NULL)
 		return -DER_INVAL;
-	rc = sys->stamp > plat_realtime_ns() / NSEC_PER_SEC - life_s ? 0 : -DER_NO_PERM;
+	rc = sys->stamp + life_s > plat_system_ns() / NSEC_PER_SEC ? 0 : -DER_NO_PERM;
 	auth__sys__free_unpacked(sys, NULL);
 	return rc;
 }

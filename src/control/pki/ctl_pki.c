@@ -7,7 +7,7 @@
 
 #include "control/pki/ctl_cert.h"
 #include "control/common/ctl_new_file.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 /** Keeps OpenSSL from asking the terminal for a passphrase if a text claims to be encrypted. */
 #define NO_PASSPHRASE ((void *)"")
@@ -147,7 +147,7 @@ ctl_pki_pin(X509 *ca, char pin[CTL_DIGEST_CHARS + 1])
 bool
 ctl_pki_ends_within(const X509 *cert, long days)
 {
-	time_t end = (time_t)(plat_realtime_ns() / NSEC_PER_SEC) + 86400L * days;
+	time_t end = (time_t)(plat_system_ns() / NSEC_PER_SEC) + 86400L * days;
 
 	return X509_cmp_time(X509_get0_notAfter(cert), &end) < 0;
 }

@@ -53,6 +53,7 @@ struct server_engine {
 	bool                               replace;   /**< it is to have the rank of the engine that was here before */
 	bool                               recovered; /**< its superblock was made from its disks, and lacks its rank */
 	uint64_t                           incarnation, started_ns;
+	int64_t                            origin_ns;  /**< of the system time when it was started */
 	uint32_t                           life;       /**< as its messages name the process */
 	bool                               all_stop;   /**< the whole system: nobody goes on without it */
 	uint64_t                           oom_kills;  /**< plat_oom_kills() when it was started */
@@ -76,6 +77,7 @@ struct server_fact;
 struct server_request;
 struct server_ms;
 struct server_mover;
+struct server_clock;
 struct server_console;
 struct server_db_copier;
 struct ctl_admission;
@@ -113,6 +115,7 @@ struct server {
 	struct plat_thread     *teller;
 	struct server_db_copier *copier;
 	struct server_keys      *keys; /**< keys/server_keys.h; NULL without certificates */
+	struct server_clock     *clock;
 	struct status_cache     *status;
 	struct drpc_listener   *listener;
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */

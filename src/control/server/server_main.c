@@ -22,6 +22,7 @@
 #include "control/hardware/ctl_fabric.h"
 #include "control/config/ctl_generate.h"
 #include "control/common/ctl_notify.h"
+#include "control/server/host/server_clock.h"
 #include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
 #include "control/server/setup/server_auto.h"
@@ -104,6 +105,8 @@ start_all(struct server *srv, enum start_mode mode)
 		rc = -DER_NO_PERM;
 	}
 	if (rc == 0)
+		rc = server_clock_open(srv);
+	if (rc == 0)
 		rc = server_keys_open(srv);
 	if (rc == 0)
 		rc = server_db_copy_check(srv);
@@ -123,6 +126,8 @@ start_all(struct server *srv, enum start_mode mode)
 		rc = status_start(srv);
 	if (rc == 0)
 		rc = server_http_start(srv);
+	if (rc == 0)
+		rc = server_clock_start(srv);
 	if (rc == 0)
 		rc = server_keys_start(srv);
 	if (rc == 0)
@@ -145,6 +150,7 @@ stop_all(struct server *srv)
 	server_mover_stop(srv);
 	server_ms_resign(srv);
 	server_engines_stop(srv);
+	server_clock_stop(srv);
 	server_pool_await_releases(srv);
 	server_db_copy_stop(srv);
 	server_ms_stop(srv);
@@ -156,6 +162,7 @@ stop_all(struct server *srv)
 	server_engines_free(srv);
 	server_ms_close(srv);
 	server_keys_close(srv);
+	server_clock_close(srv);
 }
 
 /** A log mask is no reason not to start. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "control/server/host/server_clock.h"
 #include "control/server/keys/server_keys.h"
 #include "control/server/members/server_catch_up.h"
 #include "control/server/members/server_replace.h"
@@ -280,6 +281,7 @@ static const struct method {
 	{"ms/announce", CALLER_SERVER, false, method_ms_announce},
 	{"ms/state", CALLER_SERVER, false, method_ms_state},
 	{"attach-info", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_attach_info},
+	{"clock", CALLER_AGENT | CALLER_SERVER, false, method_clock},
 	{"system/starting", CALLER_SERVER, true, method_starting},
 	{"system/join", CALLER_SERVER, true, join_system},
 	{"system/finish-import", CALLER_ADMIN, true, method_import_finish},

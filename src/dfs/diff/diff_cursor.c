@@ -4,6 +4,7 @@
 
 #include <daos_changes.h>
 #include <daos_history.h>
+#include "client/client_time.h"
 #include "dfs/dfs_snap.h"
 #include "platform/platform.h"
 
@@ -25,7 +26,7 @@ static int
 next_moment_await(daos_handle_t coh, daos_epoch_t *ret_epoch)
 {
 	struct daos_history_info info = {0};
-	int                      rc = daos_cont_query_history(coh, &info);
+	int                      rc = client_query_logical_history(coh, &info);
 
 	if (rc != 0 || info.hi_seconds_from == 0)
 		return rc != 0 ? rc : -DER_NONEXIST;

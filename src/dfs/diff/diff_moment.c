@@ -9,6 +9,7 @@
 
 #include <daos_history.h>
 #include "base/hlc.h"
+#include "client/client_time.h"
 #include "platform/platform.h"
 
 #define MOMENT_PAUSE_NS (NSEC_PER_SEC / 10)
@@ -18,11 +19,11 @@ int
 diff_moment_await(daos_handle_t coh, uint64_t time, daos_epoch_t *ret_epoch)
 {
 	uint64_t kept_time = 0;
-	int      rc = daos_cont_find_moment(coh, time, ret_epoch, &kept_time);
+	int      rc = client_find_logical_moment(coh, time, ret_epoch, &kept_time);
 
 	for (unsigned nr = 0; rc == -DER_INVAL && nr < MOMENT_TRY_NR; nr++) {
 		dfs_pause(MOMENT_PAUSE_NS);
-		rc = daos_cont_find_moment(coh, time, ret_epoch, &kept_time);
+		rc = client_find_logical_moment(coh, time, ret_epoch, &kept_time);
 	}
 	return rc == 0 && kept_time != time ? -DER_NONEXIST : rc;
 }

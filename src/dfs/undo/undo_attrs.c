@@ -2,7 +2,7 @@
 /** Comparing and restoring the attributes of a file that stays in place. ACLs are extended attributes. */
 #include "dfs/undo/undo.h"
 
-#include "base/hlc.h"
+#include <daos_history.h>
 
 #define USUAL_LIST_BYTES 1024
 
@@ -79,9 +79,8 @@ xattrs_compare(const struct undo_node *past, const struct undo_node *now, bool r
 bool
 undo_same_mtime(const struct undo_node *past, const struct undo_node *now)
 {
-	struct timespec of_state;
+	struct timespec of_state = daos_cont_epoch_time(past->obj->dfs->coh, past->obj->dfs->snap);
 
-	hlc_to_timespec(past->obj->dfs->snap, &of_state);
 	if (dfs_is_same_time(&past->st.st_mtim, &of_state))
 		return !dfs_is_later(&now->st.st_mtim, &of_state);
 	return dfs_is_same_time(&past->st.st_mtim, &now->st.st_mtim);

@@ -16,10 +16,10 @@
 #define EXPLAIN(moment, ...) snprintf((moment)->dm_message, sizeof((moment)->dm_message), __VA_ARGS__)
 
 static void
-moment_set_snapshot(struct daos_moment *moment, daos_epoch_t epoch, const char *name)
+moment_set_snapshot(daos_handle_t coh, struct daos_moment *moment, daos_epoch_t epoch, const char *name)
 {
 	*moment = (struct daos_moment){.dm_epoch = epoch, .dm_kind = DAOS_MOMENT_SNAPSHOT};
-	moment->dm_time = hlc_to_unix_ns(epoch) / NSEC_PER_SEC;
+	moment->dm_time = (uint64_t)daos_cont_epoch_time(coh, epoch).tv_sec;
 	snprintf(moment->dm_name, sizeof(moment->dm_name), "%s", name);
 }
 
@@ -41,7 +41,7 @@ find_snapshot(daos_handle_t coh, const char *text, struct daos_moment *moment)
 		for (int i = 0; rc == 0 && i < SNAPS_AT_ONCE && epochs[i] != 0; i++) {
 			snprintf(number, sizeof(number), "%#jx", (uintmax_t)epochs[i]);
 			if (strcmp(names[i], text) == 0 || strcmp(number, text) == 0) {
-				moment_set_snapshot(moment, epochs[i], text);
+				moment_set_snapshot(coh, moment, epochs[i], text);
 				return 0;
 			}
 		}
@@ -109,6 +109,8 @@ find_time(daos_handle_t coh, const char *text, struct daos_moment *moment)
 		dfs_pause(HLC_EPSILON_NS);
 		rc = find_second(coh, time, moment);
 	}
+	if (rc == -DER_HLC_SYNC)
+		EXPLAIN(moment, "a wrong clock on the servers has made '%.128s' ambiguous; name a later time or a snapshot", text);
 	if (rc == -DER_NOTSUPPORTED)
 		EXPLAIN(moment, "an engine runs a release that keeps no history; name a snapshot");
 	if (rc != -DER_NONEXIST && rc != -DER_INVAL)
@@ -190,7 +192,7 @@ daos_cont_mark_moment(daos_handle_t coh, struct daos_moment *moment)
 	snprintf(name, sizeof(name), "before-undo-%s-%06ld", date, now.tv_nsec / 1000);
 	rc = daos_cont_create_snap(coh, &epoch, name, NULL);
 	if (rc == 0)
-		moment_set_snapshot(moment, epoch, name);
+		moment_set_snapshot(coh, moment, epoch, name);
 	else
 		EXPLAIN(moment, "cannot take a snapshot of the present state: %s (%s)", d_errdesc(rc), d_errstr(rc));
 	return rc;

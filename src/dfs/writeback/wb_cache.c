@@ -199,9 +199,10 @@ struct timespec
 wb_now(dfs_obj_t *obj)
 {
 	daos_epoch_t    epoch = hlc_get(client_hlc(client_current()));
-	struct timespec now = {0};
+	struct timespec now = dfs_now();
 
-	(void)daos_hlc2timespec(epoch, &now);
+	if (hlc_to_unix_ns(epoch) < (uint64_t)now.tv_sec * NSEC_PER_SEC + HLC_KEPT_LEAD_NS) /* Otherwise it is no time of day. */
+		hlc_to_timespec(epoch, &now);
 	dfs_obj_note_change(obj, epoch);
 	return now;
 }

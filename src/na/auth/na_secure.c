@@ -24,7 +24,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "na/auth/na_secure_int.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 static const struct na_class secure_class;
 
@@ -148,7 +148,7 @@ protected_check(struct secure_ep *g, struct secure_channel *ch, const struct sec
 	}
 	if (tail->kind == SECURE_MESSAGE && ch->calls && ch->user != 0) /* An engine calls a client only to access its memory. */
 		return -DER_UNREACH;
-	if (tail->seq != ch->received_nr++ || (ch->user != 0 && ch->end_s <= plat_realtime_ns() / NSEC_PER_SEC))
+	if (tail->seq != ch->received_nr++ || (ch->user != 0 && ch->end_s <= plat_system_ns() / NSEC_PER_SEC))
 		return -DER_UNREACH;
 	if (!secret_admits(g, ch, tail->kind))
 		return -DER_UNREACH;

@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "na/auth/na_secure_int.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 /** A HELLO whose nonce begins with these bytes says that its sender has tried TLS first, like TLS_FALLBACK_SCSV of RFC 7507. */
 #define FALLBACK_MARK       "FALLBACK"
@@ -69,7 +69,7 @@ static int
 ticket_key_derive(const struct secure_ep *g, const struct na_ticket *ticket, uint8_t ret_key[NA_KEY_BYTES])
 {
 	D_ASSERT(g->na->is_engine);
-	return secure_refusal_of(g, ticket, na_ticket_key(&g->keys.secrets, ticket, plat_realtime_ns() / NSEC_PER_SEC, ret_key));
+	return secure_refusal_of(g, ticket, na_ticket_key(&g->keys.secrets, ticket, plat_system_ns() / NSEC_PER_SEC, ret_key));
 }
 
 /* ---- the caller ---- */

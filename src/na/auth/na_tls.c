@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define SUITE_NAME   "TLS_AES_128_GCM_SHA256" /* It protects only the handshake. */
 #define SUITE_ID     "\x13\x01"
@@ -55,7 +55,7 @@ psk_find(SSL *ssl, const unsigned char *identity, size_t bytes, SSL_SESSION **re
 	if (bytes != sizeof(tls->session.ticket))
 		return 0;
 	memcpy(&tls->session.ticket, identity, bytes);
-	tls->refusal = na_ticket_key(tls->secrets, &tls->session.ticket, plat_realtime_ns() / NSEC_PER_SEC, tls->session.key);
+	tls->refusal = na_ticket_key(tls->secrets, &tls->session.ticket, plat_system_ns() / NSEC_PER_SEC, tls->session.key);
 	if (tls->refusal != 0)
 		return 0;
 	*ret_session = psk_session_new(tls);

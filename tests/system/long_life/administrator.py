@@ -65,7 +65,7 @@ def undo_to_snapshot(life):
 @operation()
 def undo_to_moment(life):
     with partly_frozen(life) as states:
-        second = int(time.time()) + (3 if life.avoids('moment-lacks-its-last-second') else 1)
+        second = int(time.time()) + 1
         wait_until('the second begins', lambda: time.time() > second)
     checks.progress(life)
     moment = time.strftime('%FT%TZ', time.gmtime(second))

@@ -5,6 +5,7 @@ from cluster import daemon_of, wait_until
 from defects import paused
 from hosts import sh
 from partial import CLIENTS, losing_packets, stop_thread
+from wrong_clock import DAY
 from .system import address
 
 
@@ -146,6 +147,19 @@ def return_after_rebuild(life, host, dice):
     life.system.await_exclusion()
     life.system.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=600)
     life.system.start_server(host)
+
+
+@fault(Effect.FAILOVER, ['clock_wrong'])
+def wrong_clock(life, host, dice):
+    """The host boots with a wrong clock, which then jumps to another wrong time."""
+    system, errors = life.system, dice.sample([7200, -7200, 40 * DAY, -1100 * DAY], 2)
+    joins = system.join_nr()[host]
+    with restart_host(life, host, dice):
+        system.set_clock(f'server{host}', errors[0])
+    wait_until('the engine joins again', lambda: system.join_nr()[host] > joins, 400)
+    system.set_clock(f'server{host}', errors[1])
+    yield
+    system.set_clock(f'server{host}', 0)
 
 
 # ---- disks ----

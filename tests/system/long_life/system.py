@@ -3,6 +3,7 @@
 import contextlib, os, pathlib, signal
 from cluster import bytes_of, wait_until
 from installed import Installed
+from wrong_clock import WrongClocks
 
 HOSTS_MAX = 10  # Hosts names a server by one digit.
 POOL_MB_PER_HOST = 800
@@ -21,7 +22,7 @@ def has_ended(pid):
     return 'State:\tZ' in status and 'Threads:\t1\n' in status
 
 
-class System(Installed):
+class System(WrongClocks, Installed):
     """Host i has rank i. A host that was removed never returns."""
 
     def __init__(self, hosts, targets):

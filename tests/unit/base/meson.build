@@ -11,3 +11,5 @@ test('base/moment', executable('moment_test', 'moment_test.c', include_directori
   suite: 'base', protocol: 'exitcode')
 test('base/text_parse', executable('text_parse_test', 'text_parse_test.c', include_directories: inc,
   dependencies: [base_dep, cmocka_dep]), suite: 'base', protocol: 'exitcode')
+test('base/calendar', executable('calendar_test', 'calendar_test.c', include_directories: inc,
+  dependencies: [base_dep, cmocka_dep]), suite: 'base', protocol: 'exitcode')

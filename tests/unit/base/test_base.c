@@ -190,7 +190,7 @@ test_hlc_follow(void **state)
 	fake_now_ns += 40 * hour; /* the wall clock has caught up */
 	t = hlc_get(&hlc);
 	assert_true(hlc_to_unix_ns(t) <= fake_now_ns && fake_now_ns - hlc_to_unix_ns(t) < 20000);
-	assert_int_equal(hlc_follow(&hlc, hlc_from_unix_ns(fake_now_ns + 3 * 8766 * hour)), -DER_HLC_SYNC);
+	assert_int_equal(hlc_follow(&hlc, hlc_from_unix_ns(fake_now_ns + 31 * 8766 * hour)), -DER_HLC_SYNC);
 	assert_int_equal(hlc_follow(&hlc, UINT64_MAX), -DER_HLC_SYNC);
 	assert_true(hlc_get(&hlc) - t < hlc_span_from_ns(1000000));
 }

@@ -7,6 +7,7 @@
 #include "base/iov.h"
 #include "client_fake.h"
 #include "container/cont_client.h"
+#include "container/cont_client_calendar.h"
 #include "container/cont_client_creation.h"
 #include "container/cont_client_eviction.h"
 #include "container/cont_client_history.h"
@@ -86,6 +87,7 @@ NOT_HERE(dc_cont_rollback)
 NOT_HERE(dc_cont_query_history)
 NOT_HERE(dc_cont_find_moment)
 NOT_HERE(dc_cont_pin)
+NOT_HERE(dc_calendar_request)
 NOT_HERE(dc_cont_create_begin)
 NOT_HERE(dc_cont_create_end)
 NOT_HERE(dc_tx_open_snap)
@@ -279,6 +281,18 @@ struct dc_cont *
 dc_hdl2cont(struct client *cl, daos_handle_t coh)
 {
 	return coh.cookie == 1 ? &fake_cont : NULL;
+}
+
+uint64_t
+dc_calendar_time_of(struct dc_pool *pool, daos_epoch_t epoch)
+{
+	return epoch;
+}
+
+bool
+dc_calendar_claim_request(struct dc_pool *pool, daos_epoch_t epoch)
+{
+	return false;
 }
 
 bool

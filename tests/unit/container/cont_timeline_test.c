@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 #include "container/cont_timeline.h"
@@ -18,7 +19,7 @@ take_steps(struct cont_history *history, daos_epoch_t now, daos_epoch_t cut)
 {
 	struct vos_moments before = history->offered;
 
-	cont_history_begin(history, now, now, cut);
+	cont_history_begin(history, now, &(struct calendar){.epoch = now, .run_nr = 1}, cut);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++)
 		assert_true(before.from[tier] == 0 ? history->offered.from[tier] == 0
 						   : history->kept.from[tier] == before.from[tier]);
@@ -53,14 +54,17 @@ a_logical_clock_that_leads_expires_nothing(void **state)
 {
 	for (uint64_t locked = 0; locked <= 1; locked++) {
 		struct cont_history history = {.periods = {DAY / SECOND, 0, 30 * DAY / SECOND}, .locked = locked};
+		struct calendar cal = {.epoch = 41 * DAY, .run_nr = 2, .runs[1] = {.from = 41 * DAY, .skipped = 40 * DAY - HOUR}};
 
 		take_steps(&history, DAY, 0);
-		cont_history_begin(&history, 41 * DAY, DAY + HOUR, locked ? 40 * DAY : 0);
+		cont_history_begin(&history, 41 * DAY, &cal, locked ? 40 * DAY : 0);
 		cont_history_finish(&history, 41 * DAY);
 		assert_true(vos_moments_have(&history.offered, DAY + SECOND));
-		assert_true(cont_history_due(&history) > cont_history_clock(&history, 41 * DAY, DAY + HOUR));
-		cont_history_begin(&history, 43 * DAY, 3 * DAY, 0);
-		assert_int_equal(history.offered.from[VOS_SECONDS], 2 * DAY);
+		assert_false(cont_history_is_due(&history, 41 * DAY, &cal));
+		cal.epoch = 43 * DAY;
+		cont_history_begin(&history, 43 * DAY, &cal, 0);
+		assert_int_equal(history.offered.from[VOS_SECONDS], 42 * DAY);
+		assert_int_equal(history.offered.from[VOS_DAYS], DAY);
 	}
 }
 
@@ -95,6 +99,30 @@ a_malformed_timeline_is_refused(void **state)
 	assert_false(cont_timeline_is_valid(words, 18));
 }
 
+static void
+the_index_of_rollbacks_changes_no_result(void **state)
+{
+	for (unsigned seed = 0; seed < 200; seed++) {
+		struct vos_rollback  v[12], space[ARRAY_NR(v)];
+		struct vos_rollbacks rollbacks = {.v = v, .nr = ARRAY_NR(v)};
+		unsigned             dice = seed;
+
+		for (uint32_t i = 0; i < rollbacks.nr; i++)
+			v[i] = (struct vos_rollback){.to = 4 * i + 3 - rand_r(&dice) % MIN_OF(4 * i + 3, 2 + seed / 8),
+						     .at = 4 * i + 4};
+		vos_rollbacks_index(&rollbacks, space);
+		for (daos_epoch_t reader = 1; reader < 52; reader++) {
+			for (daos_epoch_t epoch = 1; epoch < 52; epoch++) {
+				daos_epoch_t shown = reader;
+
+				for (uint32_t i = rollbacks.nr; i-- > 0;)
+					shown = v[i].at < shown && v[i].at >= epoch ? v[i].to : shown;
+				assert_int_equal(vos_rollbacks_shown(&rollbacks, reader, epoch), MIN_OF(shown, epoch));
+			}
+		}
+	}
+}
+
 int
 main(void)
 {
@@ -103,6 +131,7 @@ main(void)
 		cmocka_unit_test(a_logical_clock_that_leads_expires_nothing),
 		cmocka_unit_test(only_an_unlocked_history_is_cut_and_nothing_returns),
 		cmocka_unit_test(a_malformed_timeline_is_refused),
+		cmocka_unit_test(the_index_of_rollbacks_changes_no_result),
 	};
 
 	return cmocka_run_group_tests_name("container/timeline", tests, NULL, NULL);

@@ -5,6 +5,7 @@ control_tests = {
   'acl': [],
   'attach': files('../../../src/control/agent/agent_attach.c'),
   'cli': [],
+  'clock_vote': [],
   'config': [],
   'cred': [],
   'disk_name': [],

@@ -97,6 +97,7 @@ run_excluded(void)
 	struct dw_change change = {.id = dw_id(1), .oid = oid, .csum = 1};
 	uint64_t         since_ns;
 
+	dw_warm_up();
 	assert_int_equal(dtx_lease(&dw_self()->child, oid, 1), 0);
 	dw.tgts[0].deaf = true;
 	dw_map_set(0, PO_COMP_ST_DOWN);
@@ -160,6 +161,7 @@ run_first_change_long_after_start(void)
 	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 2, 0), .csum = 1};
 	uint64_t         begin_ns;
 
+	dw_warm_up();
 	dw_down(1);
 	dw_map_set(1, PO_COMP_ST_DOWN);
 	begin_ns = plat_now_ns();

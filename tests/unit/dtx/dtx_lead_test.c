@@ -188,6 +188,7 @@ run_member_dies(void)
 	uint64_t          out_ns;
 
 	assert_int_equal(dw_change(&first), 0);
+	dw_warm_up();
 	dw_be(dead);
 	assert_int_equal(dtx_lease(&dw.tgts[dead].child, dw_oid_led_by(dead, 3, 0), 1), 0); /* so it may read for three seconds */
 	dw_be(0);
@@ -229,6 +230,7 @@ hold_of_change(uint32_t nr, bool known)
 	if (known)
 		dw.tgts[dead].ended = dw.tgts[dead].life;
 	assert_int_equal(dw_change(&second), 0);
+	assert_true(hlc_to_unix_ns(hlc_get(dss_hlc(dw.tgts[0].eng))) < dss_hlc(dw.tgts[0].eng)->realtime_ns() + NSEC_PER_MSEC);
 	return plat_now_ns() - begin_ns;
 }
 

@@ -652,7 +652,7 @@ write_at_leader(daos_unit_oid_t oid)
 static daos_epoch_t
 read_ahead_at_leader(daos_unit_oid_t oid)
 {
-	daos_epoch_t epoch = write_at_leader(oid) + hlc_span_from_ns(900 * NSEC_PER_MSEC);
+	daos_epoch_t epoch = write_at_leader(oid) + hlc_span_from_ns(70 * NSEC_PER_MSEC);
 	uint32_t     ping_nr = dw.op_nr[DTX_PING];
 
 	dw_trouble(DTX_COMMIT, 2, DW_LOST); /* Such a message would carry its clock. */
@@ -665,8 +665,10 @@ static void
 run_new_leader_passes_reads(void)
 {
 	daos_unit_oid_t oid = dw_oid_led_by(0, 3, 0);
-	daos_epoch_t    read = read_ahead_at_leader(oid);
+	daos_epoch_t    read;
 
+	dw_warm_up();
+	read = read_ahead_at_leader(oid);
 	dw_down(0);
 	dw.tgts[0].ended = dw.tgts[0].life;
 	dw_map_set(0, PO_COMP_ST_DOWN);

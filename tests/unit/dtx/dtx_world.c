@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include "container/cont_tgt_history.h"
 #include "jumptime.h"
 #include "engine/engine_stall.h"
 #include "placement/pl_class.h"
@@ -171,12 +170,6 @@ ds_pool_child_put(struct ds_pool_child *child)
 {
 	assert_true(child->spc_ref > 0);
 	child->spc_ref--;
-}
-
-bool
-ds_cont_tgt_has_history(const struct ds_pool_child *child)
-{
-	return false;
 }
 
 bool
@@ -601,4 +594,14 @@ dw_store_handler(crt_rpc_t *rpc)
 		dtx_answering(&tgt->child, &leader, crt_req_life(rpc));
 	(void)crt_reply_send(rpc);
 	ds_pool_child_put(&tgt->child);
+}
+
+void
+dw_warm_up(void)
+{
+	for (uint32_t i = dw.tgt_nr; i-- > 0;) {
+		dw_be(i);
+		dw_tell(i);
+	}
+	ult_sleep_ns(NSEC_PER_SEC);
 }

@@ -186,3 +186,5 @@ struct dw_store_out {
 	int32_t  rc;
 	uint32_t csum;
 };
+/** Lets all targets run for a second. Before that, they do not know how far the others have read. */
+void dw_warm_up(void);

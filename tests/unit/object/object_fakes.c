@@ -7,7 +7,6 @@
 #include "container/cont_client.h"
 #include "container/cont_client_eviction.h"
 #include "container/cont_server.h"
-#include "container/cont_tgt_history.h"
 #include "object/obj_server.h"
 #include "security/sec_capas.h"
 
@@ -434,12 +433,6 @@ bool
 ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch)
 {
 	return true;
-}
-
-bool
-ds_cont_tgt_has_history(const struct ds_pool_child *child)
-{
-	return false;
 }
 
 bool

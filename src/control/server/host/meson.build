@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 server_sources += files(
+  'clock_vote.c',
+  'server_clock.c',
   'server_console.c',
   'server_disk.c',
   'server_disk_model.c',

@@ -106,10 +106,10 @@ pause_for(struct server_console *con, uint32_t s)
 {
 	struct timespec until;
 
-	clock_gettime(CLOCK_REALTIME, &until);
+	clock_gettime(CLOCK_MONOTONIC, &until);
 	until.tv_sec += s;
 	pthread_mutex_lock(&con->lock);
-	while (!con->quit && pthread_cond_timedwait(&con->ends, &con->lock, &until) != ETIMEDOUT)
+	while (!con->quit && pthread_cond_clockwait(&con->ends, &con->lock, CLOCK_MONOTONIC, &until) != ETIMEDOUT)
 		;
 	pthread_mutex_unlock(&con->lock);
 }

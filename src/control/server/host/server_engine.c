@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "control/server/host/server_clock.h"
 #include "control/server/keys/server_keys.h"
 #include "control/server/host/server_hung.h"
 #include "control/server/server.h"
@@ -35,7 +36,7 @@
 #include "control/server/members/server_witness.h"
 #include "control/server/sysdb/server_own_system.h"
 #include "drpc/drpc.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 #include "umem/umem.h"
 
 /** So often in a row may an engine end by itself before who waits for it is told. */
@@ -138,6 +139,7 @@ static void __attribute__((noreturn)) exec_engine(const struct server_engine *en
 	}
 	argv[n] = NULL;
 	set_child_env(eng, end_fd);
+	plat_origin_pass();
 	execv(binary, (char *const *)argv);
 	fprintf(stderr, "ERROR: cannot run %s: %s\n", binary, strerror(errno));
 	_exit(127);
@@ -233,6 +235,7 @@ start_child(struct server_engine *eng)
 		return rc;
 	}
 	eng->oom_kills = plat_oom_kills();
+	eng->origin_ns = (int64_t)(plat_system_ns() - plat_boot_ns());
 	rc = spawn(eng, bdevs);
 	if (rc != 0)
 		return rc;
@@ -392,6 +395,8 @@ join_request(const struct server_engine *eng, const char *uuid)
 			srv->addr, "fault_domain", srv->cfg->fault_path ? srv->cfg->fault_path : "");
 	json_object_set_new(req, "host", own_host_name());
 	json_object_set_new(req, "ntgts", json_integer(eng->ntgts));
+	json_object_set_new(req, "time_ns",
+			    json_integer(MAX_OF(eng->origin_ns + (int64_t)plat_boot_ns(), (int64_t)plat_system_ns())));
 	json_object_set_new(req, "replace", json_boolean(eng->replace));
 	json_object_set_new(req, "claim", server_rank_claim_load(eng));
 	json_object_set_new(req, "recovered", json_boolean(eng->recovered));
@@ -420,7 +425,7 @@ join_engine(struct server_engine *eng)
 		snprintf(eng->error, sizeof(eng->error), "cannot join the system: %.400s", a.error);
 		if ((rc == -DER_NO_PERM || rc == -DER_EXCLUDED) && strstr(a.error, CTL_KEY_REVOKED) != NULL)
 			rc = -DER_EXIST; /* the rank or the whole host was removed, so the refusal is as final as that of a copy */
-		if (rc == -DER_EXIST)
+		if (rc == -DER_EXIST || rc == -DER_HLC_SYNC)
 			note_refusal(eng, a.error);
 		return rc;
 	}
@@ -477,10 +482,10 @@ tell_starting(struct server_engine *eng)
 static void
 wait_timed(pthread_cond_t *cond, pthread_mutex_t *lock, uint64_t ns)
 {
-	uint64_t        at = plat_realtime_ns() + ns;
+	uint64_t        at = plat_now_ns() + ns;
 	struct timespec ts = {.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
 
-	pthread_cond_timedwait(cond, lock, &ts);
+	pthread_cond_clockwait(cond, lock, CLOCK_MONOTONIC, &ts);
 }
 
 static uint64_t
@@ -596,7 +601,7 @@ engine_thread(void *arg)
 			child_gone(eng);
 		else if (eng->pid == 0 && srv->quit)
 			break;
-		else if (eng->pid == 0 && run && eng->state != ENGINE_AWAIT_FORMAT) {
+		else if (eng->pid == 0 && run && eng->state != ENGINE_AWAIT_FORMAT && server_clock_is_set(srv)) {
 			if (start_child(eng) != 0) {
 				server_say("engine %u cannot be started: %s", eng->idx, eng->error);
 				eng->want = false;

@@ -10,7 +10,7 @@
 #include "base/util.h"
 #include "control/server/members/server_attach.h"
 #include "control/server/sysdb/server_db.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 static json_t *
 client_env(const struct server_config *cfg)
@@ -92,7 +92,7 @@ server_attach_providers(const struct server_config *cfg)
 int
 server_attach_grant(const struct na_secrets *secrets, _Atomic uint32_t *serial, json_t *info)
 {
-	uint32_t                 end_s = (uint32_t)(plat_realtime_ns() / NSEC_PER_SEC) + NA_AGENT_KEY_USE_S + NA_AGENT_KEY_LIFE_S;
+	uint32_t                 end_s = (uint32_t)(plat_system_ns() / NSEC_PER_SEC) + NA_AGENT_KEY_USE_S + NA_AGENT_KEY_LIFE_S;
 	struct na_session_ticket grant;
 	char                     text[NA_TICKET_TEXT_BYTES];
 	int            rc;
@@ -105,5 +105,6 @@ server_attach_grant(const struct na_secrets *secrets, _Atomic uint32_t *serial, 
 	if (rc != 0)
 		return rc;
 	na_ticket_print(&grant, text);
+	json_object_set_new(info, "system_ns", json_integer((json_int_t)plat_system_ns()));
 	return json_object_set_new(info, "grant", json_string(text)) == 0 ? 0 : -DER_NOMEM;
 }

@@ -15,6 +15,7 @@
 #include "cli/cli.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_addr.h"
+#include "control/server/host/server_clock.h"
 #include "control/server/members/server_replace.h"
 #include "control/server/server.h"
 #include "control/server/members/server_attach.h"
@@ -162,7 +163,8 @@ join_reply(struct server *srv, const char *uuid)
 int
 method_join(struct server *srv, json_t *req, struct answer *a)
 {
-	const struct ms_db *request = check_join_request(req, a) == 0 ? ms_db_of_record("members", req) : NULL;
+	const struct ms_db *request =
+		check_join_request(req, a) == 0 && server_clock_admit(req, a) == 0 ? ms_db_of_record("members", req) : NULL;
 	struct join_request join;
 	bool                others;
 	int                 rc;

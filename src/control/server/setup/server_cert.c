@@ -22,7 +22,7 @@
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_new_file.h"
 #include "control/server/setup/server_cert.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 #include "na/auth/na_ticket.h"
 
 static const char *const roles[] = {"server", "agent", "admin"};
@@ -46,12 +46,13 @@ fill(struct server_identity *id, const struct server_identity *ca, const char *c
 {
 	X509_NAME *name = X509_get_subject_name(id->cert);
 	X509      *issuer = ca ? ca->cert : id->cert;
+	time_t     now = (time_t)(plat_system_ns() / NSEC_PER_SEC);
 	char       san[128];
 	int        rc = 0;
 
 	if (!X509_set_version(id->cert, 2) || !ASN1_INTEGER_set_uint64(X509_get_serialNumber(id->cert), plat_random() >> 1) ||
-	    !X509_gmtime_adj(X509_getm_notBefore(id->cert), -300) ||
-	    !X509_gmtime_adj(X509_getm_notAfter(id->cert), 86400L * (ca ? SERVER_CERT_DAYS : SERVER_CA_DAYS)) ||
+	    !ASN1_TIME_set(X509_getm_notBefore(id->cert), 0) || /* A start would only lock out clocks that are behind ours. */
+	    !X509_time_adj(X509_getm_notAfter(id->cert), 86400L * (ca ? SERVER_CERT_DAYS : SERVER_CA_DAYS), &now) ||
 	    !X509_set_pubkey(id->cert, id->key) ||
 	    !X509_NAME_add_entry_by_txt(name, "O", MBSTRING_UTF8, (const unsigned char *)org, -1, -1, 0) ||
 	    !X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, (const unsigned char *)cn, -1, -1, 0) ||
@@ -265,7 +266,9 @@ server_ca_extend(const struct server_identity *ca, X509 *cert, long days)
 	/* The authority keeps its serial number, because certificates from other tools may name their issuer by it. */
 	if (X509_cmp(cert, ca->cert) != 0 && !ASN1_INTEGER_set_uint64(X509_get_serialNumber(cert), plat_random() >> 1))
 		return false;
-	return X509_gmtime_adj(X509_getm_notAfter(cert), 86400L * days) && X509_sign(cert, ca->key, EVP_sha512());
+	time_t now = (time_t)(plat_system_ns() / NSEC_PER_SEC);
+
+	return X509_time_adj(X509_getm_notAfter(cert), 86400L * days, &now) && X509_sign(cert, ca->key, EVP_sha512());
 }
 
 /** The same authority for longer: subject and key stay, so what it signed stays good. */

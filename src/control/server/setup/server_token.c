@@ -13,7 +13,7 @@
 #include "control/server/sysdb/server_events.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_ms_hosts.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define ID_CHARS   12
 #define TOKENS_MAX 256 /* each change of the database copies all of them */
@@ -39,7 +39,7 @@ make_fingerprint(const char *secret, struct fingerprint *print)
 static uint64_t
 now_seconds(void)
 {
-	return plat_realtime_ns() / NSEC_PER_SEC;
+	return plat_system_ns() / NSEC_PER_SEC;
 }
 
 static bool

@@ -49,12 +49,14 @@ run_call(const struct ctl_transport *transport, struct status_call *call)
 	int              rc = ctl_http_open(transport, 0, &http, call->error, sizeof(call->error));
 
 	call->sent_ms = status_now_ms();
+	call->sent_boot_ns = plat_boot_ns();
 	if (rc == 0) {
 		ctl_http_set_timeout(http, CONNECT_MS, call->timeout_ms);
 		rc = ctl_http_call(http, call->addr, CTL_PORT_DEFAULT, call->method, call->request, &call->response, call->error,
 				   sizeof(call->error));
 	}
 	call->replied_ms = status_now_ms();
+	call->replied_boot_ns = plat_boot_ns();
 	ctl_http_close(http);
 	call->reply = reply_of(rc);
 	if (rc == -DER_TIMEDOUT || rc == -DER_UNREACH)

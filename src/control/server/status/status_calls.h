@@ -14,6 +14,7 @@ struct status_call {
 	json_t           *response;            /**< if it replied */
 	char              error[1024];         /**< if it did not */
 	int64_t           sent_ms, replied_ms; /**< by this host's clock */
+	uint64_t          sent_boot_ns, replied_boot_ns;
 };
 
 void    status_calls_run(const struct ctl_transport *transport, struct status_call *calls, size_t nr);

@@ -19,6 +19,7 @@
 #include "control/server/status/status.h"
 #include "control/server/status/status_calls.h"
 #include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define ROSTER_MS     4000
 #define FACTS_MS      12000
@@ -186,6 +187,8 @@ read_host(struct status_host *host, const struct status_call *call)
 	host->name = db_str(doc, "name");
 	host->clock_min_ms = (int64_t)db_int(doc, "replied_ms") - call->replied_ms;
 	host->clock_max_ms = (int64_t)db_int(doc, "received_ms") - call->sent_ms;
+	host->clock_off_ms = json_integer_value(json_object_get(doc, "clock_off_ms"));
+	host->wrong_clients = json_object_get(doc, "wrong_clients");
 	host->cert = db_str(doc, "cert");
 	host->cert_end_s = (int64_t)db_int(doc, "cert_end");
 	host->ca_dir = json_string_value(json_object_get(doc, "ca_dir"));
@@ -441,7 +444,7 @@ evaluate_responses(struct check *c)
 		f->engines[i].is_removed = ms_db_rank_is_removed(c->db, f->engines[i].rank);
 	for (i = 0; i < c->db->pools.n; i++)
 		read_pool(f, &c->db->pools.v[i], &c->calls[f->host_nr + i]);
-	f->now_s = status_now_ms() / 1000;
+	f->now_s = (int64_t)(plat_system_ns() / NSEC_PER_SEC);
 	report = status_evaluate(f);
 	json_object_set_new(report, "checked_by", json_string(find_or_add_host(f, c->srv->addr, "")->name));
 	return report;

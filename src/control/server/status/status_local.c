@@ -8,6 +8,7 @@
 
 #include "base/telemetry.h"
 #include "control/pki/ctl_cert.h"
+#include "control/server/host/server_clock.h"
 #include "control/server/keys/server_keys.h"
 #include "control/server/host/server_disk.h"
 #include "control/server/sysdb/server_db.h"
@@ -219,6 +220,7 @@ method_status_host(struct server *srv, json_t *req, struct answer *a)
 		add_certificate(host, srv->cfg->transport_config.ca_cert, server_tls_pem()->ca);
 		add_authority_dir(host, srv->cfg->transport_config.cert);
 	}
+	server_clock_describe(srv, host);
 	json_object_set_new(host, "replied_ms", json_integer(status_now_ms()));
 	a->response = host;
 	return host != NULL ? 0 : -DER_NOMEM;

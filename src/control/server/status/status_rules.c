@@ -175,6 +175,12 @@ clock_ms(const struct status_host *host)
 	return (host->clock_min_ms + host->clock_max_ms) / 2;
 }
 
+static bool
+is_off_system_time(const struct status_host *host)
+{
+	return llabs(host->clock_off_ms) > CLOCK_LIMIT_MS;
+}
+
 /** The host whose clock is close to most others. The checking host itself may be the one with the wrong time. */
 static const struct status_host *
 reference_clock(const struct status_facts *f)
@@ -188,12 +194,30 @@ reference_clock(const struct status_facts *f)
 		for (size_t k = 0; k < f->host_nr && f->hosts[i].reply == STATUS_REPLIED; k++)
 			nr += f->hosts[k].reply == STATUS_REPLIED &&
 			      llabs(clock_ms(&f->hosts[i]) - clock_ms(&f->hosts[k])) <= CLOCK_LIMIT_MS;
-		if (nr > best_nr) {
+		if (nr > best_nr && !is_off_system_time(&f->hosts[i])) {
 			best = &f->hosts[i];
 			best_nr = nr;
 		}
 	}
 	return best;
+}
+
+static void
+add_wrong_clock(struct verdict *v, const char *id, const char *name, int64_t ahead_ms)
+{
+	add_problem(v, WARNING, id, json_string(name), "The clock of %s is %.1f s %s the system time.", name,
+		    (double)llabs(ahead_ms) / 1000, ahead_ms > 0 ? "ahead of" : "behind");
+	add_advice(v, "Run `timedatectl set-ntp true` on %s, and check that it reaches its time server.", name);
+}
+
+static void
+check_client_clocks(struct verdict *v, const struct status_host *host)
+{
+	const char *name;
+	json_t     *ms;
+
+	json_object_foreach(host->wrong_clients, name, ms)
+		add_wrong_clock(v, "client_clock_wrong", name, json_integer_value(ms));
 }
 
 static void
@@ -224,7 +248,11 @@ check_hosts(struct verdict *v)
 			continue;
 		check_host_files(v, host);
 		check_descriptions(v, host);
-		check_clock(v, host, reference);
+		if (reference != NULL)
+			check_clock(v, host, reference);
+		else /* No clock agrees with the system time, as when the only one has jumped. */
+			add_wrong_clock(v, "clock_wrong", host->name, host->clock_off_ms);
+		check_client_clocks(v, host);
 	}
 }
 

@@ -35,6 +35,9 @@ struct status_host {
 	const char *ca_dir;     /**< the directory of its certificate if daosCA.key is there too, or NULL */
 
 	const char *description_error; /**< why a data disk lacks the present system database, or NULL */
+
+	int64_t clock_off_ms;  /**< its clock minus its system time */
+	json_t *wrong_clients; /**< {name: the same difference}, or NULL */
 };
 
 /** An engine process, as its own server sees it. Servers send these numbers to each other, so add new ones at the end. */

@@ -318,11 +318,11 @@ send_copies(struct server *srv, struct ctl_http *http, json_t *doc, json_t *host
 static void
 copier_wait(struct server_db_copier *copier, uint64_t ns)
 {
-	uint64_t        at = plat_realtime_ns() + ns;
+	uint64_t        at = plat_now_ns() + ns;
 	struct timespec until = {.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
 
 	if (!copier->closing)
-		pthread_cond_timedwait(&copier->wake, &copier->srv->lock, &until);
+		pthread_cond_clockwait(&copier->wake, &copier->srv->lock, CLOCK_MONOTONIC, &until);
 }
 
 static void

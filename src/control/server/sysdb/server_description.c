@@ -12,7 +12,7 @@
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_events.h"
 #include "drpc/drpc_modules.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define VERSION        1
 #define TEXT_BYTES_MAX (64u << 20)
@@ -198,7 +198,7 @@ update_start(const Mgmt__StorageDevice *dev, const json_t *description)
 static bool
 updates_collect(char warning[WARNING_BYTES])
 {
-	uint64_t        at = plat_realtime_ns() + DISKS_NS;
+	uint64_t        at = plat_now_ns() + DISKS_NS;
 	struct timespec until = {.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
 	bool            ok = true;
 
@@ -206,7 +206,7 @@ updates_collect(char warning[WARNING_BYTES])
 	for (struct update **link = &updates; *link != NULL;) {
 		struct update *u = *link;
 
-		while (u->state == UPDATE_RUNS && pthread_cond_timedwait(&update_done, &state_lock, &until) == 0)
+		while (u->state == UPDATE_RUNS && pthread_cond_clockwait(&update_done, &state_lock, CLOCK_MONOTONIC, &until) == 0)
 			;
 		if (u->state != UPDATE_DONE) {
 			ok = ok && u->state == UPDATE_HANGS;
@@ -297,7 +297,7 @@ describe_engine(struct server_engine *eng, const struct ms_db *db)
 	if (server_engine_call(eng, DRPC_METHOD_MGMT_SMD_LIST_DEVS, &req.base, &mgmt__storage_query_resp__descriptor, ENGINE_S,
 			       (ProtobufCMessage **)&live) != 0)
 		return false;
-	description = json_pack("{s:i, s:I, s:o, s:o}", "version", VERSION, "time", (json_int_t)plat_realtime_ns(), "engine",
+	description = json_pack("{s:i, s:I, s:o, s:o}", "version", VERSION, "time", (json_int_t)plat_system_ns(), "engine",
 				engine_json(eng, member, live), "db", lasting_part(db->stored));
 	for (size_t i = 0; i < live->n_devices; i++)
 		if (is_disk(live->devices[i]) && !live->devices[i]->faulty)

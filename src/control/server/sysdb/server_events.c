@@ -10,7 +10,7 @@
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define PATIENCE_MS 3000 /**< with an election */
 #define TIME_BYTES  (D_LOG_TIME_BYTES + 1)
@@ -36,7 +36,7 @@ event_json(const struct server_event *e, const char *msg)
 	char host[256] = "", at[TIME_BYTES];
 
 	(void)!gethostname(host, sizeof(host) - 1);
-	time_text(e->at_ns != 0 ? e->at_ns : plat_realtime_ns(), at);
+	time_text(e->at_ns != 0 ? e->at_ns : plat_system_ns(), at);
 	return ms_event_encode(&(struct ms_event){
 		.id = e->id,
 		.timestamp = at,
@@ -97,7 +97,7 @@ server_event_add(struct ms_db *draft, const struct ms_event *event)
 {
 	struct ms_event kept = *event;
 
-	kept.kept_s = plat_realtime_ns() / NSEC_PER_SEC;
+	kept.kept_s = plat_system_ns() / NSEC_PER_SEC;
 	if (is_repeated(draft, &kept))
 		return false;
 	if (draft->events.n < SERVER_EVENTS_MAX) {

@@ -432,13 +432,13 @@ follow_round(struct server_mover *mover)
 static void
 mover_wait(struct server_mover *mover, uint64_t ns)
 {
-	uint64_t        at = plat_realtime_ns() + ns;
+	uint64_t        at = plat_now_ns() + ns;
 	struct timespec until = {.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
 
 	if (ns == UNTIL_WOKEN)
 		pthread_cond_wait(&mover->wake, &mover->srv->lock);
 	else
-		pthread_cond_timedwait(&mover->wake, &mover->srv->lock, &until);
+		pthread_cond_clockwait(&mover->wake, &mover->srv->lock, CLOCK_MONOTONIC, &until);
 }
 
 static void

@@ -168,14 +168,14 @@ static bool
 pause_asking(struct server_ms *ms, const char *why)
 {
 	struct timespec until;
-	uint64_t        at = plat_realtime_ns() + ASK_PAUSE_MS * NSEC_PER_MSEC;
+	uint64_t        at = plat_now_ns() + ASK_PAUSE_MS * NSEC_PER_MSEC;
 	bool            closing;
 
 	until = (struct timespec){.tv_sec = (time_t)(at / NSEC_PER_SEC), .tv_nsec = (long)(at % NSEC_PER_SEC)};
 	pthread_mutex_lock(&ms->lock);
 	snprintf(ms->why, sizeof(ms->why), "%s", why);
 	if (!ms->closing)
-		pthread_cond_timedwait(&ms->end, &ms->lock, &until);
+		pthread_cond_clockwait(&ms->end, &ms->lock, CLOCK_MONOTONIC, &until);
 	closing = ms->closing;
 	pthread_mutex_unlock(&ms->lock);
 	return !closing;

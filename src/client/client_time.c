@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "client/client_time.h"
+
+#include "base/hlc.h"
+#include "client/client_internal.h"
+#include "container/cont_client_calendar.h"
+#include "container/cont_client_history.h"
+
+#define PATIENCE_S 3 /**< A stat() must work while the pool's service is down. */
+
+static int
+calendar_request(daos_handle_t coh, uint32_t timeout_s, uint64_t *ret_confirmed_ns)
+{
+	struct dc_calendar_args args = {.coh = coh, .timeout_s = timeout_s};
+
+	args.ret_confirmed_ns = ret_confirmed_ns;
+	return client_run(dc_calendar_request, &args, sizeof(args), NULL);
+}
+
+static struct timespec
+time_of(daos_handle_t coh, daos_epoch_t epoch, bool may_wait)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct timespec time;
+	uint64_t        unused_ns;
+
+	if (cont != NULL) {
+		if (may_wait && dc_calendar_claim_request(cont->dc_pool, epoch))
+			(void)calendar_request(coh, PATIENCE_S, &unused_ns);
+		epoch = dc_calendar_time_of(cont->dc_pool, epoch);
+		dc_cont_put(cont);
+	}
+	hlc_to_timespec(epoch, &time);
+	return time;
+}
+
+struct timespec
+daos_cont_epoch_time(daos_handle_t coh, daos_epoch_t epoch)
+{
+	return time_of(coh, epoch, true);
+}
+
+struct timespec
+client_known_time_of(daos_handle_t coh, daos_epoch_t epoch)
+{
+	return time_of(coh, epoch, false);
+}
+
+int
+client_confirmed_time(daos_handle_t coh, uint64_t *ret_confirmed_ns)
+{
+	return calendar_request(coh, 0, ret_confirmed_ns);
+}
+
+int
+client_query_logical_history(daos_handle_t coh, struct daos_history_info *info)
+{
+	struct dc_cont_history_args args = {.coh = coh, .ret_info = info, .is_logical = true};
+
+	return client_run(dc_cont_query_history, &args, sizeof(args), NULL);
+}
+
+int
+client_find_logical_moment(daos_handle_t coh, uint64_t second, daos_epoch_t *epoch, uint64_t *kept_second)
+{
+	struct dc_cont_history_args args = {.coh = coh, .time = second, .is_logical = true};
+
+	args.ret_epoch = epoch;
+	args.ret_time = kept_second;
+	return client_run(dc_cont_find_moment, &args, sizeof(args), NULL);
+}

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
+import datetime, os, time
+import pytest
+from cluster import Cluster, wait_until
+from defects import write_synced
+from installed import Installed
+from test_history import synced_second, utc
+from test_s3 import Gateway, code
+from wrong_clock import DAY, WrongClocks
+
+
+class Clocks(WrongClocks):
+    def restart_with(self, host, ahead_s):
+        joins = self.join_nr()[host]
+        self.stop(f'server{host}')
+        self.set_clock(f'server{host}', ahead_s)
+        self.start_server(host)
+        wait_until('the host has joined again', lambda: self.join_nr()[host] > joins)
+        wait_until('the pool serves', lambda: self.daos('cont', 'list', 'tank').rc == 0)
+
+    def await_event(self, words):
+        wait_until(f'an event says "{words}"', lambda: words in self.dmg('system', 'events').out)
+
+    def problems(self):
+        return {problem['id'] for problem in self.dmg('-j', 'status').json['response']['problems']}
+
+
+class Local(Clocks, Cluster):
+    pass
+
+
+class Joined(Clocks, Installed):
+    pass
+
+
+def record(mnt, text):
+    """Returns the time of the only moment in which `report` has @text."""
+    write_synced(mnt / 'report', text)
+    moment = utc(synced_second(mnt))
+    write_synced(mnt / 'report', b'a mistake')
+    return moment
+
+
+def report_at(mnt, moment):
+    return (mnt / f'.snapshots/@{moment}/report').read_bytes()
+
+
+def assert_true_times(c, mnt):
+    began = time.time()
+    moment = record(mnt, b'good text')
+    assert began - 1 < (mnt / 'report').stat().st_mtime < time.time() + 1
+    c.daos('fs', 'undo', mnt / 'report', '--to', moment, check=True)
+    assert (mnt / 'report').read_bytes() == b'good text'
+
+
+def test_a_wrong_host_is_outvoted_and_named():
+    with Joined(hosts=3, targets=1) as c:
+        c.up().pool('tank', '300MB')
+        c.cont('tank', 'home', '--properties=history:1h,history_lock:on')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        first = record(mnt, b'first')
+        c.restart_with(2, -1100 * DAY)
+        c.await_event('behind the system time')
+        wait_until('only the clock is wrong', lambda: c.problems() == {'clock_wrong'})
+        assert_true_times(c, mnt)
+        c.set_clock('server2', 40 * DAY)
+        assert_true_times(c, mnt)
+        c.restart_with(2, 800 * DAY)
+        wait_until('only the clock is wrong', lambda: c.problems() == {'clock_wrong'})
+        assert_true_times(c, mnt)
+        assert report_at(mnt, first) == b'first'
+        c.set_clock('server2', 0)
+        c.await_event('agrees with the system time again')
+        assert not c.problems() and 'epochs_ahead' not in c.dmg('system', 'events').out
+
+
+def test_a_wrong_client_is_served_and_named():
+    with Local(targets=1, fabric='signed') as c:
+        c.up().pool('tank', '100MB')
+        c.stop('agent')
+        c.set_clock('agent', -3 * DAY)
+        c.start_agent()
+        c.cont()
+        c.await_event('the clock of client')
+        assert 'client_clock_wrong' in c.problems()
+
+
+@pytest.mark.parametrize('ahead_s', [3 * DAY, -1100 * DAY])
+def test_the_only_host_boots_with_a_wrong_clock(ahead_s):
+    with Local(targets=1) as c:
+        c.up().pool('tank', '200MB')
+        c.cont('tank', 'home', '--properties=history:1h,history_lock:on')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        before = record(mnt, b'before')
+        c.restart_with(0, ahead_s)
+        write_synced(mnt / 'meanwhile', b'text')
+        written = time.time()
+        c.daos('cont', 'set-prop', 'tank', 'home', 'history:2h', check=True)  # That gives up all that has expired.
+        if ahead_s > 0:
+            c.set_clock('server0', 0)
+            c.await_event('epochs_ahead')
+            wait_until('the file shows its true time', lambda: abs((mnt / 'meanwhile').stat().st_mtime - written) < 5)
+            assert_true_times(c, mnt)
+        c.restart_with(0, 0)
+        assert report_at(mnt, before) == b'before'
+        assert_true_times(c, mnt)
+        assert_true_times(c, c.mount(name='cached'))
+
+
+def test_fast_clocks_end_no_retention_and_apply_no_rule():
+    """The gateway is ahead by less than a signature allows, and then the only host is too."""
+    def rule(prefix, date):
+        return {'ID': prefix, 'Status': 'Enabled', 'Filter': {'Prefix': prefix}, 'Expiration': {'Date': date}}
+    with Local(targets=1) as c:
+        c.up().pool('tank', '200MB')
+        c.set_clock('web', 0)
+        s3 = Gateway(c, '--lifecycle-interval', 1).boto('alice')
+        now = datetime.datetime.now(datetime.timezone.utc)
+        s3.call('create_bucket', Bucket='vault', ObjectLockEnabledForBucket=True)
+        version = s3.call('put_object', Bucket='vault', Key='key', Body=b'x', ObjectLockMode='COMPLIANCE',
+                          ObjectLockRetainUntilDate=now + datetime.timedelta(minutes=8))['VersionId']
+        today = now.replace(hour=0, minute=0, second=0, microsecond=0)
+        s3.call('create_bucket', Bucket='logs')
+        s3.call('put_object', Bucket='logs', Key='kept', Body=b'x')
+        rules = [rule('kept', today + datetime.timedelta(days=2)), rule('expired', today - datetime.timedelta(days=1))]
+        s3.call('put_bucket_lifecycle_configuration', Bucket='logs', LifecycleConfiguration={'Rules': rules})
+        c.set_clock('web', 12 * 60)
+        assert code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version)) == 'AccessDenied'
+        c.restart_with(0, 3 * DAY)
+        assert code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version)) == 'AccessDenied'
+        c.set_clock('web', 3 * DAY)
+        mnt = c.mount('tank', 'logs', '--disable-caching')
+        for _ in range(2):  # The first pass may have begun before the jump.
+            write_synced(mnt / 'expired', b'x')
+            wait_until('the rules are applied', lambda: not (mnt / 'expired').exists())
+        assert (mnt / 'kept').exists()
+
+
+def test_a_moment_is_complete_while_another_pool_changes():
+    """After a running rank has left a pool, the next transaction in that pool must not move the engine's clock ahead."""
+    def work():
+        (busy / 'a/file').rename(busy / 'b/file')
+        (busy / 'b/file').rename(busy / 'a/file')
+        (mnt / (name := str(time.time()))).touch()
+        last_of_second[int(time.time()) + 1] = name
+    with Cluster(engines=2, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', '100MB', '--ranks=0')
+        c.pool('other', '200MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--properties=history:1d')
+        c.cont('other', 'home')
+        mnt, busy = (c.mount(pool, 'home', '--disable-caching', '-o', 'dirsync', name=pool) for pool in ('tank', 'other'))
+        for name in 'ab':
+            (busy / name).mkdir()
+        (busy / 'a/file').touch()
+        for nr in range(2):
+            last_of_second, verb = {}, ('exclude', 'reintegrate')[nr % 2]
+            change = c.start('dmg', 'dmg', '-o', c.dir / 'dmg.yml', 'pool', verb, 'other', '--ranks=1', '--wait')
+            while change.poll() is None or len(last_of_second) < 2:
+                work()
+            wait_until('the last moment has begun', lambda: time.time() > max(last_of_second) + 1.1)
+            for second, name in last_of_second.items():
+                assert name in os.listdir(mnt / f'.snapshots/@{utc(second)}'), 'a moment lacks an acknowledged file'
