@@ -199,6 +199,11 @@ MAY_YIELD int cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t
  */
 MAY_YIELD int cont_hdls_review(struct pool_op *op, const uuid_t cont, const unsigned char *author,
 			       struct cont_revocation **ret_revocation) MUST_CHECK;
+/**
+ * Before such a change, outside a transaction: mounts store what they have cached under leases, while they still may.
+ * @cont NULL stands for all containers. A failure must not keep a right from ending, so there is no result.
+ */
+MAY_YIELD void cont_recall_writers(struct pool_svc *svc, const unsigned char *cont);
 /** May @hdl set or delete @attrs? Some attributes close the container to everybody. Errors: NO_PERM */
 MAY_YIELD int cont_attrs_check_reserved(struct rdb_tx *tx, const struct cont_hdl_df *hdl, const struct pool_attrs *attrs,
 					bool sets) MUST_CHECK;
@@ -246,7 +251,7 @@ int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, u
 /** ds_pool_cont_ops.sweep */
 MAY_YIELD int cont_gone_sweep(struct pool_svc *svc, uuid_t at) MUST_CHECK;
 /** Clients send what they keep back under leases; who does not within some seconds is not waited for. */
-MAY_YIELD void cont_tgts_recall(struct pool_svc *svc, const uuid_t cont);
+MAY_YIELD int cont_tgts_recall(struct pool_svc *svc, const uuid_t cont);
 /** @none_new: as in CONT_TGT_SNAPS */
 MAY_YIELD int cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;
 

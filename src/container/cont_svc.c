@@ -853,6 +853,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.sweep = cont_sweep,
 	.hdls_closed = cont_hdls_closed,
 	.hdls_revoke = cont_revoke_end,
+	.recall_writers = cont_recall_writers,
 	.limits_changed = cont_limits_changed,
 	.count = cont_count,
 	.redun_facs = cont_redun_facs,

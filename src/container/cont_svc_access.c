@@ -107,6 +107,41 @@ cont_hdls_review(struct pool_op *op, const uuid_t cont, const unsigned char *aut
 	return rc;
 }
 
+/** Gives the container of each handle that may write, sorted. */
+MAY_YIELD static int
+find_written(struct rdb_tx *tx, const unsigned char *cont, struct cont_hdls *ret_conts)
+{
+	uint32_t nr = 0;
+	int      rc = cont_hdls_find(tx, cont, NULL, 0, ret_conts);
+
+	for (uint32_t i = 0; rc == 0 && i < ret_conts->nr; i++) {
+		struct cont_hdl_df df;
+
+		rc = cont_hdl_get(tx, ret_conts->v[i], &df);
+		if (rc == 0 && (df.capas & SEC_CONT_CAPA_WRITE_DATA))
+			uuid_copy(ret_conts->v[nr++], df.cont);
+	}
+	ret_conts->nr = nr;
+	cont_uuids_sort(ret_conts->v, nr);
+	return rc;
+}
+
+MAY_YIELD void
+cont_recall_writers(struct pool_svc *svc, const unsigned char *cont)
+{
+	struct cont_hdls conts = {0};
+	struct rdb_tx   *tx;
+	int              rc = pool_tx_begin(svc, false, &tx);
+
+	if (rc == 0)
+		rc = pool_tx_end(svc, tx, false, find_written(tx, cont, &conts));
+	/* A silent engine would cost its timeout again for each container. */
+	for (uint32_t i = 0; i < conts.nr && rc != -DER_TIMEDOUT; i++)
+		if (i == 0 || uuid_compare(conts.v[i], conts.v[i - 1]) != 0)
+			rc = cont_tgts_recall(svc, conts.v[i]);
+	free(conts.v);
+}
+
 static bool
 marks_rollback(const d_iov_t *value)
 {

@@ -363,6 +363,17 @@ prop_set_tx(struct pool_op *op, void *arg)
 	return rc != 0 ? rc : cont_mtime_update(svc, tx, in->cont.b);
 }
 
+/** Only a handle that has the right @capa to make the change may disturb the other clients. */
+MAY_YIELD static void
+recall_before_change(struct pool_svc *svc, const uuid_t cont, const uuid_t hdl, uint64_t capa)
+{
+	struct cont_hdl_df df;
+	struct rdb_tx     *tx;
+
+	if (pool_tx_begin(svc, false, &tx) == 0 && pool_tx_end(svc, tx, false, cont_hdl_check(tx, cont, hdl, capa, &df)) == 0)
+		cont_recall_writers(svc, cont);
+}
+
 MAY_YIELD static int
 set_props(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
 {
@@ -413,6 +424,8 @@ cont_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 	acl = daos_prop_entry_get(prop, DAOS_PROP_CO_ACL);
 	if (rc == 0 && acl != NULL)
 		rc = sec_acl_check_cont(acl->dpe_val_ptr);
+	if (rc == 0 && changes_access(prop))
+		recall_before_change(svc, in->cont.b, in->cont_hdl.b, capa_to_set(prop));
 	if (rc == 0)
 		rc = cont_props_have_history(prop) ? set_with_history(svc, rpc, prop) : set_props(svc, rpc, prop);
 	if (rc == 0 &&
@@ -460,6 +473,7 @@ cont_op_acl_change(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (in->change != POOL_ACL_UPDATE && in->change != POOL_ACL_DELETE)
 		return -DER_INVAL;
+	recall_before_change(svc, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_SET_ACL);
 	return change_access(svc, rpc, acl_change_tx);
 }
 
@@ -496,6 +510,7 @@ cont_op_set_owner(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
+	cont_recall_writers(svc, NULL); /* the request may have only a label */
 	return change_access(svc, rpc, set_owner_tx);
 }
 

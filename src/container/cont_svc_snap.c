@@ -212,7 +212,7 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 	struct pool_op          op;
 	int                     rc;
 
-	cont_tgts_recall(svc, in->cont.b);
+	(void)cont_tgts_recall(svc, in->cont.b);
 	/* Any question to all engines does: their answers carry their clocks, which are above all that they have stored. */
 	rc = pool_svc_space(svc, &space, NULL);
 	if (rc == 0)

@@ -106,7 +106,7 @@ cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps
 }
 
 /** A list of snapshots without a version means that; to releases without leases it is an old one. */
-MAY_YIELD void
+MAY_YIELD int
 cont_tgts_recall(struct pool_svc *svc, const uuid_t cont)
 {
 	struct cast              cast = {.svc = svc, .what = "recalling leases", .again = true};
@@ -114,7 +114,7 @@ cont_tgts_recall(struct pool_svc *svc, const uuid_t cont)
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
-	(void)!cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
+	return cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
 }
 
 static int

@@ -281,6 +281,16 @@ prop_set_tx(struct pool_op *op, void *prop)
 }
 
 MAY_YIELD static int
+begin_access_change(struct pool_svc *svc, crt_rpc_t *rpc, struct pool_op *op)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+
+	if (ops != NULL)
+		ops->recall_writers(svc, NULL);
+	return pool_op_begin(svc, rpc, op);
+}
+
+MAY_YIELD static int
 set_props(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
 {
 	struct pool_op op;
@@ -289,7 +299,7 @@ set_props(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
 	if (daos_prop_entry_get(prop, DAOS_PROP_PO_ACL) == NULL && daos_prop_entry_get(prop, DAOS_PROP_PO_OWNER) == NULL &&
 	    daos_prop_entry_get(prop, DAOS_PROP_PO_OWNER_GROUP) == NULL)
 		return pool_op_run(svc, rpc, prop_set_tx, prop);
-	rc = pool_op_begin(svc, rpc, &op);
+	rc = begin_access_change(svc, rpc, &op);
 	return rc != 0 ? rc : pool_op_end_access_change(&op, op.found ? op.rec.rc : prop_set_tx(&op, prop));
 }
 
@@ -441,7 +451,7 @@ pool_op_acl_change(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
-	rc = pool_op_begin(svc, rpc, &op);
+	rc = begin_access_change(svc, rpc, &op);
 	return rc != 0 ? rc : pool_op_end_access_change(&op, acl_change_tx(&op));
 }
 

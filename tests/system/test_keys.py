@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Rights that end: docs/operate/keys.md, and changed access control lists."""
-import re, shutil, signal
+import contextlib, http.server, json, os, re, shutil, signal, ssl, subprocess, threading
 import pytest
-from cluster import Cluster, wait_until
-from defects import outcome, write_synced
+from cluster import Cluster, daemon_of, wait_until
+from defects import outcome, paused, write_synced
 from installed import Installed
 from life_cycle import under_load
 
 REVOKED = 'was removed from the system'
+NOT_SENT = 'nothing was sent to this server'
 
 
 class Site(Installed):
@@ -24,11 +25,41 @@ class Site(Installed):
         (self.dir / 'other.yml').write_text(f'hostlist: [{self.address_of(host)}]\n{self.transport("admin", certs)}\n')
         return self.run('dmg', '-o', self.dir / 'other.yml', *words)
 
+    def join_client(self, token):
+        self.set_up([*self.with_folders_of('client'), 'daos_agent', 'join', token], 'daos_agent', lambda: None)
+
+    def restore(self, backup):
+        self.stop('server0')
+        self.run(*self.on_host(0), 'daos_server', 'ms', 'restore', '--force', '--path', backup, check=True)
+        self.start_again(0)
+
     def start_agent_with(self, name, certs):
         self.configure_agent(name)
         config = self.dir / f'{name}.yml'
         config.write_text(config.read_text().replace(str(self.dir / 'client/etc/daos/certs'), str(certs)))
         self.start_agent(name)
+
+
+@contextlib.contextmanager
+def false_leader(certs):
+    """A mock that grants each request. Yields its address, and the paths that are called."""
+    calls = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            calls.append(self.path)
+            self.rfile.read(int(self.headers['Content-Length']))
+            body = json.dumps({'status': 0, 'response': {'ca_cert': (certs / 'daosCA.crt').read_text(), 'servers': {}, 'proof': '00'}})
+            self.wfile.write(f'HTTP/1.0 200 OK\r\nContent-Length: {len(body)}\r\n\r\n{body}'.encode())
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certs / 'server.crt', certs / 'server.key')
+    with http.server.ThreadingHTTPServer(('127.0.0.1', 0), Handler) as server:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield f'127.0.0.1:{server.server_port}', calls
+        finally:
+            server.shutdown()
 
 
 def problems(c, *options):
@@ -60,6 +91,119 @@ def test_a_changed_acl_applies_to_a_mount():
             file.read_bytes()
 
 
+def test_closed_files_are_stored_before_an_acl_changes():
+    with Site(hosts=1, disk='2GiB') as c:
+        c.up().pool('tank', '1500MB')
+        c.cont()
+        for name, command, rights in (('cont', ('daos', 'cont', 'update-acl', 'tank', 'home'), 'rwtT'),
+                                      ('pool', ('dmg', '-o', c.dir / 'dmg.yml', 'pool', 'update-acl', 'tank'), 'rw')):
+            top = c.mount(name=name)
+            daemon = daemon_of(top)
+            (top / name).mkdir()
+            (top / name / 'file').write_bytes(b'closed')
+            with paused(daemon), contextlib.suppress(subprocess.TimeoutExpired):
+                change = c.start(name, *command, '--entry', 'A::OWNER@:')
+                change.wait(1)  # the right change waits for dfuse
+            assert change.wait() == 0
+            with pytest.raises(OSError):
+                write_synced(top / name / 'later', b'x')
+            c.run(*command, '--entry', f'A::OWNER@:{rights}', check=True)
+            assert (c.mount('tank', 'home', '--disable-caching', name=f'{name}2') / name / 'file').read_bytes() == b'closed'
+
+
+def test_an_acl_changes_with_unsent_data_and_a_dead_host():
+    with Site(disk='2GiB') as c:
+        c.up().pool('tank', '4GB', '--properties=rd_fac:1')
+        c.cont()
+        top = c.mount('tank', 'home')
+        write_synced(top / 'kept', b'kept')
+        daemon, synced = daemon_of(top), []
+        (top / 'cached').mkdir()
+        for name in 'abcdef':
+            (top / 'cached' / name).write_bytes(b'unsent')
+        with paused(daemon):
+            c.stop('server2', signal.SIGKILL)
+            c.daos('cont', 'update-acl', 'tank', 'home', '--entry', 'A::OWNER@:rt', check=True)
+        for name in 'abcdef':
+            with contextlib.suppress(OSError), open(top / 'cached' / name, 'rb') as file:
+                os.fsync(file.fileno())
+                synced.append(name)
+        with pytest.raises(OSError):
+            write_synced(top / 'refused', b'refused')
+        c.daos('cont', 'update-acl', 'tank', 'home', '--entry', 'A::OWNER@:rwtT', check=True)
+        (top / 'new').mkdir()
+        write_synced(top / 'new/file', b'again')
+        other = c.mount('tank', 'home', '--disable-caching', name='other')
+        assert (other / 'kept').read_bytes() == b'kept' and (other / 'new/file').read_bytes() == b'again'
+        assert all((other / 'cached' / name).read_bytes() == b'unsent' for name in synced)
+
+
+def test_clients_refuse_a_removed_server_and_follow_new_ones():
+    with Site(hosts=2, spares=2) as c:
+        c.up().dmg('-l', c.address_of(1), 'system', 'remove', '--ranks=1', check=True)
+        assert NOT_SENT in c.dmg('-l', c.address_of(1), 'network', 'scan').err
+        c.stop('agent')
+        c.join_client(c.token('client'))
+
+        def agent_calls(host):
+            config = c.dir / 'asking.yml'
+            config.write_text(re.sub('access_points.*', f'access_points: [{c.address_of(host)}]', (c.dir / 'agent.yml').read_text()))
+            return c.run('daos_agent', '-o', config, 'server-version')
+        c.stop('server1')
+        c.run('daos_server', 'cert', 'renew', '-d', c.certs(1), check=True)  # a key that nobody has revoked
+        c.start_server(1)
+        wait_until('the agent refuses it', lambda: NOT_SENT in agent_calls(1).err)
+        with false_leader(c.certs(1)) as (address, calls):
+            with pytest.raises(AssertionError, match='the token was not sent'):
+                c.join_client(re.sub('@.*', f'@{address}', c.token('client')))
+            c.join_client(c.token('client').replace('@', f'@{address},'))
+        assert '/v1/join/enroll' not in calls
+        c.stop('server1')
+
+        for new, old in (2, 0), (3, 2):  # the agent misses two generations of hosts
+            c.join(new)
+            c.dmg('system', 'remove', f'--ranks={old}', check=True)
+        assert agent_calls(3).rc == 0 and NOT_SENT in agent_calls(0).err
+
+
+def test_a_format_brings_a_removed_host_back():
+    with Site(hosts=2) as c:
+        (c.up().dir / 'certs/daosCA.crt.servers').mkdir()  # as for a user who cannot write there
+        c.dmg('system', 'remove', '--ranks=1', check=True)
+        assert 'work again' in c.dmg('-l', c.address_of(1), 'storage', 'format', '--force', check=True).err
+        c.pool('tank', '100MB', '--ranks=2')
+        c.cont()
+        assert c.dmg_with(c.certs(1), 0, 'system', 'query').rc == 0
+
+
+def test_a_restore_keeps_later_keys_and_revocations():
+    with Site(hosts=1, spares=1) as c:
+        backup = shutil.copy(c.up().state_of(0) / 'engine0/daos_system.json', c.dir / 'backup')
+        c.join(1)
+        c.dmg('system', 'remove', '--ranks=1', check=True)
+        c.join_client(c.token('client'))
+        keys = set(c.dmg('key', 'list', check=True).out.splitlines())
+        c.restore(backup)
+        assert set(c.dmg('key', 'list').out.splitlines()) == keys and REVOKED in c.dmg_with(c.certs(1), 0, 'system', 'query').err
+
+
+def test_a_list_that_may_lack_clients_waits_for_the_administrator():
+    with Site(hosts=2) as c:
+        backup = shutil.copy(c.up().state_of(0) / 'engine0/daos_system.json', c.dir / 'backup')
+        c.stop('agent')
+        c.join_client(c.token('client'))
+        c.restore(backup)  # as after an upgrade, no record names that client
+        wait_until('both ranks have joined', lambda: c.joined() == 2)
+        assert 'still work' in c.dmg('system', 'remove', '--ranks=1', check=True).out
+        assert REVOKED in c.dmg_with(c.certs(1), 0, 'system', 'query').err
+        c.start_agent()
+        c.daos('pool', 'list', check=True)
+        c.dmg(*advised(problems(c)['key_list_open']['advice'][0]), check=True)
+        c.daos('pool', 'list', check=True)
+        c.run('daos_server', 'cert', 'renew', '-d', c.certs(1), check=True)
+        assert 'is unknown' in c.dmg_with(c.certs(1), 0, 'system', 'query').err and 'key_list_open' not in problems(c)
+
+
 def test_nothing_of_a_removed_host_works():
     with Site(hosts=3, spares=1, disk='2GiB') as c:
         c.up().pool('tank', '3GB', '--ranks=1,2', '--properties=rd_fac:1')
@@ -82,7 +226,8 @@ def test_nothing_of_a_removed_host_works():
             assert 'is unknown' in str(c.dmg_with(issued, host, 'network', 'scan'))
             assert c.dmg_with(c.certs(3 - host), host, 'network', 'scan').rc == 0
         assert c.daos('pool', 'query', 'tank', env=c.agent_env('former')).rc != 0
-        assert list(problems(c, '-l', c.address_of(0))) == ['rank_removed']
+        report = c.run(*c.on_host(0), 'dmg', '-j', 'status').json['response']
+        assert [problem['id'] for problem in report['problems']] == ['rank_removed']
         with pytest.raises(AssertionError, match=f'the server key of host0 {REVOKED}'):
             c.set_up([*c.on_host(0), 'daos_server', 'join', c.token('storage')], 'daos_server', lambda: None)
         c.stop('server0')

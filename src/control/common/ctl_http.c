@@ -18,7 +18,7 @@
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
 #include "control/pki/ctl_cert.h"
-#include "control/pki/ctl_pki.h"
+#include "control/pki/ctl_servers.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_ms_cache.h"
 #include "platform/platform.h"
@@ -56,7 +56,13 @@ struct ctl_http {
 	bool                        answered; /* a server did, so certificates are in order */
 	enum { CALL_UNSENT, CALL_UNANSWERED, CALL_ANSWERED } last_call;
 	char                        curl_error[CURL_ERROR_SIZE];
-	char                        distrust[CTL_WHY_BYTES]; /* why server_check has stopped the present call */
+	char                        distrust[CTL_WHY_BYTES]; /* why check_server() has stopped the present call */
+
+	json_t *servers;    /* the keys that a client accepts; NULL: all */
+	bool    asks_chain; /* the present call tells no secret, and its reply is not trusted */
+	char    refused[CTL_KEY_ID_BYTES], refused_addr[CTL_ADDR_TEXT]; /* the server of the last call, if it is unlisted */
+	char    endorsed[CTL_KEY_ID_BYTES];                             /* an unlisted key that the present call accepts */
+	char    leader[CTL_ADDR_TEXT];                                  /* who has last answered for the management service */
 };
 
 struct body {
@@ -154,6 +160,43 @@ ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, char *why)
 	server_check_arg = arg;
 }
 
+void
+ctl_http_set_servers(struct ctl_http *http, json_t *list)
+{
+	json_decref(http->servers);
+	http->servers = json_incref(list);
+}
+
+json_t *
+ctl_http_refused_server(const struct ctl_http *http)
+{
+	return http->refused[0] != '\0' ? json_pack("{s:s, s:s}", "id", http->refused, "addr", http->refused_addr) : NULL;
+}
+
+/** A server has the whole list of keys instead. */
+static bool
+learns_servers(const struct ctl_http *http)
+{
+	return server_check == NULL && !http->transport->allow_insecure && http->transport->ca_cert != NULL && !http->asks_chain;
+}
+
+/** Root on a storage host must reach its own server, to repair the list or to hear of the removal. */
+static bool
+is_own_server(const struct ctl_transport *t, const char *id)
+{
+	const char *slash = t->key != NULL ? strrchr(t->key, '/') : NULL;
+	char        path[PATH_MAX], why[CTL_WHY_BYTES], own[CTL_KEY_ID_BYTES];
+	X509       *cert;
+
+	if (slash == NULL || id[0] == '\0')
+		return false;
+	snprintf(path, sizeof(path), "%.*s/server.crt", (int)(slash - t->key), t->key);
+	cert = ctl_pki_cert_load(path, why);
+	ctl_pki_key_id(cert, own);
+	X509_free(cert);
+	return strcmp(own, id) == 0;
+}
+
 /** Runs before each request, also on a connection that is reused. */
 static int
 check_server(void *arg, char *peer_ip, char *own_ip, int peer_port, int own_port)
@@ -162,12 +205,23 @@ check_server(void *arg, char *peer_ip, char *own_ip, int peer_port, int own_port
 	struct curl_tlssessioninfo *tls = NULL;
 	char                        id[CTL_KEY_ID_BYTES] = "";
 
-	if (server_check == NULL || http->transport->allow_insecure)
+	if ((server_check == NULL && http->servers == NULL) || http->transport->allow_insecure || http->asks_chain)
 		return CURL_PREREQFUNC_OK;
 	if (curl_easy_getinfo(http->curl, CURLINFO_TLS_SSL_PTR, &tls) == CURLE_OK && tls->backend == CURLSSLBACKEND_OPENSSL &&
 	    tls->internals != NULL)
 		ctl_pki_key_id(SSL_get0_peer_certificate(tls->internals), id);
-	return server_check(server_check_arg, id, http->distrust) == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+	if (server_check != NULL)
+		return server_check(server_check_arg, id, http->distrust) == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+	if (ctl_servers_have(http->servers, id) || (id[0] != '\0' && strcmp(id, http->endorsed) == 0) ||
+	    (strcmp(peer_ip, own_ip) == 0 && is_own_server(http->transport, id)))
+		return CURL_PREREQFUNC_OK;
+	memcpy(http->refused, id, sizeof(id));
+	ctl_addr_text(peer_ip, (uint32_t)peer_port, http->refused_addr, sizeof(http->refused_addr));
+	if (learns_servers(http))
+		ctl_servers_explain(http->transport->ca_cert, id, http->distrust);
+	else
+		ctl_why_set(http->distrust, "it " CTL_KEY_REVOKED "; `dmg token create` prints a token with the present hosts");
+	return CURL_PREREQFUNC_ABORT;
 }
 
 static void
@@ -298,6 +352,7 @@ ctl_http_close(struct ctl_http *http)
 	curl_slist_free_all(http->connect_to);
 	json_decref(http->ms_hosts);
 	json_decref(http->ms_names);
+	json_decref(http->servers);
 	free(http->cache_path);
 	free(http);
 }
@@ -369,11 +424,13 @@ take_answer(struct ctl_http *http, const struct body *b, long http_status, const
 		rc = -DER_NO_PERM;
 	else if (!json_is_object(doc) || !json_is_integer(json_object_get(doc, "status")))
 		rc = -DER_PROTO;
-	if (rc == 0 && json_is_array(json_object_get(doc, "mgmt_svc_hosts"))) {
+	if (learns_servers(http))
+		ctl_servers_learn(http->transport->ca_cert, json_object_get(doc, "servers"));
+	if (rc == 0 && !http->asks_chain && json_is_array(json_object_get(doc, "mgmt_svc_hosts"))) {
 		json_decref(http->ms_hosts);
 		http->ms_hosts = json_incref(json_object_get(doc, "mgmt_svc_hosts"));
 	}
-	if (rc == 0 && json_is_array(json_object_get(doc, "mgmt_svc_names")))
+	if (rc == 0 && !http->asks_chain && json_is_array(json_object_get(doc, "mgmt_svc_names")))
 		ctl_http_set_names(http, json_incref(json_object_get(doc, "mgmt_svc_names")));
 	if (rc == 0 || rc == -DER_NOTLEADER) {
 		json_t *response = json_object_get(doc, "response");
@@ -425,6 +482,8 @@ request_text(const struct ctl_http *http, const json_t *request)
 
 	if (http->system != NULL && json_object_get(doc, "sys") == NULL)
 		json_object_set_new(doc, "sys", json_string(http->system));
+	if (http->servers != NULL)
+		json_object_set_new(doc, "servers_version", json_integer(ctl_servers_version(http->servers)));
 	pthread_mutex_lock(&system_uuid_lock);
 	if (system_uuid[0] != '\0')
 		json_object_set_new(doc, "sys_uuid", json_string(system_uuid));
@@ -434,9 +493,9 @@ request_text(const struct ctl_http *http, const json_t *request)
 	return text;
 }
 
-int
-ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, const char *method, const json_t *request,
-	      json_t **ret_response, char *errors, size_t errors_bytes)
+static int
+call_once(struct ctl_http *http, const char *host, uint32_t port_default, const char *method, const json_t *request,
+	  json_t **ret_response, char *errors, size_t errors_bytes)
 {
 	struct body     body = {0};
 	struct ctl_addr addr;
@@ -470,6 +529,42 @@ ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, co
 	free(text);
 	free(body.data);
 	return rc;
+}
+
+/** Can @host show that the key which was just refused is newer than the list? */
+static bool
+is_endorsed(struct ctl_http *http, const char *host, uint32_t port_default)
+{
+	json_t *request = json_pack("{s:s}", "id", http->refused), *reply = NULL;
+	char    ignored[256];
+	bool    ok;
+
+	http->asks_chain = true;
+	ok = call_once(http, host, port_default, "key/chain", request, &reply, ignored, sizeof(ignored)) == 0 &&
+	     ctl_servers_lead_to(http->servers, json_object_get(reply, "chain"), http->refused);
+	http->asks_chain = false;
+	json_decref(request);
+	json_decref(reply);
+	return ok;
+}
+
+int
+ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, const char *method, const json_t *request,
+	      json_t **ret_response, char *errors, size_t errors_bytes)
+{
+	int rc;
+
+	if (learns_servers(http)) {
+		json_decref(http->servers);
+		http->servers = ctl_servers_load(http->transport->ca_cert);
+	}
+	http->refused[0] = http->endorsed[0] = '\0';
+	rc = call_once(http, host, port_default, method, request, ret_response, errors, errors_bytes);
+	if (http->refused[0] == '\0' || !is_endorsed(http, host, port_default))
+		return rc;
+	memcpy(http->endorsed, http->refused, sizeof(http->endorsed));
+	http->refused[0] = '\0';
+	return call_once(http, host, port_default, method, request, ret_response, errors, errors_bytes);
 }
 
 /* ---- the management service ---- */
@@ -586,8 +681,10 @@ ms_ask(struct ms_call *c, const char *host, bool follow)
 	if (rc == -DER_TIMEDOUT)
 		json_object_set_new(c->silent, host, json_true());
 	if (rc != -DER_NOTLEADER) {
-		if (rc == 0)
+		if (rc == 0) {
 			*c->ret_response = response;
+			snprintf(c->http->leader, sizeof(c->http->leader), "%s", host);
+		}
 		return rc;
 	}
 	leader = json_object_get(response, "leader");
@@ -622,6 +719,12 @@ ms_ask_all(struct ms_call *c)
 	for (i = 0; i < c->host_nr && try_next(c, rc); i++) {
 		c->http->host_idx = (first + i) % c->host_nr;
 		rc = ms_ask(c, c->hosts[c->http->host_idx], true);
+	}
+	/* The only configured host may be the one that this command removes. */
+	if (try_next(c, rc) && c->http->refused[0] != '\0' && c->http->leader[0] != '\0') {
+		char leader[CTL_ADDR_TEXT];
+
+		rc = ms_ask(c, strcpy(leader, c->http->leader), true);
 	}
 	named = json_object_get(c->hints, "replicas");
 	for (i = 0; i < json_array_size(named) && try_next(c, rc); i++)

@@ -28,6 +28,10 @@ void ctl_http_set_cache(struct ctl_http *http, const char *path);
 void ctl_http_set_system_uuid(const char *uuid);
 /** This process then sends requests only to servers whose key @check accepts with 0. Call it while no other thread runs. */
 void ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, char *why), void *arg);
+/** An anonymous connection then sends requests only to the servers of @list (pki/ctl_servers.h), which is borrowed. */
+void ctl_http_set_servers(struct ctl_http *http, json_t *list);
+/** Returns a new {"id", "addr"} of the server whose key the last call has refused as unlisted, or NULL. */
+json_t *ctl_http_refused_server(const struct ctl_http *http);
 #define CTL_MS_NAMES_MAX 8
 /** Takes ["machine:port"] of the management service. ctl_ms_call() resolves these names if none of its hosts leads. */
 void ctl_http_set_names(struct ctl_http *http, json_t *names);

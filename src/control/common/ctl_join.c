@@ -9,6 +9,7 @@
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_new_file.h"
+#include "control/pki/ctl_servers.h"
 
 #define BLANKS         " \t\r\n" /* around a pasted token */
 #define CALL_TIMEOUT_S 60
@@ -125,6 +126,39 @@ make_keys(struct ctl_join *join)
 	return NULL;
 }
 
+/** A removed host has the key of the authority, so the pin does not tell it from a member. Limits @http to the members. */
+static int
+fetch_servers(const struct ctl_token *token, struct ctl_http *http, const char *const *hosts, char *why)
+{
+	char digest[CTL_DIGEST_CHARS + 1];
+	int  rc = -DER_UNREACH;
+
+	if (strncmp(token->secret, CTL_TOKEN_NEEDS_PROOF, strlen(CTL_TOKEN_NEEDS_PROOF)) != 0)
+		return 0;
+	if (!ctl_pki_digest(token->secret, strlen(token->secret), digest))
+		return CTL_FAIL(why, -DER_NOMEM, "out of memory");
+	for (uint32_t i = 0; i < token->host_nr && rc != 0 && rc != -DER_NOTLEADER; i++) {
+		json_t *request =
+			json_pack("{s:s#, s:s}", "id", digest, CTL_TOKEN_ID_CHARS, "role", ctl_token_role_names[token->role]);
+		json_t *reply = NULL, *proof;
+
+		rc = ctl_ms_call(http, hosts + i, token->host_nr - i, CTL_PORT_DEFAULT, "join/servers", request, &reply, why,
+				 CTL_WHY_BYTES);
+		proof = ctl_servers_proof(json_object_get(reply, "servers"), digest);
+		if (rc == 0 && json_equal(proof, json_object_get(reply, "proof")))
+			ctl_http_set_servers(http, json_object_get(reply, "servers"));
+		else if (rc == 0)
+			rc = CTL_FAIL(why, -DER_BAD_CERT,
+				      "the server cannot prove that it knows the token, so the token was not sent. Check that "
+				      "no removed host has the address %s",
+				      hosts[i]);
+		json_decref(proof);
+		json_decref(reply);
+		json_decref(request);
+	}
+	return rc;
+}
+
 static int
 request_certificates(struct ctl_join *join, const char *ca_pem, char *why)
 {
@@ -144,8 +178,10 @@ request_certificates(struct ctl_join *join, const char *ca_pem, char *why)
 	for (uint32_t i = 0; i < join->token.host_nr; i++)
 		hosts[i] = join->token.hosts[i];
 	ctl_http_set_patience(http, PATIENCE_MS);
-	rc = ctl_ms_call(http, hosts, join->token.host_nr, CTL_PORT_DEFAULT, "join/enroll", request, &join->reply, why,
-			 CTL_WHY_BYTES);
+	rc = fetch_servers(&join->token, http, hosts, why);
+	if (rc == 0)
+		rc = ctl_ms_call(http, hosts, join->token.host_nr, CTL_PORT_DEFAULT, "join/enroll", request, &join->reply, why,
+				 CTL_WHY_BYTES);
 	ctl_http_close(http);
 	json_decref(request);
 	return rc;
@@ -184,6 +220,10 @@ ctl_join_store(const struct ctl_join *join, char *why)
 		return CTL_FAIL(why, -DER_NO_PERM, "cannot create " CTL_CERTS ": %s", strerror(errno));
 	/* The authority comes first: it tells a repeated command that the other files belong to this system. */
 	rc = store_pem("daosCA", "crt", json_object_get(join->reply, "ca_cert"), why);
+	if (rc == 0) { /* the token overrules what this host has known */
+		(void)unlink(CTL_CA_CERT CTL_SERVERS_SUFFIX);
+		ctl_servers_learn(CTL_CA_CERT, json_object_get(join->reply, "servers"));
+	}
 	for (const char *const *name = ctl_token_identities(join->token.role); *name != NULL && rc == 0; name++) {
 		rc = store_pem(*name, "key", json_object_get(join->private_keys, *name), why);
 		if (rc == 0)

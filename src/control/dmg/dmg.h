@@ -31,6 +31,8 @@ int dmg_run_system_cleanup(struct cli *cli);
 int dmg_run_set_replicas(struct cli *cli);
 /** Lets calls fall back to the hosts that had the system database at the last call. */
 void dmg_use_host_cache(struct dmg *dmg);
+/** Has the system trust the removed hosts of --host-list again. After a failure, requests to such a host are still refused. */
+void dmg_readmit_hosts(struct cli *cli);
 
 /**
  * Repeats @request, which it takes, until "waits_for" of *@response is empty. Each answer replaces *@response, and a failure frees

@@ -65,6 +65,12 @@ run_trust(struct cli *cli)
 }
 
 static int
+run_close(struct cli *cli)
+{
+	return change(cli, "key/close", NULL, "Keys that are not in the list are refused.");
+}
+
+static int
 run_rotate(struct cli *cli)
 {
 	return change(cli, "key/rotate", NULL, "The engines have a new secret, and refuse the former one.");
@@ -76,10 +82,41 @@ run_dismiss(struct cli *cli)
 	return change(cli, "key/dismiss", "host", "The warning is dismissed. A copy of those keys would still work.");
 }
 
+void
+dmg_readmit_hosts(struct cli *cli)
+{
+	struct dmg *dmg = cli->data, system = *dmg;
+	char        errors[2048];
+
+	/* --host-list has replaced the hosts that lead to the management service. */
+	if (ctl_client_config_load(cli_get(cli, "config-path"), &system.config, errors, sizeof(errors)) != 0)
+		return;
+	for (uint32_t i = 0; i < dmg->config->hostlist_count; i++) {
+		const char *host = dmg->config->hostlist[i];
+		json_t     *resp = NULL, *refused = NULL;
+
+		if (ctl_http_call(dmg->http, host, dmg->config->port, "host/server-version", NULL, &resp, errors, sizeof(errors)) ==
+		    -DER_UNREACH)
+			refused = ctl_http_refused_server(dmg->http);
+		if (refused != NULL) {
+			dmg_use_host_cache(&system);
+			if (ctl_ms_call(dmg->http, system.config->hostlist, system.config->hostlist_count, system.config->port,
+					"key/readmit", refused, &resp, errors, sizeof(errors)) == 0)
+				fprintf(stderr, "The keys of the removed host %s work again.\n", host);
+			else
+				fprintf(stderr, "%s cannot return to the system: %s\n", host, errors);
+		}
+		json_decref(refused);
+		json_decref(resp);
+	}
+	ctl_client_config_free(system.config);
+}
+
 const struct cli_cmd dmg_key_cmds[] = {
 	{"list", "ls", "List the keys of servers, agents and administrators", .run = run_list},
 	{"revoke", NULL, "Refuse a key, and the tickets that it has obtained", "<id>", 1, 1, .run = run_revoke},
 	{"trust", NULL, "Accept a key that is unknown or revoked", "<id>", 1, 1, .run = run_trust},
+	{"close", NULL, "Refuse all keys that are not in the list", .run = run_close},
 	{"rotate", NULL, "Replace the secret in fabric.key on all storage hosts, in service", .run = run_rotate},
 	{"dismiss", NULL, "End the warning about a removed host whose keys you have erased", "<host>", 1, 1, .run = run_dismiss},
 	{0},

@@ -804,6 +804,8 @@ run_format(struct cli *cli)
 	json_t *req = json_pack("{s:b, s:b}", "reformat", cli_has(cli, "force"), "replace", cli_has(cli, "replace")), *resp;
 	int     failed, rc = cli_has(cli, "engines") ? put_engines(cli, req) : CLI_OK;
 
+	if (rc == CLI_OK && cli_has(cli, "force") && cli_has(cli, "host-list"))
+		dmg_readmit_hosts(cli);
 	if (rc == CLI_OK)
 		await_servers(cli);
 	if (rc == CLI_OK && cli_has(cli, "force") && !cli_has(cli, "host-list"))

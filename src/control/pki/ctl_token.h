@@ -19,6 +19,9 @@
 #define CTL_TOKEN_BYTES        (128 + CTL_TOKEN_HOSTS_MAX * CTL_ADDR_TEXT)
 #define CTL_TOKEN_TTL_S        86400
 #define CTL_TOKEN_TTL_MAX_S    (365 * 86400)
+#define CTL_TOKEN_ID_CHARS     12 /**< the start of the digest of SECRET */
+/** A SECRET that begins so goes only to a system that shows ctl_servers_proof(). Earlier releases would refuse a further field. */
+#define CTL_TOKEN_NEEDS_PROOF "00000000"
 
 enum ctl_token_role { CTL_TOKEN_CLIENT, CTL_TOKEN_STORAGE, CTL_TOKEN_ROLE_NR };
 extern const char *const ctl_token_role_names[CTL_TOKEN_ROLE_NR];

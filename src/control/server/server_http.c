@@ -154,6 +154,7 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 {
 	struct answer a = {0};
 	json_t       *req, *resp;
+	uint64_t      servers_version;
 	bool          of_agent = r->callers & server_method_callers(name) & CALLER_AGENT; /* without certificates, it may be one */
 	int           rc;
 
@@ -171,6 +172,8 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 	}
 	if (r->callers == CALLER_ADMIN)
 		json_object_set_new(req, "caller_key", json_string(r->key_id));
+	servers_version = db_int(req, "servers_version");
+	json_object_del(req, "servers_version");
 	ctl_admission_work_begin(conn);
 	rc = server_method_run(srv, name, r->callers, req, &a);
 	ctl_admission_work_end(conn);
@@ -180,6 +183,8 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 	resp = json_pack("{s:i, s:o, s:o, s:o*, s:o*}", "status", a.status, "response", a.response ? a.response : json_null(),
 			 "error", a.status ? json_string(a.error) : json_null(), "mgmt_svc_hosts", server_ms_hosts_moved(srv),
 			 "mgmt_svc_names", r->callers != CALLER_ANYONE ? server_own_system_names(srv) : NULL);
+	if (r->callers == CALLER_ADMIN || r->callers == CALLER_AGENT)
+		json_object_set_new(resp, "servers", server_keys_for_client(srv, servers_version));
 	return reply_json(conn, MHD_HTTP_OK, resp, of_agent && a.status != -DER_NOTLEADER ? CLOSE_CONNECTION : KEEP_CONNECTION);
 }
 

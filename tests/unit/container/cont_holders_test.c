@@ -135,7 +135,8 @@ changed_rights_reach_a_silent_holder(void)
 {
 	begin_with_two();
 	assert_int_equal(set_entry("A::OWNER@:rwt"), 0);
-	assert_memory_equal(e.told_nr, ((uint32_t[]){0, 0, 0, 0}), sizeof(e.told_nr));
+	assert_memory_equal(e.told_nr, ((uint32_t[]){1, 1, 1, 1}), sizeof(e.told_nr)); /* only the recall of leases */
+	assert_int_equal(holder_nr(0), 2);
 	e.fails[2] = -DER_TIMEDOUT;
 	assert_int_equal(set_entry("A::OWNER@:rt"), -DER_UNREACH);
 	assert_int_equal(set_entry("A::OWNER@:rt"), -DER_UNREACH);

@@ -10,6 +10,7 @@ control_tests = {
   'cred': [],
   'disk_name': [],
   'hostlist': [],
+  'keys': [],
   'password': [],
   'plans': [],
   'prom': [],

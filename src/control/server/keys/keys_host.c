@@ -338,12 +338,24 @@ check_called_server(void *srv, const char *id, char *why)
 	return server_keys_check(srv, id, why);
 }
 
+const struct ms_db *
+server_keys_read(const char *dir)
+{
+	char                path[PATH_BYTES], errors[PATH_BYTES + 400];
+	const struct ms_db *list = NULL;
+	json_t             *doc = NULL;
+	int                 rc;
+
+	snprintf(path, sizeof(path), "%s/" LIST_NAME, dir);
+	rc = server_file_read(path, &doc, errors, sizeof(errors)) ?: ms_db_decode(doc, &list, NULL);
+	json_decref(doc);
+	return rc == 0 ? list : NULL;
+}
+
 int
 server_keys_open(struct server *srv)
 {
-	char    path[PATH_BYTES], errors[PATH_BYTES + 400];
-	json_t *doc = NULL;
-	int     rc;
+	char path[PATH_BYTES];
 
 	if (srv->cfg->transport_config.allow_insecure)
 		return 0;
@@ -360,14 +372,11 @@ server_keys_open(struct server *srv)
 	ctl_http_set_server_check(check_called_server, srv);
 	if (access(list_path(srv->cfg, path), F_OK) != 0)
 		return 0;
-	rc = server_file_read(path, &doc, errors, sizeof(errors));
-	if (rc == 0)
-		rc = ms_db_decode(doc, &srv->keys->list, NULL);
-	json_decref(doc);
-	if (rc != 0)
+	srv->keys->list = server_keys_read(server_db_dir(srv->cfg));
+	if (srv->keys->list == NULL)
 		server_say("%s cannot be read, and lists the revoked keys. Copy it from another storage host, or move it away",
 			   path);
-	return rc;
+	return srv->keys->list != NULL ? 0 : -DER_IO;
 }
 
 void

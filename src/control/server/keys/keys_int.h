@@ -33,6 +33,10 @@ struct na_secrets keys_secrets_get(struct server *srv);
 /** Writes the key file, unless the server has a later generation. The server then issues tickets from it. */
 int keys_secrets_store(struct server *srv, const struct na_secrets *secrets, char *why) MUST_CHECK;
 
+/* ---- keys_clients.c ---- */
+/** Ends an edit. If server_keys_servers() differs from @before, it raises the version, and signs the keys that are new. */
+int keys_endorse_new(struct ms_db *draft, const json_t *before, struct answer *a) MUST_CHECK;
+
 /* ---- keys_lead.c ---- */
 /** server_change() for the records of keys. The result applies on this host when it returns. */
 int keys_change(struct server *srv, ms_edit_t edit, void *arg, struct answer *a) MUST_CHECK;

@@ -18,13 +18,10 @@
 #define NEVER      UINT64_MAX
 /** Agents and the console keep a ticket for 5 s. A program that takes longer to renew its own is delayed, but does not fail. */
 #define RENEWAL_NS (8 * NSEC_PER_SEC)
-/** No record names the agents of an earlier release, but each that runs calls the leader once a minute. */
-#define LEARNING_NS (90 * NSEC_PER_SEC)
 
 struct keeper {
 	struct server *srv;
 	uint64_t       term;
-	uint64_t       learned_ns; /**< when this host will have led for LEARNING_NS */
 	json_t        *content;    /**< of the offer that `confirmed` refers to */
 	json_t        *confirmed;  /**< {UUID of a member: its incarnation when its host confirmed} */
 	uint64_t       drop_ns;    /**< when the former secrets may be dropped; 0: not all hosts use the new one */
@@ -42,9 +39,14 @@ static int
 run_bound(struct ms_db *draft, void *arg, struct answer *a)
 {
 	const struct bound_edit *bound = arg;
+	json_t                  *before;
+	int                      rc;
 
 	ms_trust_bind(draft, bound->authority);
-	return bound->edit(draft, bound->arg, a);
+	before = server_keys_servers(draft);
+	rc = bound->edit(draft, bound->arg, a) ?: keys_endorse_new(draft, before, a);
+	json_decref(before);
+	return rc;
 }
 
 int
@@ -62,7 +64,6 @@ keys_change(struct server *srv, ms_edit_t edit, void *arg, struct answer *a)
 }
 
 struct news {
-	bool    has_learned;
 	json_t *used;
 	json_t *reports; /**< {UUID of a member: the answer of its host} */
 };
@@ -87,7 +88,6 @@ record_news(struct ms_db *draft, void *arg, struct answer *a)
 							   .admin = db_str(each, "admin"),
 							   .agent = db_str(each, "agent"),
 							   .issues = json_is_true(json_object_get(each, "issues"))});
-	draft->trust.learning &= !news->has_learned;
 	ms_trust_settle(draft);
 	return 0;
 }
@@ -96,7 +96,7 @@ static int
 record(struct keeper *k, json_t *reports, struct answer *a)
 {
 	struct server *srv = k->srv;
-	struct news    news = {.reports = reports, .has_learned = plat_now_ns() >= k->learned_ns};
+	struct news    news = {.reports = reports};
 	int            rc;
 
 	pthread_mutex_lock(&srv->keys->lock);
@@ -323,9 +323,8 @@ lead(struct keeper *k)
 	int                 rc;
 
 	ms_db_release(db);
-	if (term != k->term || k->learned_ns == 0) {
+	if (term != k->term) {
 		json_object_clear(k->confirmed);
-		k->learned_ns = plat_now_ns() + LEARNING_NS;
 		k->drop_ns = 0;
 	}
 	k->term = term;
@@ -339,8 +338,6 @@ lead(struct keeper *k)
 	if (rc != 0 || db->trust.rotation != MS_ROTATION_NONE ||
 	    (json_object_size(failures) > 0 && (ms_trust_is_in_force(db) || ms_trust_unreported(db) != NULL)))
 		due_ns = plat_now_ns() + RETRY_NS;
-	if (rc == 0 && acts && db->trust.learning)
-		due_ns = MIN_OF(due_ns, k->learned_ns);
 	if (k->drop_ns > plat_now_ns())
 		due_ns = MIN_OF(due_ns, k->drop_ns);
 	ms_db_release(db);
@@ -500,9 +497,7 @@ server_keys_progress(struct server *srv)
 	pthread_mutex_lock(&srv->keys->lock);
 	failures = json_deep_copy(srv->keys->failures);
 	pthread_mutex_unlock(&srv->keys->lock);
-	if (ms_trust_departed(db) != NULL && db->trust.learning)
-		work = "the system learns the keys of its clients after an upgrade";
-	else if (ms_trust_departed(db) != NULL)
+	if (ms_trust_departed(db) != NULL)
 		work = "the keys of a former host are being revoked";
 	else if (db->trust.rotation != MS_ROTATION_NONE)
 		work = "the secret of the engines is being replaced";

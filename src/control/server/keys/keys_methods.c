@@ -31,6 +31,12 @@ add_enrolled(struct ms_db *draft, void *arg, struct answer *a)
 	json_t                  *pem;
 	char                     id[CTL_KEY_ID_BYTES];
 
+	if (json_object_get(enrollment->certs, "server") == NULL && !ms_trust_make_room(draft))
+		return !draft->trust.closed ? 0
+					    : answer_fail(a, -DER_OVERFLOW,
+							  "the list of keys is full. Run `dmg key revoke` for a client of `dmg key "
+							  "list` that is gone, or "
+							  "copy /etc/daos from another client");
 	json_object_foreach(enrollment->certs, role, pem) {
 		ctl_pki_text_key_id(json_string_value(pem), json_string_length(pem), id);
 		ms_trust_add(draft, ms_db_printf(draft, "%s", id), role, enrollment->host);
@@ -131,13 +137,19 @@ method_key_check(struct server *srv, json_t *req, struct answer *a)
 	return 0;
 }
 
+static void
+trust_again(struct ms_key *key)
+{
+	if (key == NULL || key->state != MS_KEY_REVOKED)
+		return;
+	key->state = MS_KEY_TRUSTED;
+	key->left_with = key->left_at = NULL;
+}
+
 static int
 trust_key(struct ms_db *draft, void *req, struct answer *a)
 {
-	struct ms_key *key = ms_db_edit(draft, ms_trust_key(draft, db_str(req, "id")));
-
-	if (key != NULL && key->state == MS_KEY_REVOKED)
-		key->state = MS_KEY_TRUSTED;
+	trust_again(ms_db_edit(draft, ms_trust_key(draft, db_str(req, "id"))));
 	ms_trust_add(draft, db_str(req, "id"), "added", "an administrator");
 	return 0;
 }
@@ -151,6 +163,60 @@ method_key_trust(struct server *srv, json_t *req, struct answer *a)
 		server_event(srv, &(struct server_event){"key_trusted", SEVERITY_NOTICE}, "an administrator has trusted the key %s",
 			     db_str(req, "id"));
 	return rc;
+}
+
+/** The administrator has named an address and not a key. So a removed host must not get in by taking the address of another. */
+static int
+readmit_host(struct ms_db *draft, void *req, struct answer *a)
+{
+	const char          *id = db_str(req, "id"), *addr = db_str(req, "addr");
+	const struct ms_key *server = ms_trust_key(draft, id);
+	bool was_there = server != NULL && server->left_at != NULL && addr[0] != '\0' && strcmp(server->left_at, addr) == 0;
+
+	MS_EACH(member, draft->members)
+		was_there &= strcmp(member->addr, addr) != 0;
+	if (!was_there)
+		return answer_fail(a, -DER_NO_PERM,
+				   "no host with this key was removed from this address, or a member has the address now");
+	MS_EACH(key, draft->trust.keys)
+		if (key->left_with != NULL && strcmp(key->left_with, id) == 0)
+			trust_again(ms_db_edit(draft, key));
+	return 0;
+}
+
+int
+method_key_readmit(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = change_everywhere(srv, readmit_host, req, a);
+
+	if (rc == 0)
+		server_event(srv, &(struct server_event){"key_trusted", SEVERITY_NOTICE},
+			     "an administrator formats the removed host %s, so its keys work again", db_str(req, "addr"));
+	return rc;
+}
+
+static int
+close_list(struct ms_db *draft, void *req, struct answer *a)
+{
+	const struct ms_member *unreported = ms_trust_unreported(draft);
+
+	if (unreported != NULL)
+		return answer_fail(a, -DER_BUSY, "rank %u has not joined with this release; upgrade and start its host first",
+				   unreported->rank);
+	if (!draft->trust.closed && draft->trust.keys.n >= MS_KEYS_MAX)
+		return answer_fail(
+			a, -DER_OVERFLOW,
+			"the list is full, so it lacks clients; follow \"Replace all certificates\" in the manual instead");
+	ms_trust_close(draft);
+	return 0;
+}
+
+int
+method_key_close(struct server *srv, json_t *req, struct answer *a)
+{
+	if (srv->keys != NULL)
+		keys_await_hosts(srv, true); /* this records the keys that have just called, such as the caller's */
+	return change_everywhere(srv, close_list, req, a) ?: method_key_progress(srv, req, a);
 }
 
 static int

@@ -93,12 +93,12 @@ ms_trust_bind(struct ms_db *draft, const char *authority)
 {
 	struct ms_trust *trust = &draft->trust;
 
-	trust->learning |= trust->authority == NULL && draft->pools.n > 0;
+	trust->learning |= trust->authority == NULL && draft->pools.n > 0 && draft->imported.stored == NULL;
 	if (trust->authority == NULL && draft->imported.stored == NULL)
 		MS_EACH(removed, draft->removed)
 			expose(draft, ms_db_printf(draft, "rank-%u", removed->rank), MS_EXPOSED_UNKNOWN, "");
 	if (trust->authority != NULL && !same(trust->authority, authority)) {
-		trust->closed = false;
+		trust->closed = trust->clients_check = trust->learning = false;
 		trust->exposures.n = 0;
 		for (size_t i = trust->keys.n; i-- > 0;)
 			if (trust->keys.v[i].state != MS_KEY_REVOKED)
@@ -112,13 +112,42 @@ ms_trust_add(struct ms_db *draft, const char *id, const char *role, const char *
 {
 	if (id[0] == '\0' || ms_trust_key(draft, id) != NULL)
 		return;
-	for (size_t i = 0; i < draft->trust.keys.n && draft->trust.keys.n >= MS_KEYS_MAX; i++) {
+	MS_ADD(draft, trust.keys, .id = id, .role = role, .host = host);
+	draft->trust.learning |= !draft->trust.closed && draft->trust.keys.n >= MS_KEYS_MAX; /* further clients go unrecorded */
+}
+
+bool
+ms_trust_make_room(struct ms_db *draft)
+{
+	for (size_t i = draft->trust.keys.n; i-- > 0 && draft->trust.closed && draft->trust.keys.n >= MS_KEYS_MAX;) {
 		const struct ms_key *key = &draft->trust.keys.v[i];
 
-		if (same(key->role, "agent") && key->state == MS_KEY_TRUSTED && ms_trust_member_with(draft, key->id) == NULL)
+		if (same(key->role, "agent") && key->state == MS_KEY_REVOKED)
 			MS_REMOVE(draft, trust.keys, key);
 	}
-	MS_ADD(draft, trust.keys, .id = id, .role = role, .host = host);
+	return draft->trust.keys.n < MS_KEYS_MAX;
+}
+
+void
+ms_trust_close(struct ms_db *draft)
+{
+	if (!draft->trust.closed)
+		draft->trust.rotation = MS_ROTATION_DUE;
+	draft->trust.closed = true;
+	draft->trust.learning = false;
+	for (size_t i = draft->trust.exposures.n; i-- > 0;)
+		if (draft->trust.exposures.v[i].cause == MS_EXPOSED_AUTHORITY)
+			MS_REMOVE(draft, trust.exposures, &draft->trust.exposures.v[i]);
+}
+
+/** The holders stay. That of a host which joined later would have no member, and so would count as removed. */
+void
+ms_trust_carry_over(struct ms_db *draft, const struct ms_db *newer)
+{
+	struct ms_trust trust = newer->trust;
+
+	trust.holders = draft->trust.holders;
+	draft->trust = trust;
 }
 
 static void
@@ -128,6 +157,8 @@ add_reported(struct ms_db *draft, const char *id, const char *role, const char *
 
 	if (key != NULL && ms_trust_member_with(draft, id) == NULL) /* at its first use, only an address was known */
 		key->host = host;
+	if (key != NULL && same(key->role, "added"))
+		key->role = role;
 	ms_trust_add(draft, id, role, host);
 }
 
@@ -154,7 +185,13 @@ ms_trust_revoke(struct ms_db *draft, const char *id)
 	if (key == NULL || key->state == MS_KEY_REVOKED)
 		return;
 	key->state = MS_KEY_REVOKED;
-	draft->trust.closed |= same(key->role, "server"); /* a storage host may have the authority's key */
+	if (same(key->role, "server")) { /* a storage host may have the authority's key */
+		draft->trust.clients_check = true;
+		if (draft->trust.learning)
+			expose(draft, key->host, MS_EXPOSED_AUTHORITY, "");
+		else
+			ms_trust_close(draft);
+	}
 	draft->trust.rotation = MS_ROTATION_DUE;
 	for (size_t i = draft->trust.exposures.n; i-- > 0;)
 		if (same(draft->trust.exposures.v[i].key, id))
@@ -171,12 +208,17 @@ a_member_can_administer(const struct ms_db *db)
 }
 
 static void
-revoke_unless_shared(struct ms_db *draft, const char *id, const char *host)
+revoke_unless_shared(struct ms_db *draft, const char *id, const struct ms_holder *gone)
 {
-	if (ms_trust_member_with(draft, id) != NULL)
-		expose(draft, host, MS_EXPOSED_SHARED, "");
-	else
+	struct ms_key *key = ms_db_edit(draft, ms_trust_key(draft, id));
+
+	if (ms_trust_member_with(draft, id) != NULL) {
+		expose(draft, gone->host, MS_EXPOSED_SHARED, "");
+	} else if (key != NULL) {
+		key->left_with = gone->server;
+		key->left_at = gone->addr;
 		ms_trust_revoke(draft, id);
+	}
 }
 
 static void
@@ -196,14 +238,13 @@ retire_holder(struct ms_db *draft, const struct ms_holder *gone)
 		expose(draft, gone->host, MS_EXPOSED_SHARED, "");
 		return;
 	}
-	ms_trust_revoke(draft, gone->server);
-	draft->trust.closed = true;
-	revoke_unless_shared(draft, gone->agent, gone->host);
+	revoke_unless_shared(draft, gone->server, gone);
+	revoke_unless_shared(draft, gone->agent, gone);
 	if (gone->admin[0] != '\0' && ms_trust_member_with(draft, gone->admin) == NULL &&
 	    (gone->removed_itself || !a_member_can_administer(draft)))
 		expose(draft, gone->host, MS_EXPOSED_ADMIN, gone->admin);
 	else
-		revoke_unless_shared(draft, gone->admin, gone->host);
+		revoke_unless_shared(draft, gone->admin, gone);
 }
 
 void
@@ -221,8 +262,7 @@ ms_trust_settle(struct ms_db *draft)
 {
 	const struct ms_holder *gone;
 
-	while ((gone = ms_trust_departed(draft)) != NULL && ms_trust_unreported(draft) == NULL &&
-	       !(gone->issues && draft->trust.learning)) {
+	while ((gone = ms_trust_departed(draft)) != NULL && ms_trust_unreported(draft) == NULL) {
 		retire_holder(draft, gone);
 		MS_REMOVE(draft, trust.holders, gone);
 	}

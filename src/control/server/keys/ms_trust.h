@@ -23,8 +23,14 @@ bool ms_trust_is_in_force(const struct ms_db *db);
 
 /** Ties the records to the key of an authority. Under a new one, no former certificate works, so the list opens again. */
 void ms_trust_bind(struct ms_db *draft, const char *authority);
-/** Adds a key unless it is known. It never undoes a revocation. A full list forgets its oldest client. */
+/** Adds a key unless it is known. It never undoes a revocation. */
 void ms_trust_add(struct ms_db *draft, const char *id, const char *role, const char *host);
+/** Is there room for a further client? A closed list forgets revoked clients for it, because it refuses them anyway. */
+bool ms_trust_make_room(struct ms_db *draft);
+/** Refuses unlisted keys from now on. */
+void ms_trust_close(struct ms_db *draft);
+/** @draft is an older database, and takes over the keys of @newer, which must outlive it. */
+void ms_trust_carry_over(struct ms_db *draft, const struct ms_db *newer);
 /** Records the keys of the member that @report names. */
 void ms_trust_report(struct ms_db *draft, const struct ms_holder *report);
 /** Revokes a known key, and asks for a rotation. */

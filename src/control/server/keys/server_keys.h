@@ -24,8 +24,18 @@ json_t *server_keys_offer(struct server *srv);
 int server_keys_take(struct server *srv, const json_t *offer, char *why) MUST_CHECK;
 /** Stores the list of @offer, if it has one, for a server that has not started yet. */
 int server_keys_store(const struct server_config *cfg, const json_t *offer, char *why) MUST_CHECK;
+/** Returns the list in @dir, the directory of the database, for ms_db_release(). NULL if none can be read. */
+const struct ms_db *server_keys_read(const char *dir);
 /** Takes an offer. Answers with the keys of this host, and with its own offer if that differs. */
 int method_host_keys(struct server *srv, json_t *req, struct answer *a);
+
+/* ---- keys_clients.c ---- */
+
+/** Returns the server keys of @db, as a list of pki/ctl_servers.h. */
+json_t *server_keys_servers(const struct ms_db *db);
+/** Returns that list if clients need it and it is newer than @known_version, and otherwise NULL. */
+json_t *server_keys_for_client(struct server *srv, uint64_t known_version);
+int method_key_chain(struct server *srv, json_t *req, struct answer *a);
 
 /* ---- keys_lead.c ---- */
 
@@ -47,6 +57,8 @@ void server_keys_tell_progress(struct server *srv, json_t *response);
 int method_key_list(struct server *srv, json_t *req, struct answer *a);
 int method_key_check(struct server *srv, json_t *req, struct answer *a);
 int method_key_trust(struct server *srv, json_t *req, struct answer *a);
+int method_key_close(struct server *srv, json_t *req, struct answer *a);
+int method_key_readmit(struct server *srv, json_t *req, struct answer *a);
 int method_key_revoke(struct server *srv, json_t *req, struct answer *a);
 int method_key_rotate(struct server *srv, json_t *req, struct answer *a);
 int method_key_progress(struct server *srv, json_t *req, struct answer *a);

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/util.h"
+#include "control/pki/ctl_servers.h"
 #include "control/pki/ctl_cert.h"
 #include "control/config/ctl_config.h"
 #include "control/common/ctl_dir.h"
@@ -353,7 +354,8 @@ renew_roles(const char *dir, const char *system, const struct server_identity *c
 	int               rc = 0;
 
 	snprintf(path, sizeof(path), "%s/fabric.key", dir);
-	if (na_secrets_load(path, NA_SECURE_SIGNED, &secrets, error, error_bytes) != 0 || secrets.generation == 0)
+	if (!has_file(dir, "daosCA", ".crt" CTL_SERVERS_SUFFIX) && /* a system may have no secret */
+	    (na_secrets_load(path, NA_SECURE_SIGNED, &secrets, error, error_bytes) != 0 || secrets.generation == 0))
 		return make_roles(dir, system, ca, error, error_bytes);
 	for (size_t i = 0; i < ARRAY_NR(roles) && rc == 0; i++)
 		rc = certify(dir, roles[i], roles[i], system, ca, error, error_bytes);

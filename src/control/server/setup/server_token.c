@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/cli_text.h"
+#include "control/pki/ctl_servers.h"
 #include "control/pki/ctl_token.h"
 #include "control/server/keys/server_keys.h"
 #include "control/server/server_resend.h"
@@ -15,7 +16,6 @@
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "platform/platform_time.h"
 
-#define ID_CHARS   12
 #define TOKENS_MAX 256 /* each change of the database copies all of them */
 
 _Static_assert(sizeof(((struct answer *)NULL)->error) >= CTL_WHY_BYTES, "an answer takes an explanation");
@@ -24,7 +24,7 @@ _Static_assert(SERVER_REPLICAS_MAX <= CTL_TOKEN_HOSTS_MAX, "a token names all re
 /** The form in which the database knows a secret. */
 struct fingerprint {
 	char digest[CTL_DIGEST_CHARS + 1];
-	char id[ID_CHARS + 1];
+	char id[CTL_TOKEN_ID_CHARS + 1];
 };
 
 static bool
@@ -32,7 +32,7 @@ make_fingerprint(const char *secret, struct fingerprint *print)
 {
 	if (!ctl_pki_digest(secret, strlen(secret), print->digest))
 		return false;
-	snprintf(print->id, sizeof(print->id), "%.*s", ID_CHARS, print->digest);
+	snprintf(print->id, sizeof(print->id), "%.*s", CTL_TOKEN_ID_CHARS, print->digest);
 	return true;
 }
 
@@ -77,7 +77,7 @@ compose_token(struct server *srv, struct ctl_token *token, struct answer *a)
 {
 	uint8_t                secret[CTL_TOKEN_SECRET_CHARS / 2];
 	struct server_identity ca;
-	json_t                *hosts;
+	json_t                *hosts, *servers;
 	bool                   pinned;
 	int                    rc;
 
@@ -94,6 +94,10 @@ compose_token(struct server *srv, struct ctl_token *token, struct answer *a)
 		return answer_fail(a, -DER_MISC, "OpenSSL could not create a token");
 	for (size_t i = 0; i < sizeof(secret); i++)
 		snprintf(token->secret + 2 * i, 3, "%02x", secret[i]);
+	servers = server_keys_for_client(srv, 0);
+	if (servers != NULL)
+		memcpy(token->secret, CTL_TOKEN_NEEDS_PROOF, strlen(CTL_TOKEN_NEEDS_PROOF));
+	json_decref(servers);
 	hosts = contact_hosts(srv);
 	token->host_nr = (uint32_t)MIN_OF(json_array_size(hosts), ARRAY_NR(token->hosts));
 	for (uint32_t i = 0; i < token->host_nr; i++)
@@ -211,6 +215,35 @@ method_join_authority(struct server *srv, json_t *req, struct answer *a)
 				   : answer_fail(a, -DER_NO_CERT, "the server cannot read a single certificate from its ca_cert");
 }
 
+static int
+refuse_token(const char *role, struct answer *a)
+{
+	return answer_fail(a, -DER_NO_PERM,
+			   "the token has expired, was revoked or is mistyped; `dmg token create %s` on a storage host "
+			   "prints a new one",
+			   role);
+}
+
+int
+method_join_servers(struct server *srv, json_t *req, struct answer *a)
+{
+	const struct ms_db    *db;
+	const struct ms_token *record;
+	enum ctl_token_role    role;
+
+	if (ctl_token_role_parse(db_str(req, "role"), &role) != 0)
+		return answer_fail(a, -DER_INVAL, "`role` must be storage or client");
+	db = server_db_get(srv);
+	record = ms_db_token(db, db_str(req, "id"));
+	if (record != NULL && !has_expired(record)) {
+		json_t *servers = server_keys_servers(db);
+
+		a->response = json_pack("{s:o, s:o}", "servers", servers, "proof", ctl_servers_proof(servers, record->digest));
+	}
+	ms_db_release(db);
+	return a->response != NULL ? 0 : refuse_token(ctl_token_role_names[role], a);
+}
+
 /** Succeeds if the database has a valid token with this secret and this role. */
 static int
 check_token(struct server *srv, const struct fingerprint *print, const char *role, struct answer *a)
@@ -222,10 +255,7 @@ check_token(struct server *srv, const struct fingerprint *print, const char *rol
 	record = ms_db_token(srv->db->now, print->id);
 	if (record == NULL || strlen(record->digest) != CTL_DIGEST_CHARS ||
 	    CRYPTO_memcmp(record->digest, print->digest, CTL_DIGEST_CHARS) != 0 || has_expired(record))
-		rc = answer_fail(a, -DER_NO_PERM,
-				 "the token has expired, was revoked or is mistyped; `dmg token create %s` on a storage host "
-				 "prints a new one",
-				 role);
+		rc = refuse_token(role, a);
 	else if (strcmp(record->role, role) != 0)
 		rc = answer_fail(a, -DER_NO_PERM, "the token was created for %s hosts, not for %s hosts", record->role, role);
 	pthread_mutex_unlock(&srv->lock);
@@ -308,6 +338,7 @@ method_join_enroll(struct server *srv, json_t *req, struct answer *a)
 	}
 	server_event(srv, &event, "%s host %s received certificates with token %s", ctl_token_role_names[role],
 		     text_is_label(host) ? host : "(invalid name)", print.id);
+	json_object_set_new(reply, "servers", server_keys_for_client(srv, 0));
 	a->response = reply;
 	return 0;
 }

@@ -10,4 +10,5 @@ int method_token_revoke(struct server *srv, json_t *req, struct answer *a);
 
 /* Callers of these two methods need no certificate. */
 int method_join_authority(struct server *srv, json_t *req, struct answer *a);
+int method_join_servers(struct server *srv, json_t *req, struct answer *a);
 int method_join_enroll(struct server *srv, json_t *req, struct answer *a);

@@ -22,6 +22,13 @@ report_exposure(struct verdict *v, const json_t *exposure)
 {
 	const char *host = db_str(exposure, "host"), *cause = db_str(exposure, "cause");
 
+	if (strcmp(cause, "authority") == 0) {
+		add_problem(v, WARNING, "key_list_open", json_string(host),
+			    "The removed host %s can still issue certificates, because the list of keys may lack clients.", host);
+		add_advice(v,
+			   "Start each client once. When the list of keys shows all of them and no others, run `dmg key close`.");
+		return;
+	}
 	if (strcmp(cause, "admin") == 0) {
 		add_problem(v, WARNING, "admin_key_not_revoked", json_string(host),
 			    "The administrator's key of the removed host %s still works, because an administrator depended on it.",
@@ -55,7 +62,7 @@ status_check_keys(struct verdict *v)
 		add_problem(v, WARNING, "revocation_incomplete", json_string(f->system), "Former keys still work while %s%s%s.",
 			    work, blocked[0] != '\0' ? ". That waits, because " : "", blocked);
 		add_advice(v, blocked[0] != '\0' ? "Correct that, or remove that host. The work then continues by itself."
-						 : "Wait. This takes ten seconds, or two minutes after an upgrade.");
+						 : "Wait. This takes ten seconds.");
 		return;
 	}
 	for (i = 0; i < f->host_nr; i++) {

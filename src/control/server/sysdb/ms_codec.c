@@ -154,6 +154,11 @@ static const struct field key_fields[] = {
 	{"role", AT(ms_key, role), &text},
 	{"host", AT(ms_key, host), &text},
 	{"state", AT(ms_key, state), ENUM(key_states), UNLESS_ZERO},
+	{"version", AT(ms_key, version), &u64, UNLESS_ZERO},
+	{"sponsor", AT(ms_key, sponsor), &text, UNLESS_ZERO},
+	{"signature", AT(ms_key, signature), &text, UNLESS_ZERO},
+	{"left_with", AT(ms_key, left_with), &text, UNLESS_ZERO},
+	{"left_at", AT(ms_key, left_at), &text, UNLESS_ZERO},
 	{0},
 };
 static const struct field holder_fields[] = {
@@ -166,7 +171,7 @@ static const struct field holder_fields[] = {
 	{"removed_itself", AT(ms_holder, removed_itself), &boolean, UNLESS_ZERO},
 	{0},
 };
-static const char *const  exposure_causes[] = {"shared", "unknown", "admin", NULL};
+static const char *const  exposure_causes[] = {"shared", "unknown", "admin", "authority", NULL};
 static const struct field exposure_fields[] = {
 	{"host", AT(ms_exposure, host), &text},
 	{"cause", AT(ms_exposure, cause), ENUM(exposure_causes)},
@@ -180,6 +185,8 @@ static const struct field trust_fields[] = {
 	{"learning", AT(ms_trust, learning), &boolean, UNLESS_ZERO},
 	{"rotation", AT(ms_trust, rotation), ENUM(rotations)},
 	{"generation", AT(ms_trust, generation), &u32},
+	{"clients_check", AT(ms_trust, clients_check), &boolean, UNLESS_ZERO},
+	{"version", AT(ms_trust, version), &u64, UNLESS_ZERO},
 	{"keys", AT(ms_trust, keys), MAP(RECORD(ms_key, key_fields))},
 	{"holders", AT(ms_trust, holders), MAP(RECORD(ms_holder, holder_fields))},
 	{"exposures", AT(ms_trust, exposures), LIST(RECORD(ms_exposure, exposure_fields))},

@@ -120,6 +120,10 @@ struct ms_key {
 	const char *id; /**< ctl_pki_key_id() */
 	const char *role, *host;
 	enum ms_key_state { MS_KEY_TRUSTED, MS_KEY_SHARED /**< trusted, and on several hosts */, MS_KEY_REVOKED } state;
+
+	uint64_t    version; /**< with the next two, the endorsement of a server's key (pki/ctl_servers.h) */
+	const char *sponsor, *signature;
+	const char *left_with, *left_at; /**< if a removal has revoked it: the server key and the address of that host */
 };
 /** The keys on the host of one member. */
 struct ms_holder {
@@ -134,7 +138,7 @@ struct ms_holder {
 struct ms_exposure {
 	json_t     *stored;
 	const char *host;
-	enum ms_exposure_cause { MS_EXPOSED_SHARED, MS_EXPOSED_UNKNOWN, MS_EXPOSED_ADMIN } cause;
+	enum ms_exposure_cause { MS_EXPOSED_SHARED, MS_EXPOSED_UNKNOWN, MS_EXPOSED_ADMIN, MS_EXPOSED_AUTHORITY } cause;
 	const char *key; /**< of MS_EXPOSED_ADMIN */
 };
 /** The last step of a rotation that has begun. */
@@ -143,9 +147,12 @@ struct ms_trust {
 	json_t          *stored;
 	const char      *authority; /**< the ID of the authority's key; NULL if the whole record is absent */
 	bool             closed;    /**< a key that is not in the list is refused */
-	bool             learning;  /**< an earlier release has enrolled clients, which may not have called since */
+	bool             learning;  /**< clients may be missing, so only an administrator closes the list */
 	enum ms_rotation rotation;
 	uint32_t         generation; /**< of the key file that all hosts should have */
+
+	bool     clients_check; /**< a server's key was revoked, so clients get the list of servers */
+	uint64_t version;       /**< of that list */
 
 	MS_LIST(struct ms_key) keys;
 	MS_LIST(struct ms_holder) holders;

@@ -164,7 +164,8 @@ server_db_erase(struct ms_db *draft, void *unused, struct answer *a)
 
 	plat_uuid_generate(uuid);
 	uuid_unparse_lower(uuid, text);
-	*draft = (struct ms_db){.version = MS_DB_VERSION, .system = draft->system, .memory = draft->memory};
+	*draft = (struct ms_db){.version = MS_DB_VERSION, .system = draft->system, .trust = draft->trust, .memory = draft->memory};
+	draft->trust.holders.n = 0; /* the hosts keep their certificates, so none of them counts as removed */
 	draft->uuid = ms_db_printf(draft, "%s", text);
 	return 0;
 }

@@ -11,6 +11,8 @@
 #include "cli/cli_text.h"
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_why.h"
+#include "control/server/keys/ms_trust.h"
+#include "control/server/keys/server_keys.h"
 #include "control/server/pools/server_arbiter.h"
 #include "control/server/setup/server_import.h"
 #include "control/server/sysdb/server_db.h"
@@ -155,7 +157,7 @@ newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200]
 static int
 write_db(json_t *from, void (*prepare)(struct ms_db *draft), const char *dir, char ret_path[4200])
 {
-	const struct ms_db *old;
+	const struct ms_db *old, *keys;
 	struct ms_db       *draft;
 	json_t             *doc = NULL;
 	int                 rc = ms_db_decode(from, &old, NULL);
@@ -164,8 +166,13 @@ write_db(json_t *from, void (*prepare)(struct ms_db *draft), const char *dir, ch
 	if (rc != 0)
 		return rc;
 	draft = ms_db_draft(old);
+	keys = server_keys_read(dir);
 	if (draft != NULL) {
 		prepare(draft);
+		if (keys != NULL && strcmp(keys->uuid, old->uuid) == 0 && server_db_is_newer(keys->stored, from))
+			ms_trust_carry_over(draft, keys);
+		else if (draft->trust.authority != NULL)
+			draft->trust.learning = !draft->trust.closed; /* clients may have joined since */
 		draft->recovered_at = MAX_OF(plat_realtime_ns() / NSEC_PER_SEC, old->recovered_at + 1);
 		draft->wanted = NULL;
 		doc = ms_db_encode(draft);
@@ -173,6 +180,7 @@ write_db(json_t *from, void (*prepare)(struct ms_db *draft), const char *dir, ch
 	rc = ctl_dirs_make(dir, 0700) == 0 ? server_file_replace(ret_path, doc) : -DER_NO_PERM;
 	json_decref(doc);
 	ms_db_release(draft);
+	ms_db_release(keys);
 	ms_db_release(old);
 	return rc;
 }
