@@ -6,7 +6,7 @@
  * Pages are written into one open stripe at a time. Opening a stripe reads and verifies the pages that it still holds, and computes
  * new parity from them. Each written page is added to that parity, which is stored before a commit and when another stripe opens.
  *
- * Invariants:
+ * Invariants, of which stripes_check_invariants() checks the last:
  *  1. A restored page counts only if it matches its checksum in the page table. Outdated or torn parity therefore does no harm.
  *  2. A free slot is overwritten only after the other pages of its stripe were verified, because the old parity needs its bytes.
  *  3. No page is written to a member of the open stripe, and no parity to a taken slot.
@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/crc32c.h"
+#include "base/invariants.h"
 #include "base/log.h"
 #include "bio/bio_group.h"
 #include "umem/umem_int.h"
@@ -422,11 +423,24 @@ open_next(struct umem_stripes *st)
 	return rc;
 }
 
+static void
+stripes_check_invariants(const struct umem_stripes *st)
+{
+	const struct meta_stripe_df *df = (const struct meta_stripe_df *)st->area;
+
+	for (const uint32_t *slot = st->free; slot < st->free + st->free_nr; slot++) {
+		D_ASSERT(!bit_get(st->t->taken, *slot));
+		D_ASSERT(*slot < st->t->mirror_first || st->t->hdr->version != META_VERSION_MIRRORED);
+		D_ASSERT(st->open == NO_STRIPE || (has_area(st, *slot) && !bit_get(df->members, *slot % META_STRIPE_SLOTS)));
+	}
+}
+
 MAY_YIELD int
 stripes_make_room(struct umem_stripes *st, uint32_t *ret_nr)
 {
 	int rc = st->free_nr > 0 ? 0 : open_next(st);
 
+	D_CHECK_INVARIANTS(stripes_check_invariants(st));
 	*ret_nr = st->free_nr;
 	return rc;
 }

@@ -198,7 +198,8 @@ def test_a_list_that_may_lack_clients_waits_for_the_administrator():
         assert REVOKED in c.dmg_with(c.certs(1), 0, 'system', 'query').err
         c.start_agent()
         c.daos('pool', 'list', check=True)
-        c.dmg(*advised(problems(c)['key_list_open']['advice'][0]), check=True)
+        assert advised(problems(c)['key_list_open']['advice'][0])[-2:] == ['key', 'close']
+        c.dmg('key', 'close', check=True)
         c.daos('pool', 'list', check=True)
         c.run('daos_server', 'cert', 'renew', '-d', c.certs(1), check=True)
         assert 'is unknown' in c.dmg_with(c.certs(1), 0, 'system', 'query').err and 'key_list_open' not in problems(c)
@@ -292,9 +293,9 @@ def test_the_key_that_removes_its_own_host_is_spared():
         revoke = advised(problems(c)['admin_key_not_revoked']['advice'][0])
         assert 'uses the key that it is to revoke' in c.dmg_with(c.certs(1), 0, *revoke).err
         in_use = next(key['id'] for key in c.dmg('-j', 'key', 'list').json['response']['keys'] if key['host'] == 'host0')
-        for words, message in ((('revoke', in_use), 'host0 uses this key'), (('revoke', 'x'), 'no key has'),
-                               (('trust', 'x'), 'hexadecimal'), (('dismiss', 'x'), 'no warning')):
+        for words, message in ((('revoke', in_use), 'host0 uses this key'), (('revoke', 'x'), 'no key has')):
             assert message in c.dmg('key', *words).err
+        assert 'hexadecimal' in c.dmg('key', 'trust', 'x').err and 'no warning' in c.dmg('key', 'dismiss', 'x').err
         c.dmg(*revoke, check=True)
         c.stop('server0')
         shutil.copy(c.certs(1) / 'fabric.key', c.certs(0))  # as from a backup

@@ -13,6 +13,7 @@
 #include "container/cont_client_history.h"
 #include "mgmt/mgmt_client.h"
 #include "na/na.h"
+#include "object/obj_changes.h"
 #include "object/obj_client.h"
 #include "object/obj_client_split.h"
 #include "object/obj_pipe.h"
@@ -54,6 +55,7 @@ const struct dc_module dc_pool_module, dc_cont_module, dc_obj_module;
 		tse_task_complete(task, -DER_NOSYS);                                               \
 		return -DER_NOSYS;                                                                 \
 	}
+NOT_HERE(dc_obj_query_served_task)
 NOT_HERE(dc_pool_connect)
 NOT_HERE(dc_pool_disconnect)
 NOT_HERE(dc_pool_query)
@@ -132,6 +134,7 @@ NOT_SHARED(dc_obj_view_open, struct client *cl, daos_handle_t oh, daos_epoch_t e
 NOT_SHARED(dc_obj_grps, struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 NOT_SHARED(dc_obj_anchor_key, struct client *cl, daos_handle_t oh, const daos_key_t *dkey, const daos_key_t *akey,
 	   daos_anchor_t *anchor)
+NOT_SHARED(dc_obj_list_damage, struct client *cl, daos_handle_t oh, daos_change_cb_t cb, void *arg)
 NOT_SHARED(dc_pool_share, struct client *cl, daos_handle_t poh, d_iov_t *glob)
 NOT_SHARED(dc_pool_shared_open, struct client *cl, const d_iov_t *glob, daos_handle_t *ret_poh)
 NOT_SHARED(dc_cont_at_snap, struct client *cl, daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_coh)
@@ -155,6 +158,12 @@ dc_obj_survey_fini(struct dc_obj_survey *survey)
 
 uint64_t
 dc_obj_dkey_order(const daos_key_t *dkey)
+{
+	abort();
+}
+
+uint32_t
+dc_pool_map_version(struct dc_pool *pool)
 {
 	abort();
 }
