@@ -5,6 +5,10 @@
  *
  *     | magic 8 | bytes 8 | flags 8 | capabilities 8 | pool 16 | connection 16 | system's name 16 |
  *     | replicas 4 | bytes of the map 4 | a rank 4, for each replica | map |
+ *
+ * The accepted losses of the pool follow, if it has any. The first length leaves them out, because earlier releases check it.
+ *
+ *     | magic 8 | bytes of the losses 8 | connection 16 | losses |
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <endian.h>
@@ -19,6 +23,7 @@
 #include "pool/pool_losses.h"
 
 #define POOL_DESC_MAGIC     0xda05b0017a000001ULL
+#define POOL_LOSSES_MAGIC   0xda05b0017a1055e5ULL
 #define POOL_DESC_SVC_MAX   64u
 #define POOL_DESC_SYS_BYTES 16u
 
@@ -31,14 +36,50 @@ struct pool_desc {
 };
 _Static_assert(sizeof(struct pool_desc) == 88 && POOL_DESC_SYS_BYTES > DAOS_SYS_NAME_MAX, "travels");
 
-/** Takes nothing; free(*ret_desc). */
-static int
-desc_make(struct dc_pool *pool, const d_rank_list_t *svc, const struct pool_map *map, struct pool_desc **ret_desc)
+struct losses_head {
+	uint64_t magic, bytes;
+	uuid_t   hdl; /**< A reused buffer can still hold the losses of another pool. */
+};
+
+/** Returns the length of the part for @losses, and writes it unless @buf, which must be zeroed, is NULL. */
+static size_t
+losses_write(const struct dc_pool *pool, const struct accepted_loss *losses, char *buf)
 {
-	struct accepted_loss *losses = pool->dp_losses; /* They follow the map. */
+	size_t             bytes = pool_losses_pack(losses, NULL);
+	struct losses_head head = {.magic = htole64(POOL_LOSSES_MAGIC), .bytes = htole64(bytes)};
+
+	if (losses == NULL)
+		return 0;
+	uuid_copy(head.hdl, pool->dp_hdl);
+	if (buf != NULL)
+		(void)pool_losses_pack(losses, mempcpy(buf, &head, sizeof(head)));
+	return sizeof(head) + bytes;
+}
+
+/** @buf is whatever follows the map. */
+static int
+losses_read(struct dc_pool *pool, const char *buf, size_t bytes)
+{
+	struct losses_head head;
+
+	if (bytes < sizeof(head))
+		return 0;
+	memcpy(&head, buf, sizeof(head));
+	if (le64toh(head.magic) != POOL_LOSSES_MAGIC || uuid_compare(head.hdl, pool->dp_hdl) != 0)
+		return 0;
+	if (le64toh(head.bytes) > bytes - sizeof(head))
+		return -DER_INVAL;
+	return pool_losses_learn(&pool->dp_losses, buf + sizeof(head), le64toh(head.bytes));
+}
+
+/** Takes nothing; free(ret_desc->iov_buf). */
+static int
+desc_make(struct dc_pool *pool, const d_rank_list_t *svc, const struct pool_map *map, d_iov_t *ret_desc)
+{
+	struct accepted_loss *losses = pool->dp_losses;
 	size_t            map_bytes = pool_map_packed_bytes(map);
-	size_t bytes = sizeof(struct pool_desc) + svc->rl_nr * sizeof(uint32_t) + map_bytes + pool_losses_pack(losses, NULL);
-	struct pool_desc *desc = calloc(1, bytes);
+	size_t                bytes = sizeof(struct pool_desc) + svc->rl_nr * sizeof(uint32_t) + map_bytes;
+	struct pool_desc     *desc = calloc(1, bytes + losses_write(pool, losses, NULL));
 	uint32_t         *ranks = (uint32_t *)(desc + 1);
 
 	if (desc == NULL)
@@ -55,8 +96,7 @@ desc_make(struct dc_pool *pool, const d_rank_list_t *svc, const struct pool_map 
 	for (uint32_t i = 0; i < svc->rl_nr; i++)
 		ranks[i] = htole32(svc->rl_ranks[i]);
 	pool_map_pack(map, ranks + svc->rl_nr);
-	(void)pool_losses_pack(losses, (char *)(ranks + svc->rl_nr) + map_bytes);
-	*ret_desc = desc;
+	d_iov_set(ret_desc, desc, bytes + losses_write(pool, losses, (char *)desc + bytes));
 	return 0;
 }
 
@@ -64,7 +104,7 @@ int
 dc_pool_share(struct client *cl, daos_handle_t poh, d_iov_t *glob)
 {
 	struct dc_pool   *pool = dc_hdl2pool(cl, poh);
-	struct pool_desc *desc = NULL;
+	d_iov_t           desc = {0};
 	struct pool_map  *map;
 	d_rank_list_t    *svc;
 	int               rc;
@@ -79,8 +119,8 @@ dc_pool_share(struct client *cl, daos_handle_t poh, d_iov_t *glob)
 		d_rank_list_free(svc);
 	}
 	if (rc == 0)
-		rc = d_iov_hand_out(glob, desc, le64toh(desc->bytes));
-	free(desc);
+		rc = d_iov_hand_out(glob, desc.iov_buf, desc.iov_len);
+	free(desc.iov_buf);
 	dc_pool_put(pool);
 	return rc;
 }
@@ -98,7 +138,7 @@ desc_read(const d_iov_t *glob, struct pool_desc *desc)
 	desc->map_bytes = le32toh(desc->map_bytes);
 	bytes = sizeof(*desc) + (uint64_t)desc->svc_nr * sizeof(uint32_t) + desc->map_bytes;
 	if (le64toh(desc->magic) != POOL_DESC_MAGIC || desc->svc_nr == 0 || desc->svc_nr > POOL_DESC_SVC_MAX ||
-	    le64toh(desc->bytes) < bytes || le64toh(desc->bytes) > glob->iov_len || desc->sys[sizeof(desc->sys) - 1] != '\0')
+	    le64toh(desc->bytes) != bytes || bytes > glob->iov_len || desc->sys[sizeof(desc->sys) - 1] != '\0')
 		return -DER_INVAL;
 	return 0;
 }
@@ -147,9 +187,9 @@ dc_pool_shared_open(struct client *cl, const d_iov_t *glob, daos_handle_t *ret_p
 	rc = svc_ranks_set(pool, ranks, desc.svc_nr);
 	if (rc == 0)
 		rc = pool_map_unpack(ranks + desc.svc_nr * sizeof(uint32_t), desc.map_bytes, &pool->dp_map);
-	losses_at = sizeof(desc) + desc.svc_nr * sizeof(uint32_t) + desc.map_bytes;
+	losses_at = le64toh(desc.bytes);
 	if (rc == 0)
-		rc = pool_losses_learn(&pool->dp_losses, (const char *)glob->iov_buf + losses_at, le64toh(desc.bytes) - losses_at);
+		rc = losses_read(pool, (const char *)glob->iov_buf + losses_at, glob->iov_len - losses_at);
 	if (rc == -DER_DF_INVAL || rc == -DER_DF_INCOMPT)
 		rc = -DER_INVAL;
 	if (rc == 0) {

@@ -6,8 +6,8 @@
  *     timed   evenly over the whole period, at most half of the time, users or not
  *     lazy    half of the time while the target has no users, and otherwise as timed
  *
- * Disks often fail in several places, so a bad block makes all shards on its disk suspect. Each of them then begins a hurried
- * pass, which takes a tenth of the time while there are users.
+ * Disks often fail in several places, so a bad block or page makes all shards on its disk suspect. Each of them then begins a
+ * hurried pass, which takes a tenth of the time while there are users.
  *
  * Before another engine erases a damaged shard, it asks for a pass (pool_scrub_verify()). That pass takes half of the time.
  *
@@ -73,6 +73,8 @@ struct pool_scrub {
 	uint64_t               worn_nr;             /**< blocks that were found when it asked to be drained last */
 	bool                   lost, lost_told;     /**< a page of the metadata */
 	bool                   lacks_page;
+	/* repairs that the heap has made by itself: all, those in the last event, and those of which the other shards have heard */
+	uint64_t page_nr, said_page_nr, alerted_page_nr;
 };
 
 static struct pool_scrub *
@@ -144,6 +146,19 @@ say_damage(struct pool_scrub *s)
 	s->said = now;
 }
 
+static void
+say_repaired_pages(struct pool_scrub *s)
+{
+	struct ds_pool *pool = s->child->spc_pool;
+	struct dss_ras  event = {.id = "corruption_detected", .sev = DSS_RAS_WARNING, .of_rank = true, .pool = pool->sp_uuid};
+
+	if (s->page_nr == s->said_page_nr)
+		return;
+	s->said_page_nr = s->page_nr;
+	dss_ras(pool->sp_engine, &event, "corrupt pages of metadata on target %u of rank %u: %lu restored; the disk may be failing",
+		s->child->spc_tgt_idx, crt_rank_self(dss_crt(pool->sp_engine)), (unsigned long)s->page_nr);
+}
+
 /** After mending, so that there is something to copy. One that is reintegrated begins to count anew. */
 MAY_YIELD static void
 drain_if_worn(struct pool_scrub *s)
@@ -170,7 +185,9 @@ record_due_ns(const struct pool_scrub *s)
 	struct vos_damage_stat stat;
 
 	vos_pool_damage(s->child->spc_vos, &stat);
-	return stat.left_nr == 0 && stat.version == s->recorded_version ? NEVER : s->recorded_ns + RECORD_NS;
+	if (stat.left_nr == 0 && stat.version == s->recorded_version && s->page_nr == s->said_page_nr)
+		return NEVER;
+	return s->recorded_ns + RECORD_NS;
 }
 
 /** Stores the damage and reports it. If storing fails, it is repeated while blocks are damaged. */
@@ -186,6 +203,7 @@ record(struct pool_scrub *s)
 	if (mend_stop(s))
 		return;
 	say_damage(s);
+	say_repaired_pages(s);
 	drain_if_worn(s);
 }
 
@@ -249,28 +267,40 @@ suspect(struct pool_scrub *s)
 	rouse(s);
 }
 
+struct alert {
+	const struct vos_pool *vos;
+	bool                   of_data, of_meta;
+};
+
 static int
 suspect_on(void *arg, uint32_t tgt)
 {
+	const struct alert *alert = arg;
 	struct pool_tls   *tls = dss_module_tls(&pool_module_key);
 	struct pool_child *child;
 
 	d_list_for_each(child, &tls->children, pub.spc_link)
-		if (vos_pool_shares_disk(child->pub.spc_vos, arg))
+		if ((alert->of_data && vos_pool_shares_disk(child->pub.spc_vos, alert->vos)) ||
+		    (alert->of_meta && vos_pool_shares_meta_disk(child->pub.spc_vos, alert->vos)))
 			suspect(child->scrub);
 	return 0;
 }
 
-/** Tells the shards on this disk of new bad blocks, this shard included. */
+/** Tells the shards on this disk of new bad blocks and pages, this shard included. */
 MAY_YIELD static void
 alert_disk(struct pool_scrub *s)
 {
+	uint64_t               page_nr = s->page_nr;
+	struct alert           alert = {.vos = s->child->spc_vos, .of_meta = page_nr != s->alerted_page_nr};
 	struct vos_damage_stat stat;
 
 	vos_pool_damage(s->child->spc_vos, &stat);
-	if (stat.found_nr != s->alerted_nr && !mend_stop(s) &&
-	    dss_tgt_collective(s->child->spc_pool->sp_engine, suspect_on, s->child->spc_vos) == 0)
+	alert.of_data = stat.found_nr != s->alerted_nr;
+	if ((alert.of_data || alert.of_meta) && !mend_stop(s) &&
+	    dss_tgt_collective(s->child->spc_pool->sp_engine, suspect_on, &alert) == 0) {
 		s->alerted_nr = stat.found_nr;
+		s->alerted_page_nr = page_nr;
+	}
 }
 
 /** Begin a pass if it is time; else returns in how many nanoseconds it is. A clock that was set back delays none. */
@@ -436,6 +466,16 @@ damage_noted(void *arg)
 }
 
 static void
+page_repaired(void *arg)
+{
+	struct pool_scrub *s = arg;
+
+	s->page_nr++;
+	if (s->freq_s != 0) /* Otherwise pool_scrub_told() starts the ULT, which needs the properties. */
+		rouse(s);
+}
+
+static void
 page_lost(void *arg)
 {
 	struct pool_scrub *s = arg;
@@ -465,6 +505,7 @@ pool_scrub_open(struct ds_pool_child *child)
 			DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx);
 	vos_pool_set_damage_fn(child->spc_vos, damage_noted, s);
 	vos_pool_set_lost_fn(child->spc_vos, page_lost, s);
+	s->page_nr = vos_pool_set_repair_fn(child->spc_vos, page_repaired, s);
 	return 0;
 }
 
@@ -475,6 +516,7 @@ pool_scrub_stop(struct ds_pool_child *child)
 
 	D_ASSERT(!s->stopping);
 	s->stopping = true;
+	(void)vos_pool_set_repair_fn(child->spc_vos, NULL, NULL);
 	wake(s);
 	if (s->ult != NULL)
 		ult_join(s->ult);
@@ -495,7 +537,7 @@ pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop)
 	s->mode = mode;
 	s->freq_s = freq_s;
 	s->thresh = prop_list_num(prop, DAOS_PROP_PO_SCRUB_THRESH, s->thresh);
-	if (mode != DAOS_SCRUB_MODE_OFF || mend_due_ns(s) != NEVER)
+	if (mode != DAOS_SCRUB_MODE_OFF || mend_due_ns(s) != NEVER || s->page_nr != s->said_page_nr)
 		wake(s);
 }
 

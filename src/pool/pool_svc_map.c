@@ -176,6 +176,22 @@ gives_up_bypassed(const struct pool_map *before, const struct pool_map *after)
 	return false;
 }
 
+/** Remembers which groups are lost once @ids are given up. The caller then stores the real next map in place of this one. */
+MAY_YIELD static int
+loss_remember(struct pool_op *op, const struct pool_tgt_ids *ids)
+{
+	struct pool_map *map;
+	int rc = pool_map_exclude(op->svc->ps_map, ids->v, ids->nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
+
+	if (rc != 0)
+		return rc;
+	rc = pool_svc_map_put(op->svc, op->tx, map, POOL_STEP_PLAIN);
+	if (rc == 0 && pool_map_verdict(map, 0) == POOL_DATA_LOST)
+		rc = pool_losses_add(op->svc, op->tx, map);
+	pool_map_decref(map);
+	return rc;
+}
+
 /** @map is the next one, if @rc is 0; taken. */
 MAY_YIELD static int
 map_take(struct pool_op *op, struct pool_map *map, int rc)
@@ -215,6 +231,8 @@ change_map(struct pool_op *op, const struct pool_tgt_ids *ids, uint32_t change)
 		rc = check_exclusion(op, map, MAX_OF(facs.pool, facs.highest));
 	else if (change == POOL_MAP_DRAIN)
 		rc = check_drain(op, map, facs.pool);
+	if (rc == 0 && gives_up_bypassed(before, map))
+		rc = loss_remember(op, ids);
 	return map_take(op, map, rc);
 }
 
@@ -230,22 +248,6 @@ extend_tx(struct pool_op *op)
 		return rc;
 	pool_map_set_groups(map, pool_map_affinity(map), in->ranks, in->groups.nr == in->ranks->rl_nr ? in->groups.v : NULL);
 	return map_take(op, map, 0);
-}
-
-/** Remembers which groups are lost once @ids are given up. The caller then stores the real next map in place of this one. */
-MAY_YIELD static int
-loss_remember(struct pool_op *op, const struct pool_tgt_ids *ids)
-{
-	struct pool_map *map;
-	int rc = pool_map_exclude(op->svc->ps_map, ids->v, ids->nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
-
-	if (rc != 0)
-		return rc;
-	rc = pool_svc_map_put(op->svc, op->tx, map, POOL_STEP_PLAIN);
-	if (rc == 0 && pool_map_verdict(map, 0) == POOL_DATA_LOST)
-		rc = pool_losses_add(op->svc, op->tx, map);
-	pool_map_decref(map);
-	return rc;
 }
 
 /** Only ranks that are out of service can be given up. Errors: BUSY one is in service | NONEXIST */

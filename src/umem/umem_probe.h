@@ -5,3 +5,5 @@
 
 /** Reads the header of the meta blob, as an opening does. Errors: DF_INVAL both copies are damaged | NOMEM | those of a read */
 MAY_YIELD int umem_probe(struct umem *u) MUST_CHECK;
+/** @fn runs each time that umem_stat.repaired_nr grows, until the heap is closed. It must neither yield nor use the heap. */
+void umem_set_repair_fn(struct umem *u, void (*fn)(void *arg), void *arg);

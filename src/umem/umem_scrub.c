@@ -191,3 +191,12 @@ umem_probe(struct umem *u)
 
 	return u->table != NULL ? table_hdr_read(u->table->blob, u->table->hdr->uuid, &hdr) : 0;
 }
+
+void
+umem_set_repair_fn(struct umem *u, void (*fn)(void *arg), void *arg)
+{
+	if (u->table == NULL)
+		return;
+	u->table->repair_fn = fn;
+	u->table->repair_arg = arg;
+}

@@ -233,6 +233,8 @@ table_note_repair(struct umem_table *t, const char *what, uint64_t off)
 	bio_blob_note_csum_err(t->blob);
 	D_ERROR("%s: %s (byte %lu) is corrupt on the device, and will be rewritten. The device may be failing",
 		bio_blob_name(t->blob), what, off);
+	if (t->repair_fn != NULL)
+		t->repair_fn(t->repair_arg);
 }
 
 /* ---- committing ---- */

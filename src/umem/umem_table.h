@@ -34,6 +34,9 @@ struct umem_table {
 	uint32_t            mirror_first; /**< the first slot of the table's mirror */
 	uint64_t            repaired_nr;  /**< blocks and pages that were damaged, and that parity or a second copy has restored */
 	bool                begun; /**< pages may be written */
+
+	void (*repair_fn)(void *arg); /**< umem_set_repair_fn() */
+	void *repair_arg;
 };
 
 /** The header of a new heap. */

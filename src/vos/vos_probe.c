@@ -52,3 +52,19 @@ vos_pool_shares_disk(const struct vos_pool *pool, const struct vos_pool *other)
 {
 	return is_same_disk(pool->data, other->data) || is_same_disk(pool->meta, other->data);
 }
+
+bool
+vos_pool_shares_meta_disk(const struct vos_pool *pool, const struct vos_pool *other)
+{
+	return is_same_disk(pool->data, other->meta) || is_same_disk(pool->meta, other->meta);
+}
+
+uint64_t
+vos_pool_set_repair_fn(struct vos_pool *pool, void (*fn)(void *arg), void *arg)
+{
+	struct umem_stat stat;
+
+	umem_set_repair_fn(pool->umem, fn, arg);
+	umem_stat(pool->umem, &stat);
+	return stat.repaired_nr;
+}

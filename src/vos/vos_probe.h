@@ -13,3 +13,7 @@ MAY_YIELD int vos_pool_probe(struct vos_pool *pool) MUST_CHECK;
 MAY_YIELD int vos_pool_scrub_disks(struct vos_pool *pool) MUST_CHECK;
 /** Does @pool store anything on the disk that has the data blocks of @other? @other may belong to another xstream. */
 bool vos_pool_shares_disk(const struct vos_pool *pool, const struct vos_pool *other);
+/** The same for the disk that has the metadata of @other. */
+bool vos_pool_shares_meta_disk(const struct vos_pool *pool, const struct vos_pool *other);
+/** As umem_set_repair_fn(). Returns the number of repairs so far. */
+uint64_t vos_pool_set_repair_fn(struct vos_pool *pool, void (*fn)(void *arg), void *arg);

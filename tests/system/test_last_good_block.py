@@ -3,7 +3,7 @@
 import errno, mmap, os, random
 from concurrent.futures import ThreadPoolExecutor
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, expect_right, wait_until
 from defects import outcome
 from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
@@ -106,7 +106,8 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
             reintegration.result()
 
 
-def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost():
+@pytest.mark.parametrize('used', [BLOCK, pytest.param(2, marks=pytest.mark.known_defect('lost-mark-replaces-good-block'))])
+def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used):
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
     def state(rank):
         return c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}').json['response']['infos'][0]['target_state']
@@ -140,11 +141,14 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost():
         # A merged extent gets the epoch of this write, which the intact rank has missed.
         write_at(mnt / 'file', len(data), blocks(FILE_BLOCKS, PIECE_BLOCKS))
         aggregate_now(mnt)
+        for at in (n * BLOCK for n in damaged if used < BLOCK):  # Only the last bytes of these blocks stay in use.
+            wait_until('the space of the filler is free', lambda: outcome(write_at, mnt / 'file', at, bytes([2]) * (BLOCK - used)) != 'ENOSPC')
+            data = data[:at] + bytes([2]) * (BLOCK - used) + data[at + BLOCK - used:]
         c.umount(mnt)
 
         assert set(damaged) <= set(blocks_on(disk_of(intact)))
         places = blocks_on(disk_of(corrupt))
-        turn_bits(disk_of(corrupt), [places[n] for n in damaged])
+        turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
         c.dmg('system', 'stop', check=True)  # which empties the engine's cache of blocks
         c.dmg('system', 'start', check=True)
         reintegrate(marked)
@@ -153,7 +157,7 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost():
         exclude(corrupt)
         reintegrate(intact)
         reintegrate(corrupt)
-        assert unreadable() == []
+        expect_right(unreadable() == [], 'the returning rank has dropped the last intact copy')
 
 
 def test_replicas_that_have_merged_differently_are_not_copied():

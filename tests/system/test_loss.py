@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """More hosts fail than the redundancy factor allows. The system says so, lists the affected files, and serves all the others."""
-import contextlib, errno, os, random, signal
+import contextlib, errno, os, random, signal, struct
 import pytest
 from cluster import Cluster, store, wait_until
+from defects import outcome
 
 os.environ['DAOS_REBUILD_AFTER'] = '300'
 FILES = [f'f{n}' for n in range(60)] + [f'tree/d{n}/f' for n in range(40)]
@@ -199,6 +200,18 @@ def test_ranks_that_never_return_are_given_up():
         assert set(read_all(c).values()) == {1}
 
 
+def check_shared_handle(c, lost):
+    """Another process learns of the loss with the handle. Earlier releases refuse a length that includes more than the map."""
+    c.mount('tank', 'home', '--dump-handles', c.dir / 'handles')
+    length, replica_nr, map_bytes = struct.unpack_from('<8xQ64xII', (c.dir / 'handles').read_bytes(), 16)
+    assert length == 88 + 4 * replica_nr + map_bytes
+    (m := c.dir / 'shared').mkdir()
+    c.run('dfuse', '-m', m, '--read-handles', c.dir / 'handles', check=True)
+    c.mounts.append(m)
+    assert {name for name in FILES if outcome((m / name).read_bytes) == 'EIO'} == lost
+    c.umount(m)
+
+
 @pytest.mark.parametrize('returns', [True, False], ids=['returns', 'given-up'])
 def test_a_drain_moves_unreplicated_files_beside_a_dead_rank(returns):
     with Cluster(engines=4, targets=1, disk='256MiB') as c:
@@ -219,7 +232,9 @@ def test_a_drain_moves_unreplicated_files_beside_a_dead_rank(returns):
         else:
             c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--force', check=True)
         wait_for_pool(c, 'available', [3] if returns else [1, 3])
-        assert status(c) == 'HEALTHY' and read_all(c) == {name: 1 if returns or name not in waiting else b'' for name in FILES}
+        assert status(c) == 'HEALTHY' and read_all(c) == {name: 1 if returns or name not in waiting else 'EIO' for name in FILES}
+        assert affected_files(damaged(c)) == (set() if returns else waiting)
+        check_shared_handle(c, set() if returns else waiting)
 
 
 @pytest.mark.parametrize('options, types', [([], {'file', 'entry'}), (['--hints=file:max'], {'file', 'size', 'entry'})],

@@ -30,13 +30,13 @@ def blocks_on(disk):
     return found
 
 
-def turn_bits(disk, places):
+def turn_bits(disk, places, first=32):
     with open(disk, 'r+b', buffering=0) as f:
         os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # whole blocks are written back, and no others
         os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
         for at in places:
             block = bytearray(os.pread(f.fileno(), BLOCK, at))
-            block[rnd.randrange(32, BLOCK)] ^= 1 << rnd.randrange(8)
+            block[rnd.randrange(first, BLOCK)] ^= 1 << rnd.randrange(8)
             os.pwrite(f.fileno(), block, at)
         os.fsync(f.fileno())
 

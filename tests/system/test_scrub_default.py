@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A system with its default settings finds and reports corruption."""
-import os, threading
+import mmap, os, re, threading
 from concurrent.futures import ThreadPoolExecutor
 from cluster import Cluster, wait_until
 from defects import outcome
 from installed import Installed
-from test_scrub import BLOCK, blocks_on, damage, turn_bits, write_file
+from test_scrub import BLOCK, blocks_on, damage, small_files, turn_bits, write_file
 from test_status import wait_healthy, wait_named
 
 SUPERBLOCKS, TABLES = [0, 512 << 10], [1 << 20, 2 << 20]
@@ -58,6 +58,26 @@ def test_a_bad_block_starts_a_scrub_of_the_other_pools_on_its_disk():
         wait_until('the block that nobody has read is found', lambda: damage(c) == (0, 1))
         failed = c.dmg('pool', 'scrub', 'tank', '--wait')
         assert failed.rc != 0 and 'ranks [0] have damage' in failed.err, failed
+
+
+def test_a_page_that_parity_repairs_is_reported_and_starts_a_scrub():
+    with Cluster(engines=1, targets=1, disk='256MiB') as c:
+        c.up()
+        c.pool('tank', '100MB')
+        c.cont()
+        mnt, disk = c.mount('tank', 'home', '--disable-caching'), c.dir / 'disk0'
+        write_file(mnt / 'file', 256)
+        files = small_files(mnt)
+        c.umount(mnt)
+        c.stop('server0')
+        with open(disk, 'rb') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as image:
+            pages = {found.start() // BLOCK * BLOCK for found in re.finditer(re.escape(files['file0'][:24]), image)}
+        turn_bits(disk, [*pages, blocks_on(disk)[255]])
+        c.start_server(0)
+        wait_until('an event names the page', lambda: 'corrupt pages of metadata on target 0' in c.dmg('system', 'events').out)
+        wait_until('the block that nobody has read is found', lambda: damage(c) == (0, 1))
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
 def test_a_pool_that_is_always_busy_gets_its_pass():

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A pool has fewer usable ranks than it had, or than a request needs."""
-import mmap, random, struct
-from cluster import Cluster, store, wait_until
+import mmap, os, random, struct
+import pytest
+from cluster import Cluster, expect_right, store, wait_until
+from defects import outcome
 from test_check import crc32c
 from test_loss import power_off, wait_for_pool
 
@@ -71,6 +73,26 @@ def test_stripes_without_enough_hosts_stay_lost():
         wait_for_pool(c, 'available', [1, 2])
 
 
+def retire_rank_3(c):
+    c.stop('server3')
+    wait_for_pool(c, 'available', [3])
+    c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
+
+
+def lose_two_disks_and_use_rank_3(c):
+    for i in 1, 2:
+        c.lose(i)
+    for i in 1, 2:
+        c.start_server(i)
+        c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace', check=True)
+    wait_for_pool(c, 'lost', [3])
+    assert 'may have old copies' in c.dmg('status').out
+    c.start_server(3)
+    wait_for_pool(c, 'lost', [])
+    c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
+    wait_for_pool(c, 'available', [])
+
+
 def test_a_retired_host_supplies_replicas_and_cells():
     """Each file had a part on three of four hosts. One host is rebuilt and returns, and two others lose their disks."""
     with Cluster(engines=4, targets=1, disk='256MiB') as c:
@@ -83,22 +105,26 @@ def test_a_retired_host_supplies_replicas_and_cells():
             if not {0, 3} <= {member['rank'] for member in layout['shards'][0]['replicas']}:
                 del files[name]
         c.umount(m)
-        c.stop('server3')
-        wait_for_pool(c, 'available', [3])
-        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
-        for i in 1, 2:
-            c.lose(i)
-        for i in 1, 2:
-            c.start_server(i)
-            c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace', check=True)
-        wait_for_pool(c, 'lost', [3])
-        assert 'may have old copies' in c.dmg('status').out
-        c.start_server(3)
-        wait_for_pool(c, 'lost', [])
-        c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
-        wait_for_pool(c, 'available', [])
+        retire_rank_3(c)
+        lose_two_disks_and_use_rank_3(c)
         c.stop('server3')
         assert files and not wrong_files(c, 'home', files)
+
+
+@pytest.mark.known_defect('old-copy-restores-deleted-data')
+def test_an_old_copy_restores_no_deleted_data():
+    with Cluster(engines=4, targets=1, disk='256MiB') as c:
+        pool_led_by_rank_0(c)
+        c.cont('tank', 'home', '--oclass=RP_4G1', '--file-oclass=RP_2G1')
+        files = write_files(c, 'home', 80, 5000)
+        retire_rank_3(c)
+        m = c.mount('tank', 'home', '--disable-caching')
+        for name in files:
+            os.truncate(m / name, 0)
+        c.umount(m)
+        lose_two_disks_and_use_rank_3(c)
+        m = c.mount('tank', 'home', '--disable-caching')
+        expect_right({outcome((m / name).read_bytes) for name in files} <= {b'', 'EIO'}, 'truncated files have their data again')
 
 
 def shift_heap_formats(disk, by):
