@@ -230,6 +230,16 @@ calendar_epoch_of(const struct calendar *cal, uint64_t time, uint64_t *ret_epoch
 
 /* ---- elapsed time ---- */
 
+static int64_t
+largest_lead_s(const struct calendar *cal)
+{
+	int64_t lead_s = 0;
+
+	for (size_t i = 0; i < cal->run_nr; i++)
+		lead_s = MAX_OF(lead_s, cal->runs[i].lead_s);
+	return lead_s;
+}
+
 uint64_t
 calendar_epoch_before(const struct calendar *cal, uint64_t span)
 {
@@ -241,7 +251,8 @@ calendar_epoch_before(const struct calendar *cal, uint64_t span)
 	for (size_t i = cal->run_nr; i-- > 0;)
 		if (age_at(cal, i) <= age)
 			return age + cal->runs[i].skipped;
-	return age;
+	/* These epochs are from an earlier release. The clock may have jumped since. Its correction then leaves a lead. */
+	return is_in_doubt(cal, 0) ? 0 : shifted(age, -largest_lead_s(cal));
 }
 
 uint64_t

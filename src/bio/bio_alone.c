@@ -87,7 +87,9 @@ bio_alone_run(struct bio_ctx *ctx)
 		ult_poller_blocked(&ctx->poller);
 		return 1;
 	}
+	__atomic_fetch_add(&io->blob->dev->blocked_nr, 1, __ATOMIC_RELAXED);
 	err = write_and_flush(io);
+	__atomic_fetch_sub(&io->blob->dev->blocked_nr, 1, __ATOMIC_RELAXED);
 	ult_poller_blocked(&ctx->poller);
 	if (err == EINTR || err == EAGAIN)
 		io->retry_nr++;

@@ -40,13 +40,22 @@ bio_errno2der(int err)
 	}
 }
 
+bool
+bio_dev_is_volatile(const struct bio_dev *dev)
+{
+	return dev->ram_owned;
+}
+
 /* ---- blocking I/O ---- */
 
 static int
 call_blocking(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, size_t bytes)
 {
-	int err = bio_timeout_call(dev, op, off, buf, bytes);
+	int err;
 
+	__atomic_fetch_add(&dev->blocked_nr, 1, __ATOMIC_RELAXED);
+	err = bio_timeout_call(dev, op, off, buf, bytes);
+	__atomic_fetch_sub(&dev->blocked_nr, 1, __ATOMIC_RELAXED);
 	if (err == 0 || err == ETIME)
 		return err == 0 ? 0 : -DER_NVME_IO;
 	if (op == BIO_OP_FLUSH)

@@ -42,6 +42,10 @@ struct bio_latency bio_dev_latency(const struct bio_dev *dev);
 int bio_dev_open_absent(const struct bio_dev_attr *attr, const unsigned char owner[16], struct bio_dev **ret_dev) MUST_CHECK;
 /** Tests a device with a time limit, which may be idle. One thread calls this every @period_s. It does not block. */
 void bio_dev_patrol(struct bio_dev *dev, uint32_t period_s);
+/** Does its content end with the process? */
+bool bio_dev_is_volatile(const struct bio_dev *dev);
+/** Does a whole thread wait for the device at present, as in bio_read_now()? */
+bool bio_dev_blocks_a_thread(const struct bio_dev *dev);
 /** May a request that hangs keep the disk locked after bio_dev_close(), and even after the end of the process? */
 bool bio_dev_may_stay_locked(const struct bio_dev *dev);
 /** Hides a closed blob of a faulty device. It may be there again when the device is next opened. Blocks. */

@@ -41,6 +41,7 @@ struct bio_dev {
 
 	struct timed_call *patrol; /**< bio_timeout.c, as the rest; NULL: none is in flight */
 	uint32_t           patrol_age_s;
+	uint32_t           blocked_nr; /**< atomic; the threads that wait for it */
 	bool               has_hung; /**< atomic; the kernel may still carry out a request that has been abandoned */
 };
 

@@ -216,6 +216,12 @@ bio_timeout_call(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, s
 	return err;
 }
 
+bool
+bio_dev_blocks_a_thread(const struct bio_dev *dev)
+{
+	return __atomic_load_n(&dev->blocked_nr, __ATOMIC_RELAXED) > 0;
+}
+
 /* ---- devices that nobody uses ---- */
 
 static bool

@@ -325,6 +325,9 @@ bulk_decode(struct crt_proc *p, struct crt_bulk **ret_bulk, uint8_t perm)
 		rc = proc_seg(p, &b->segs[i]);
 		if (rc != 0)
 			return rc;
+		/* The key of a client's memory is easy to guess, but its lower half names the user (na_secure_rma.c). */
+		if (p->user != 0 && (uint32_t)b->segs[i].remote.key != (uint32_t)p->user)
+			return -DER_NO_PERM;
 		if (b->segs[i].bytes > UINT64_MAX - b->bytes)
 			return -DER_PROTO;
 		b->bytes += b->segs[i].bytes;

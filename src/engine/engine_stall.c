@@ -2,6 +2,7 @@
 /** All limits here follow SWIM's suspect timeout, so an administrator who raises that makes the whole engine more patient. */
 #define D_LOGFAC LOG_FAC_SERVER
 #include "base/telemetry.h"
+#include "bio/bio_fault.h"
 #include "cart/crt_path.h"
 #include "cart/crt_swim.h"
 #include "engine/engine_internal.h"
@@ -110,11 +111,21 @@ xs_is_stuck(struct engine *eng, struct engine_xs *exs)
 	return exs->still_nr >= eng->stall.stuck_tick_nr;
 }
 
+/** An exit would lose what is only in RAM. It would not help with a slow disk either, which has a time limit of its own. */
+static bool
+storage_permits_exit(const struct engine *eng)
+{
+	for (uint32_t i = 0; i < eng->dev_nr; i++)
+		if (bio_dev_is_volatile(eng->devs[i].dev) || bio_dev_blocks_a_thread(eng->devs[i].dev))
+			return false;
+	return eng->meta.nr > 0;
+}
+
 const char *
 engine_watchdog_tick(struct engine *eng)
 {
-	/* A start that takes long would be repeated for ever, and an engine without devices would lose its data. */
-	if (!eng->is_set_up || eng->dev_nr == 0)
+	/* A start that takes long would be repeated for ever. */
+	if (!eng->is_set_up || !storage_permits_exit(eng))
 		return NULL;
 	for (uint32_t i = 0; i < eng->xs_nr; i++)
 		if (xs_is_stuck(eng, eng->xss[i]))

@@ -6,6 +6,7 @@
  * na_mr_destroy() can do it at any time.
  */
 #define D_LOGFAC LOG_FAC_NA
+#include <errno.h>
 #include <string.h>
 #include <daos_errno.h>
 #include <rdma/fi_errno.h>
@@ -68,6 +69,8 @@ cq_collect(struct ofi_ep *e, uint32_t event_nr)
 	if (e->unposted > 0 && ofi_recvs_post(e, e->unposted) != 0)
 		D_ERROR("cannot post receive buffers\n");
 	do {
+		/* If a caller hangs up at once, libfabric goes by errno. After an old EAGAIN it would never close the socket. */
+		errno = 0;
 		n = fi_cq_read(e->cq, ent, OFI_CQ_READ_NR);
 		if (n == -FI_EAVAIL) {
 			if (error_collect(e) == 0)

@@ -27,11 +27,13 @@
 #include "platform/platform.h"
 
 #define LOST_NR_MIN 3 /* retransmissions in a row, which take about 1.5 s */
+#define LOST_RTO_US   3000000u /* or fewer ones that took as long, because earlier losses have raised the timeout */
 #define SCAN_NS     NSEC_PER_SEC
 #define PROBE_NS    NSEC_PER_SEC
 #define SOCKET_NR   32u
 #define KEEP_ALIVE_S  2
 #define FEW_FD_NR     512u
+#define CRAWL_RATE    (128u << 10)          /* bytes per second */
 #define ADDR_PAUSE_NS (500 * NSEC_PER_USEC) /* for each descriptor, until the same peer's sockets are searched again */
 #define EP_PAUSE_NS   (20 * NSEC_PER_USEC)  /* the same for any peer of the endpoint, beyond FEW_FD_NR */
 
@@ -118,7 +120,8 @@ info_get(const struct cut_socket *sock, struct tcp_info *ret_info)
 static bool
 is_unacknowledged(const struct tcp_info *info)
 {
-	return info->tcpi_retransmits >= LOST_NR_MIN || info->tcpi_probes >= LOST_NR_MIN;
+	return info->tcpi_retransmits >= LOST_NR_MIN || info->tcpi_probes >= LOST_NR_MIN ||
+	       (info->tcpi_retransmits > 0 && info->tcpi_rto >= LOST_RTO_US);
 }
 
 static void
@@ -147,6 +150,24 @@ socket_note(struct ofi_addr *a, struct cut_socket sock)
 	close(fd);
 }
 
+/**
+ * The congestion control BBR mistakes heavy loss for a rate limit, and keeps to that rate long after the loss has ended. It can be
+ * too low even for the probes, so a good path would look silent. BBR forgets the rate when it is selected again.
+ */
+static void
+socket_unthrottle(const struct cut_socket *sock, const struct tcp_info *info)
+{
+	char name[17] = "";
+	int  fd = info->tcpi_total_retrans > 0 && info->tcpi_pacing_rate < CRAWL_RATE ? socket_hold(sock) : -1;
+
+	if (fd < 0)
+		return;
+	if (getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &(socklen_t){sizeof(name) - 1}) == 0 &&
+	    strncmp(name, "bbr", strlen("bbr")) == 0 && setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "reno", strlen("reno")) == 0)
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, (socklen_t)strlen(name));
+	close(fd);
+}
+
 /** If there are too many sockets, those that are unacknowledged displace others. */
 static void
 socket_add(struct ofi_sockets *found, const struct ofi_sockets *known, struct cut_socket sock)
@@ -155,6 +176,7 @@ socket_add(struct ofi_sockets *found, const struct ofi_sockets *known, struct cu
 
 	if (!info_get(&sock, &info))
 		return;
+	socket_unthrottle(&sock, &info);
 	sock.sent_nr = info.tcpi_data_segs_out;
 	sock.resent_nr = info.tcpi_total_retrans;
 	for (uint32_t i = 0; i < known->nr; i++)

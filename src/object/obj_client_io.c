@@ -291,11 +291,12 @@ set_rooms(struct obj_op *op, bool *ret_more)
 }
 
 /** A server that did not answer in time may write what it read then into the buffer at any moment: it loses the right to. With
- *  erasure code that may be one that the server asked. */
+ *  erasure code that may be one that the server asked. A server that has replied with an error may have left a transfer
+ *  behind too, in a relay or in a cut connection. */
 static int
 fill_fetch(struct obj_op *op, struct obj_part *part, void *in)
 {
-	bool more, late = part->unheard || (part->sent && op->obj->ec.data_nr != 0);
+	bool more, late = part->unheard || (part->sent && (part->rc != 0 || op->obj->ec.data_nr != 0));
 	bool anew = op->bulk != NULL ? late && !D_PLANTED(D_PLANTED_LATE_FETCH) : op->csum != NULL && op->csum->bulk_taken;
 	int  rc = anew ? set_rooms(op, &more) : 0;
 

@@ -2,7 +2,7 @@
 """Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
 import datetime, os, time
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, expect_right, wait_until
 from defects import write_synced
 from installed import Installed
 from test_history import synced_second, utc
@@ -135,6 +135,24 @@ def test_fast_clocks_end_no_retention_and_apply_no_rule():
             write_synced(mnt / 'expired', b'x')
             wait_until('the rules are applied', lambda: not (mnt / 'expired').exists())
         assert (mnt / 'kept').exists()
+
+
+@pytest.mark.known_defect('first-clock-ends-retentions')
+def test_a_calendar_that_begins_with_a_fast_clock_ends_no_retention():
+    """A new pool begins its calendar as an upgraded one does."""
+    with Local(targets=1) as c:
+        c.set_clock('server0', 12 * 60)
+        c.set_clock('web', 0)
+        c.up().pool('tank', '200MB')
+        s3 = Gateway(c).boto('alice')
+        until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=8)
+        s3.call('create_bucket', Bucket='vault', ObjectLockEnabledForBucket=True)
+        version = s3.call('put_object', Bucket='vault', Key='key', Body=b'x', ObjectLockMode='COMPLIANCE',
+                          ObjectLockRetainUntilDate=until)['VersionId']
+        c.set_clock('web', 12 * 60)
+        result = code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version))
+        assert result in (None, 'AccessDenied')
+        expect_right(result, 'a retained version is deleted')
 
 
 def test_a_moment_is_complete_while_another_pool_changes():

@@ -8,8 +8,8 @@
  *          ◀── BYTES, BYTES, ...                           ◀── WRITTEN
  *
  * Engines may read and write all memory whose key they have. A client may only read, and must know a random 64-bit key to do so.
- * The key of a client's memory names its user. An engine therefore never accesses one user's memory with a key that another user
- * supplied.
+ * The key of a client's memory names its user, and CART refuses it in the request of another one (crt_proc.c). An engine therefore
+ * never accesses one user's memory with a key that another user supplied.
  */
 #define D_LOGFAC LOG_FAC_NA
 #include <daos_errno.h>

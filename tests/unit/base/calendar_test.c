@@ -138,6 +138,18 @@ a_lead_from_an_earlier_release_is_translated_from_now_on(void **state)
 }
 
 static void
+a_fast_clock_at_the_upgrade_makes_no_epoch_older(void **state)
+{
+	const uint64_t month = 30 * DAY_S * SECOND;
+
+	begin(400 * DAY_S);
+	run_with(400 * DAY_S, DAY_S);
+	assert_int_equal(calendar_epoch_before(&cal, month), 0);
+	run_with(0, 7 * DAY_S);
+	assert_int_equal(calendar_epoch_before(&cal, month), true_s * SECOND - month);
+}
+
+static void
 many_restarts_make_no_epoch_older(void **state)
 {
 	static uint64_t epochs[1000];
@@ -161,6 +173,7 @@ main(void)
 		cmocka_unit_test(downtime_is_confirmed_after_a_week),
 		cmocka_unit_test(a_time_that_was_shown_twice_names_no_moment),
 		cmocka_unit_test(a_lead_from_an_earlier_release_is_translated_from_now_on),
+		cmocka_unit_test(a_fast_clock_at_the_upgrade_makes_no_epoch_older),
 		cmocka_unit_test(many_restarts_make_no_epoch_older),
 	};
 

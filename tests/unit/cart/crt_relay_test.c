@@ -88,10 +88,40 @@ rights(void **state)
 	many_stop(&servers);
 }
 
+static int
+proc_bulk(struct crt_proc *p, void *bulk)
+{
+	return crt_proc_crt_bulk_t(p, bulk);
+}
+
+/** The endpoint's name in a bound handle, or in a relayed request, is only the client's word. */
+static void
+memory_of_another_user(void **state)
+{
+	struct crt_bulk_seg segs[] = {{.remote.key = 1ULL << 32 | 7, .bytes = 1}, {.bytes = 1}};
+	struct crt_bulk     bulk = {.seg_nr = ARRAY_NR(segs), .segs = segs, .name = "other", .name_bytes = 5};
+
+	for (uint64_t owner = 7; owner <= 9; owner += 2) {
+		char            wire[256];
+		struct crt_proc p = {.op = CRT_PROC_ENCODE, .cur = wire, .end = wire + sizeof(wire)};
+		struct d_arena  arena;
+		crt_bulk_t      handle = &bulk;
+		d_iov_t         body;
+
+		d_arena_init(&arena);
+		segs[1].remote.key = 2ULL << 32 | owner;
+		assert_int_equal(proc_bulk(&p, &handle), 0);
+		d_iov_set(&body, wire, p.cur - wire);
+		assert_int_equal(crt_body_decode_of(7, proc_bulk, &handle, &body, &arena), owner == 7 ? 0 : -DER_NO_PERM);
+		assert_int_equal(crt_body_decode(proc_bulk, &handle, &body, &arena), 0);
+		d_arena_fini(&arena);
+	}
+}
+
 int
 main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(rights)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(rights), cmocka_unit_test(memory_of_another_user)};
 
 	return cmocka_run_group_tests_name("cart relay", tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Endpoints over one provider, named on the command line, without CART. */
 #define D_LOGFAC LOG_FAC_TEST
+#include <errno.h>
 #include <malloc.h>
 #include <netinet/in.h>
 #include <setjmp.h>
@@ -616,6 +617,33 @@ random_control_messages(void **state)
 	pair_close(&p);
 }
 
+/** `dmg status` tests the ports of engines with such connections. */
+static void
+mute_connection_is_closed(void **state)
+{
+	uint64_t    end = plat_now_ns() + 20 * NSEC_PER_SEC;
+	struct pair p;
+	size_t      bytes;
+	const void *name;
+	char        byte;
+	int         fd;
+
+	if (linked || strcmp(provider, "ofi+tcp;ofi_rxm") != 0)
+		skip();
+	pair_open(&p);
+	name = na_ep_name(p.s[0].ep, &bytes);
+	fd = socket(strcmp(interface, "::1") == 0 ? AF_INET6 : AF_INET, SOCK_STREAM, 0);
+	assert_int_equal(connect(fd, name, bytes), 0);
+	assert_int_equal(shutdown(fd, SHUT_WR), 0);
+	while (recv(fd, &byte, 1, MSG_DONTWAIT) != 0) {
+		assert_true(plat_now_ns() < end);
+		errno = EAGAIN;
+		assert_true(na_ep_progress(p.s[0].ep, 8) >= 0);
+	}
+	close(fd);
+	pair_close(&p);
+}
+
 static bool handlers_stayed;
 
 static void
@@ -653,6 +681,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(late_bytes),
 		cmocka_unit_test(peer_gone),
 		cmocka_unit_test(port_in_use),
+		cmocka_unit_test(mute_connection_is_closed),
 		cmocka_unit_test(addresses),
 		cmocka_unit_test(clients_come_and_go),
 		cmocka_unit_test(remote_memory),

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "cart/crt_fault.h"
+#include "cart/crt_internal.h"
 #include "object/obj_client.h"
 #include "object/obj_rpc.h"
 
@@ -190,6 +191,44 @@ what_was_written_is_seen_at_once(void **state)
 	}
 }
 
+static _Atomic bool     gives_up;
+static _Atomic uint64_t abandoned_key, last_key;
+
+int __real_crt_bulk_transfer(const struct crt_bulk_desc *desc, crt_bulk_cb_t cb, void *arg);
+int __wrap_crt_bulk_transfer(const struct crt_bulk_desc *desc, crt_bulk_cb_t cb, void *arg);
+
+int
+__wrap_crt_bulk_transfer(const struct crt_bulk_desc *desc, crt_bulk_cb_t cb, void *arg)
+{
+	if (desc->bd_rpc->cr_opc == OBJ_OPC(OBJ_OPC_FETCH)) {
+		last_key = desc->bd_remote->segs[0].remote.key;
+		if (atomic_exchange(&gives_up, false)) {
+			abandoned_key = last_key;
+			return -DER_UNREACH;
+		}
+	}
+	return __real_crt_bulk_transfer(desc, cb, arg);
+}
+
+/** A relay may still deliver that transfer, and would mix older bytes into those of the next attempt. */
+static void
+an_abandoned_transfer_loses_its_key(void **state)
+{
+	static char value[4 * OBJ_INLINE_BYTES_MAX];
+	daos_iod_t  iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(value), .iod_nr = 1};
+	d_iov_t     iov;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	crt_faults_enable(client_crt(cl), false);
+	d_iov_set(&iod.iod_name, "a", 1);
+	d_iov_set(&iov, value, sizeof(value));
+	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL), 0);
+	gives_up = true;
+	assert_int_equal(daos_obj_fetch(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL), 0);
+	assert_false(gives_up);
+	assert_int_not_equal(last_key, abandoned_key);
+}
+
 int
 main(void)
 {
@@ -198,6 +237,7 @@ main(void)
 		cmocka_unit_test(an_intact_replica_that_is_undecided_is_waited_for),
 		cmocka_unit_test(an_intact_replica_that_is_unreachable_is_waited_for),
 		cmocka_unit_test(what_was_written_is_seen_at_once),
+		cmocka_unit_test(an_abandoned_transfer_loses_its_key),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);
