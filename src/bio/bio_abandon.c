@@ -3,7 +3,7 @@
  * Requests that end before the kernel returns them. Nothing takes a request back from a disk that hangs, and the disk may carry it
  * out at any later time. These rules make that harmless:
  *
- *  - The kernel gets only memory whose release this folder controls. Large buffers of the context are used in place, and stay in
+ *  - The kernel gets only memory whose release this folder controls. Buffers of the context are used in place, and stay in
  *    quarantine after their owner has released them. All other memory goes through a bounce buffer. So a late read changes nobody's
  *    memory, and a late write stores the bytes that it was given, like one that was in flight at a crash.
  *  - The device refuses all further requests, so a late write overtakes none.
@@ -64,7 +64,7 @@ bio_abandon_prepare(struct bio_io *io, const struct iovec **iov, int *nr)
 	struct bio_bounce *bounce;
 	char              *room;
 
-	if (bio_reg_mem_find(io->ctx, span.iov_base, span.iov_len) >= 0 ||
+	if (bio_buf_contains(io->ctx, span.iov_base, span.iov_len) || bio_reg_mem_find(io->ctx, span.iov_base, span.iov_len) >= 0 ||
 	    bio_huge_contains(io->ctx, span.iov_base, span.iov_len)) {
 		io->lent = span;
 		return 0;

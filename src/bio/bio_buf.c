@@ -96,6 +96,32 @@ wake_waiters(struct bio_ctx *ctx)
 	D_ASSERT(d_list_empty(&ctx->buf_waiters) || ctx->buf_used > 0); /* or nobody would wake them */
 }
 
+/** The blocks of the small buffers in use are noted by address. One that another displaces only costs a bounce buffer. */
+static size_t
+slot_of(const char *block)
+{
+	return (uintptr_t)block / BIO_BLOCK_BYTES % BIO_SMALL_NR;
+}
+
+static void
+note_use(struct bio_ctx *ctx, const char *buf, size_t bytes, bool is_used)
+{
+	for (const char *block = buf; bytes < BIO_HUGE_BYTES_MIN && block < buf + bytes; block += BIO_BLOCK_BYTES)
+		if (is_used || ctx->small_blocks[slot_of(block)] == block)
+			ctx->small_blocks[slot_of(block)] = is_used ? block : NULL;
+}
+
+bool
+bio_buf_contains(const struct bio_ctx *ctx, const void *ptr, size_t bytes)
+{
+	const char *block = ptr;
+
+	for (size_t at = 0; at < bytes; at += BIO_BLOCK_BYTES, block += BIO_BLOCK_BYTES)
+		if (block == NULL || ctx->small_blocks[slot_of(block)] != block)
+			return false;
+	return true;
+}
+
 MAY_YIELD int
 bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 {
@@ -123,6 +149,7 @@ bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 		wake_waiters(ctx);
 		return -DER_NOMEM;
 	}
+	note_use(ctx, buf, bytes, true);
 	*ret_buf = buf;
 	return 0;
 }
@@ -158,6 +185,7 @@ bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes)
 	bytes = (size_t)BIO_BLOCK_BYTES << class_of(bytes);
 	D_ASSERT(ctx->buf_used >= bytes);
 	ctx->buf_used -= bytes;
+	note_use(ctx, buf, bytes, false);
 	bio_release_when_unused(ctx, buf, bytes, keep_for_reuse);
 	wake_waiters(ctx);
 }

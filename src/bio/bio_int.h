@@ -148,6 +148,8 @@ struct bio_reg {
 	uint64_t            file_io_nr, mem_io_nr; /**< submissions that made use of it */
 };
 
+#define BIO_SMALL_NR 1021u /**< a prime, because buffers lie at regular distances */
+
 struct bio_ctx {
 	struct io_uring      ring;
 	bool                 has_ring;
@@ -175,6 +177,7 @@ struct bio_ctx {
 	struct bio_buf_class bufs[BIO_BUF_CLASS_NR];
 	size_t               buf_used, buf_cached, buf_limit;
 	d_list_t             buf_waiters;
+	const char          *small_blocks[BIO_SMALL_NR]; /**< bio_buf.c */
 	d_list_t             huges; /**< bio_huge.c */
 	struct bio_cache    *cache; /**< NULL: nothing was offered yet */
 	uint64_t             cache_blk_max;
@@ -185,6 +188,8 @@ struct bio_ctx {
 void *bio_huge_alloc(struct bio_ctx *ctx, size_t bytes); /**< NULL: none */
 void  bio_huge_free(struct bio_ctx *ctx, void *buf);
 bool bio_huge_contains(const struct bio_ctx *ctx, const void *ptr, size_t bytes);
+/** Is that memory known to lie in small buffers of bio_buf_get()? It can be false although it does. */
+bool bio_buf_contains(const struct bio_ctx *ctx, const void *ptr, size_t bytes);
 /** Let the ring know it, if that is possible, until bio_mem_free(). */
 void bio_reg_mem_add(struct bio_ctx *ctx, void *mem, size_t bytes);
 

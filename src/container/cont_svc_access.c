@@ -8,6 +8,7 @@
 #include "container/cont_unfinished.h"
 
 #define DATA_CAPAS (SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_WRITE_DATA) /**< the only ones that targets check */
+#define RECALLS_MAX 64                                                   /**< at a time */
 
 static const uint32_t access_props[] = {DAOS_PROP_CO_ACL, DAOS_PROP_CO_OWNER, DAOS_PROP_CO_OWNER_GROUP};
 
@@ -126,20 +127,43 @@ find_written(struct rdb_tx *tx, const unsigned char *cont, struct cont_hdls *ret
 	return rc;
 }
 
+struct recalls {
+	struct pool_svc *svc;
+	struct cont_hdls conts;
+	uint32_t         next;
+};
+
+MAY_YIELD static void
+recall_the_rest(void *arg)
+{
+	struct recalls *all = arg;
+
+	while (all->next < all->conts.nr) {
+		uint32_t i = all->next++;
+
+		if (i == 0 || uuid_compare(all->conts.v[i], all->conts.v[i - 1]) != 0)
+			(void)cont_tgts_recall(all->svc, all->conts.v[i]);
+	}
+}
+
+/** The recalls overlap, because a silent engine or mount costs each of them its timeout. */
 MAY_YIELD void
 cont_recall_writers(struct pool_svc *svc, const unsigned char *cont)
 {
-	struct cont_hdls conts = {0};
-	struct rdb_tx   *tx;
-	int              rc = pool_tx_begin(svc, false, &tx);
+	struct recalls all = {.svc = svc};
+	struct ult    *ults[RECALLS_MAX - 1];
+	struct rdb_tx *tx;
+	uint32_t       nr = 0;
 
-	if (rc == 0)
-		rc = pool_tx_end(svc, tx, false, find_written(tx, cont, &conts));
-	/* A silent engine would cost its timeout again for each container. */
-	for (uint32_t i = 0; i < conts.nr && rc != -DER_TIMEDOUT; i++)
-		if (i == 0 || uuid_compare(conts.v[i], conts.v[i - 1]) != 0)
-			rc = cont_tgts_recall(svc, conts.v[i]);
-	free(conts.v);
+	if (pool_tx_begin(svc, false, &tx) == 0)
+		(void)!pool_tx_end(svc, tx, false, find_written(tx, cont, &all.conts));
+	while (cont == NULL && nr < ARRAY_NR(ults) && nr + 1 < all.conts.nr &&
+	       dss_ult_create(svc->ps_rsvc.rs_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, recall_the_rest, &all, &ults[nr]) == 0)
+		nr++;
+	recall_the_rest(&all);
+	while (nr > 0)
+		ult_join(ults[--nr]);
+	free(all.conts.v);
 }
 
 static bool

@@ -131,20 +131,29 @@ vacated_of(const struct search *s, const struct bio_dev *dev)
 	return entry != NULL ? entry->vacated : 0;
 }
 
+static bool
+is_condemned(const struct search *s, const struct bio_dev *dev, const uuid_t pool)
+{
+	uuid_t disk;
+
+	bio_dev_uuid(dev, disk);
+	return engine_note_exists(s->eng, disk, note_of(pool).text);
+}
+
+/** A note counts more than the rosters, which do not say of which pool a replica has left a disk. */
 static int
 find_moved(const struct bio_blob_id *id, uint64_t bytes, void *arg)
 {
 	struct search *s = arg;
-	uuid_t         disk;
 
 	if (id->tgt != BIO_TGT_SYS || (id->role != BIO_ROLE_WAL && id->role != BIO_ROLE_META))
 		return 0;
 	s->found = *id;
 	for (const struct engine_dev *other = s->eng->devs; other < s->eng->devs + s->eng->dev_nr; other++)
-		if (vacated_of(s, other->dev) < vacated_of(s, s->dev) && bio_blob_exists(other->dev, id))
+		if (vacated_of(s, other->dev) < vacated_of(s, s->dev) && bio_blob_exists(other->dev, id) &&
+		    !is_condemned(s, other->dev, id->pool))
 			return 1;
-	bio_dev_uuid(s->dev, disk);
-	return engine_note_exists(s->eng, disk, note_of(id->pool).text);
+	return is_condemned(s, s->dev, id->pool);
 }
 
 static int

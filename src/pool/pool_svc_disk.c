@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/rank_list.h"
+#include "pool/pool_consent.h"
 #include "pool/pool_internal.h"
 
 MAY_YIELD int
@@ -36,13 +37,6 @@ pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
 	return rc;
 }
 
-/** An exclusion alone gives nothing up: the administrator may expect the target back. */
-static bool
-is_given_up(const struct pool_target *tgt)
-{
-	return tgt->given_up;
-}
-
 static bool
 is_given_up_or_drained(const struct pool_target *tgt)
 {
@@ -50,12 +44,12 @@ is_given_up_or_drained(const struct pool_target *tgt)
 }
 
 static bool
-holds_for_all(const struct pool_map *map, const struct pool_map_change_in *in, bool (*holds)(const struct pool_target *tgt))
+are_unneeded(const struct pool_map *map, const struct pool_map_change_in *in)
 {
 	for (uint32_t i = 0; i < in->tgts.nr; i++) {
 		const struct pool_target *tgt = pool_map_find(map, in->ranks->rl_ranks[0], in->tgts.v[i]);
 
-		if (tgt == NULL || !holds(tgt))
+		if (tgt == NULL || !is_given_up_or_drained(tgt))
 			return false;
 	}
 	return true;
@@ -66,9 +60,12 @@ pool_svc_disk_spare(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
 	struct pool_factors factors;
 	uint32_t            failed;
+	bool                may_lose = false;
 	int                 rc = pool_factors_read(svc, &factors);
 
-	if (rc != 0 || holds_for_all(svc->ps_map, in, is_given_up_or_drained))
+	if (rc == 0)
+		rc = pool_consent_covers(svc, in, &may_lose);
+	if (rc != 0 || may_lose || are_unneeded(svc->ps_map, in))
 		return rc;
 	return factors.lowest > 0 && pool_exclusion_fits(svc->ps_map, in->ranks, factors.lowest, &failed) ? 0 : -DER_RF;
 }
@@ -78,8 +75,11 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
 	struct pool_tgt_ids ids = {.v = calloc(pool_map_target_nr(svc->ps_map), sizeof(*ids.v))};
 	struct pool_map    *map = pool_map_addref(svc->ps_map), *after = NULL;
+	bool                may_lose = in->change != POOL_MAP_DISK_LOST;
 	int                 rc = ids.v == NULL ? -DER_NOMEM : 0;
 
+	if (rc == 0 && !may_lose)
+		rc = pool_consent_covers(svc, in, &may_lose);
 	if (rc == 0)
 		rc = pool_ids_collect(map, in, (struct pool_wanted){.status = PO_ST_FAILED, .all = true}, &ids);
 	if (rc == 0 && ids.nr != in->tgts.nr)
@@ -87,9 +87,7 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 	if (rc == 0)
 		rc = pool_map_exclude(map, ids.v, ids.nr, PO_COMP_ST_DOWN | PO_ST_LOST, &after);
 	if (rc == 0) { /* A faulty disk may work again, but a replaced one never returns. */
-		struct pool_commit commit = {.version = pool_map_version(map),
-					     .forbids_loss =
-						     in->change == POOL_MAP_DISK_LOST && !holds_for_all(map, in, is_given_up)};
+		struct pool_commit commit = {.version = pool_map_version(map), .forbids_loss = !may_lose};
 
 		rc = pool_svc_commit(svc, &commit, after);
 	}

@@ -309,8 +309,9 @@ def test_no_last_copy_is_given_up_by_an_exclusion():
         c.disks_of(2)[0].rename(c.dir / 'away')
         c.power_on(2)
         c.wait_disabled(1)
-        c.dmg('pool', 'exclude', 'tank', '--ranks=2', '--target-idx=0', check=True)
-        assert 'dmg pool accept-loss' in c.storage(2, 'remove', 'disk', c.disks_of(2)[0]).err
+        for options in ['--force'], []:  # the last command counts
+            c.dmg('pool', 'exclude', 'tank', '--ranks=2', '--target-idx=0', *options, check=True)
+        assert 'may have the last copy' in c.storage(2, 'remove', 'disk', c.disks_of(2)[0]).err
         c.dmg('pool', 'accept-loss', 'tank', '--ranks=2', '--force', check=True)
         c.storage(2, 'replace', 'disk', c.dir / 'new', check=True)
         c.wait_disabled(0)
@@ -321,9 +322,8 @@ def test_a_disk_of_a_pool_without_redundancy_is_given_up_as_the_refusal_says():
         c.up().pool('tank', '400MB')
         c.cont()
         restart_after(c, (c.dir / 'disk0b').unlink)
+        assert 'dmg pool exclude' in c.dmg('storage', 'replace', 'disk', c.dir / 'new').err
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', '--target-idx=1', '--force', check=True)
-        assert 'dmg pool accept-loss' in c.dmg('storage', 'replace', 'disk', c.dir / 'new').err
-        c.dmg('pool', 'accept-loss', 'tank', '--ranks=0', '--force', check=True)
         c.dmg('storage', 'replace', 'disk', c.dir / 'new', check=True)
         assert c.query()['data_state'] == 'lost'
         c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)

@@ -84,6 +84,4 @@ def test_the_last_copy_is_not_replaced():
         assert pool['data_state'] != 'lost'
         ranks = ','.join(map(str, pool['disabled_ranks']))
         c.dmg('pool', 'exclude', 'tank', '--ranks', ranks, '--force', check=True)
-        assert refusal_says('dmg pool accept-loss')
-        c.dmg('pool', 'accept-loss', 'tank', '--ranks', ranks, '--force', check=True)
         assert replace(HOST).rc == 0

@@ -1,25 +1,23 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`dmg` tells the truth: in its guards, in the status, and about hosts that have lost their files or disks."""
-import base64, ctypes, json, os, secrets, shutil
+import base64, ctypes, json, os, secrets, shutil, signal, subprocess
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, build, wait_until
 from installed import Installed
 from test_membership import members, post
 from test_status import wait_healthy, wait_named
 
 
-def test_stop_and_exclude_keep_the_last_copy():
+def test_stop_keeps_the_last_copy_and_exclude_warns():
     with Installed(disk='400MiB', targets=1) as c:
         c.up().pool('tank', '300MB', '--properties=rd_fac:1')
         c.cont('tank', 'weak', '--properties=rd_fac:0')
         wait_healthy(c)
-        for verb in 'stop', 'exclude':
-            assert 'a container with rd_fac:0' in c.dmg('system', verb, '--ranks=2').err
+        assert 'a container with rd_fac:0' in c.dmg('system', 'stop', '--ranks=2').err
         c.daos('cont', 'destroy', 'tank', 'weak', check=True)
-        assert 'would lose the last copy' in c.dmg('system', 'exclude', '--ranks=1,2').err and c.joined() == 3
-        c.dmg('system', 'exclude', '--ranks=2', check=True)
-        assert c.dmg('system', 'exclude', '--ranks=1').rc == 1
-        c.dmg('system', 'exclude', '--ranks=1', '--force', check=True)
+        assert 'would lose the last copy' in c.dmg('system', 'stop', '--ranks=1,2').err and c.joined() == 3
+        assert c.dmg('system', 'exclude', '--ranks=2', check=True).err == ''
+        assert 'WARNING: pool tank' in c.dmg('system', 'exclude', '--ranks=1', check=True).err
         refused = c.dmg('pool', 'query', 'tank')
         assert 'recover-service' in refused.err and 'management service' not in refused.err, refused
 
@@ -40,6 +38,22 @@ def test_a_pool_that_refuses_clients_is_not_healthy():
                 assert c.daos('cont', 'list', 'tank').rc == 1
         wait_healthy(c)
         c.dmg('pool', 'destroy', 'tank', check=True)  # a handle or a container would prevent that
+
+
+def test_a_probe_that_hangs_ends_although_its_parent_blocks_signals():
+    with subprocess.Popen([build / 'bin/daos_server', 'probe'], stdin=subprocess.PIPE,
+                          preexec_fn=lambda: signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])) as probe:
+        assert probe.wait(60) == -signal.SIGALRM
+
+
+def test_a_system_answers_as_soon_as_it_is_formatted():
+    with Cluster(engines=1, targets=1, disk='256MiB') as c:
+        c.start_server(0)
+        c.start_agent()
+        assert 'dmg storage format' in c.dmg('pool', 'list').err
+        c.dmg('storage', 'format', check=True)
+        c.dmg('pool', 'list', check=True)
+        c.daos('system', 'query', check=True)
 
 
 def description_of(path):

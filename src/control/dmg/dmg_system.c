@@ -314,7 +314,7 @@ static const struct cli_opt named_opts[] = {
 static const struct cli_opt exclude_opts[] = {
 	{"ranks", 'r', CLI_VALUE, "RANKS", "these ranks, such as 0-3,5", .adds = true},
 	{"rank-hosts", 0, CLI_VALUE, "HOSTS", "all ranks on these hosts", .adds = true},
-	{"force", 0, CLI_FLAG, NULL, "exclude even a pool's last copy or quorum"},
+	{"force", 0, CLI_FLAG, NULL, "do not ask the pools whether they need the ranks"},
 	{0},
 };
 static const struct cli_opt drain_opts[] = {

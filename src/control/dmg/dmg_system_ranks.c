@@ -66,6 +66,8 @@ dmg_run_system_exclude(struct cli *cli)
 		return rc;
 	ranks = ranks_of(json_object_get(resp, "results"), false, NULL);
 	printf("updated ranks: %s\n", ranks != NULL ? ranks : "");
+	for (size_t i = 0; i < json_array_size(json_object_get(resp, "warnings")); i++)
+		fprintf(stderr, "WARNING: %s\n", json_string_value(json_array_get(json_object_get(resp, "warnings"), i)));
 	free(ranks);
 	json_decref(resp);
 	return CLI_OK;

@@ -200,25 +200,39 @@ read_into_own_memory_hangs(struct fixture *f)
 }
 
 static void
-read_into_large_buffer_hangs(struct fixture *f)
+read_into_buffer_hangs(struct fixture *f, size_t bytes)
 {
 	void *own = f->iov.iov_base, *next, *again;
 	int   fd;
 
 	if (!f->ctx->has_ring)
 		return;
-	assert_int_equal(bio_buf_get(f->ctx, BIO_HUGE_BYTES_MIN, &f->iov.iov_base), 0);
+	assert_int_equal(bio_buf_get(f->ctx, bytes, &f->iov.iov_base), 0);
 	fd = read_is_abandoned(f);
-	bio_buf_put(f->ctx, f->iov.iov_base, BIO_HUGE_BYTES_MIN);
-	assert_int_equal(bio_buf_get(f->ctx, BIO_HUGE_BYTES_MIN, &next), 0);
+	bio_buf_put(f->ctx, f->iov.iov_base, bytes);
+	assert_int_equal(bio_buf_get(f->ctx, bytes, &next), 0);
+	assert_ptr_not_equal(next, f->iov.iov_base); /* the kernel has got the buffer itself */
 	memset(next, 7, 4096);
 	complete_late(f, fd);
 	assert_int_equal(((char *)next)[4095], 7);
-	assert_int_equal(bio_buf_get(f->ctx, BIO_HUGE_BYTES_MIN, &again), 0);
+	assert_int_equal(bio_buf_get(f->ctx, bytes, &again), 0);
 	assert_ptr_equal(again, f->iov.iov_base);
-	bio_buf_put(f->ctx, again, BIO_HUGE_BYTES_MIN);
-	bio_buf_put(f->ctx, next, BIO_HUGE_BYTES_MIN);
+	bio_buf_put(f->ctx, again, bytes);
+	bio_buf_put(f->ctx, next, bytes);
+	assert_false(bio_buf_contains(f->ctx, next, bytes));
 	f->iov.iov_base = own;
+}
+
+static void
+read_into_small_buffer_hangs(struct fixture *f)
+{
+	read_into_buffer_hangs(f, BIO_BLOCK_BYTES);
+}
+
+static void
+read_into_large_buffer_hangs(struct fixture *f)
+{
+	read_into_buffer_hangs(f, BIO_HUGE_BYTES_MIN);
 }
 
 /** A write to a full pipe hangs. */
@@ -251,6 +265,7 @@ static void
 a_request_that_hangs_fails_and_its_late_end_is_harmless(void **state)
 {
 	run_body(read_into_own_memory_hangs);
+	run_body(read_into_small_buffer_hangs);
 	run_body(read_into_large_buffer_hangs);
 	run_body(write_hangs);
 }

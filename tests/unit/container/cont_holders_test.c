@@ -159,6 +159,38 @@ a_former_owner_is_evicted(void)
 	assert_int_equal(sw_rc(SW_CONT(HDL_FIND, find)), -DER_NO_HDL);
 }
 
+static int
+serve_recall(d_rank_t rank, crt_rpc_t *rpc)
+{
+	if (rpc->cr_opc != CONT_OPC(CONT_TGT_SNAPS))
+		return 0;
+	e.told_nr[rank]++;
+	if (rank != 2)
+		return 0;
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	return -DER_TIMEDOUT;
+}
+
+static void
+a_silent_engine_stops_no_recall(void)
+{
+	uint64_t begun_ns;
+
+	begin_with_two();
+	for (uint32_t i = 2; i < 71; i++) {
+		struct cont_create_in create = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + i), .props = sw_props(NULL)};
+		struct cont_open_in   in = {.hdl = sw_uuid(1), .cont = create.cont, .cont_hdl = HDL(i), .flags = DAOS_COO_RW};
+
+		assert_int_equal(sw_rc(SW_CONT(CREATE, create)), 0);
+		assert_int_equal(sw_rc(SW_CONT(OPEN, in)), 0);
+	}
+	sw.serve = serve_recall;
+	begun_ns = plat_now_ns();
+	cont_recall_writers(sw.svc, NULL);
+	assert_memory_equal(e.told_nr, ((uint32_t[]){70, 70, 70, 70}), sizeof(e.told_nr));
+	assert_true(plat_now_ns() - begun_ns < 30 * NSEC_PER_SEC);
+}
+
 static void
 close_waits_for_a_silent_holder(void)
 {
@@ -306,6 +338,7 @@ main(void)
 		CASE(eviction_insists),
 		CASE(changed_rights_reach_a_silent_holder),
 		CASE(a_former_owner_is_evicted),
+		CASE(a_silent_engine_stops_no_recall),
 		CASE(a_new_eviction_finishes_a_failed_one),
 		CASE(an_excluded_holder_is_not_awaited),
 		CASE(a_new_leader_tells_all),

@@ -270,6 +270,33 @@ a_locked_device_is_absent_only_if_it_has_hung(void **state)
 	expect_start("log=log data=data ");
 }
 
+/** The replica has moved from the second device to the first. Later, that of another pool has left the first. */
+static void
+a_moved_replica_outlives_its_condemned_twin(void **state)
+{
+	const struct bio_blob_id id = {.tgt = BIO_TGT_SYS, .role = BIO_ROLE_META};
+	struct bio_roster_df     roster;
+	struct bio_dev          *dev;
+
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(bio_dev_open(&bdevs[i].attr, &dev), 0);
+		assert_int_equal(bio_blob_create(dev, &id, 1), 0);
+		bio_dev_roster(dev, &roster);
+		roster.of[i].vacated = 2 - i;
+		assert_int_equal(bio_dev_set_roster(dev, &roster), 0);
+		if (i == 1)
+			assert_true(engine_note_add(&(struct engine){.storage_path = dir}, dev,
+						    "00000000-0000-0000-0000-000000000000"));
+		bio_dev_close(dev);
+	}
+	expect_start("log=log data=data ");
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(bio_dev_open(&bdevs[i].attr, &dev), 0);
+		assert_int_equal(bio_blob_exists(dev, &id), i == 0);
+		bio_dev_close(dev);
+	}
+}
+
 static void
 a_damaged_list_is_refused(void **state)
 {
@@ -318,6 +345,7 @@ main(void)
 		ON_A_HOST(an_unlisted_device_returns_unless_its_blobs_were_made_again),
 		ON_A_HOST(a_replaced_device_is_not_used_without_the_list),
 		ON_A_HOST(a_locked_device_is_absent_only_if_it_has_hung),
+		ON_A_HOST(a_moved_replica_outlives_its_condemned_twin),
 		ON_A_HOST(a_damaged_list_is_refused),
 		ON_A_HOST(erasing_follows_the_devices),
 		ON_A_HOST(formatting_checks_all_devices_first),

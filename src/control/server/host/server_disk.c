@@ -16,7 +16,7 @@
 #define REPLACE_TIMEOUT_S 280
 #define EXCLUSION_NS      (30 * NSEC_PER_SEC) /* for the pools to exclude the targets of a disk that has just become faulty */
 #define RETRY_US          500000
-#define GIVE_UP           "`dmg pool accept-loss POOL --ranks RANK --force`"
+#define GIVE_UP           "`dmg pool exclude POOL --ranks RANK --target-idx TARGETS --force`"
 
 static int
 refuse_not_blank(struct answer *a, const char *path)
@@ -103,7 +103,7 @@ explain_refusal(struct server *srv, int rc, const char *old_uuid, const char *ne
 	case -DER_BUSY:
 		return answer_fail(a, rc,
 				   "%s is in use: it is not faulty, or a pool still depends on its targets; to give up those "
-				   "targets and their data, run `dmg pool exclude --force --target-idx`, and then " GIVE_UP,
+				   "targets and their data, run " GIVE_UP,
 				   old_uuid);
 	case -DER_NOTSUPPORTED:
 		return refuse_last_disk(a, old_uuid);

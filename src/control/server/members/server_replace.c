@@ -126,7 +126,7 @@ server_rank_claim_drop(const struct server_config *cfg, char *why)
 	char path[4200];
 
 	snprintf(path, sizeof(path), "%s/" CLAIM_FILE, server_db_dir(cfg));
-	if (unlink(path) == 0 ? d_file_sync_name(path) == 0 : errno == ENOENT)
+	if (unlink(path) == 0 ? d_file_sync_name(path) == 0 : errno == ENOENT || errno == ENOTDIR)
 		return 0;
 	return CTL_FAIL(why, -DER_IO, "%s cannot be removed: %s", path, strerror(errno));
 }

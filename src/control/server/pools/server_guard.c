@@ -15,6 +15,7 @@
 #include "control/server/sysdb/server_ms_hosts.h"
 
 #define QUERY_TIMEOUT_S 30 /* longer than an election of the pool's service */
+#define WARN_TIMEOUT_S  5  /* a warning must not hold up the exclusion of a rank that hangs */
 
 #define QUERY_HAS(query, list, rank) ms_ranks_have((struct ms_ranks){(query)->n_##list, (query)->list}, rank)
 
@@ -149,9 +150,9 @@ check_loss(struct server *srv, const struct pool_call *call, const struct server
 }
 
 static int
-query_health(struct server *srv, const struct ms_pool *pool, struct pool_call *call, struct answer *a)
+query_health(struct server *srv, const struct ms_pool *pool, int timeout_s, struct pool_call *call, struct answer *a)
 {
-	json_t *req = json_pack("{s:s, s:b, s:i}", "id", pool->uuid, "health_only", 1, "timeout_s", QUERY_TIMEOUT_S);
+	json_t *req = json_pack("{s:s, s:b, s:i}", "id", pool->uuid, "health_only", 1, "timeout_s", timeout_s);
 	int     rc = pool_query_begin(srv, req, call, a);
 
 	json_decref(req);
@@ -163,7 +164,7 @@ guard_pool(struct server *srv, const struct ms_pool *pool, const struct server_s
 {
 	struct answer    asked = {0};
 	struct pool_call call;
-	int              rc = query_health(srv, pool, &call, &asked);
+	int              rc = query_health(srv, pool, QUERY_TIMEOUT_S, &call, &asked);
 
 	if (rc != 0)
 		return answer_fail(a, -DER_BUSY,
@@ -221,7 +222,7 @@ server_guard_leave(struct server *srv)
 	pthread_mutex_unlock(&srv->lock);
 }
 
-/** The exclusion of a rank whose host is off takes nothing away, and a recovery needs it. */
+/** The exclusion of a rank whose host is off takes nothing away. */
 static bool
 names_running_rank(struct server *srv, const json_t *req)
 {
@@ -239,19 +240,60 @@ names_running_rank(struct server *srv, const json_t *req)
 	return runs;
 }
 
+/** Errors: those of the query */
+static int
+warn_of_pool(struct server *srv, const struct ms_pool *pool, const struct server_selection *leaving, json_t *warnings)
+{
+	struct pool_call call;
+	int              rc = query_health(srv, pool, WARN_TIMEOUT_S, &call, &(struct answer){0});
+
+	if (rc != 0) {
+		json_array_append_new(warnings, json_sprintf("pool %s did not say whether it needs these ranks, and no further "
+							     "pool was asked; see `dmg status`",
+							     pool->label));
+		return rc;
+	}
+	if (check_loss(srv, &call, leaving, &(struct answer){0}) == -DER_RF)
+		json_array_append_new(warnings, json_sprintf("pool %s needs these ranks for the last copy of some data, or for its "
+							     "quorum. `dmg system clear-exclude` brings them back",
+							     pool->label));
+	pool_call_end(&call);
+	return 0;
+}
+
+/** Returns a new array. It ends at a silent pool, because each further one could cost the timeout again. */
+static json_t *
+warn_of_exclusion(struct server *srv, const json_t *req)
+{
+	struct server_selection leaving;
+	const struct ms_db     *db;
+	json_t                 *warnings = json_array();
+	int                     rc = server_selection_init(srv, req, &leaving, &(struct answer){0});
+
+	if (rc != 0)
+		return warnings;
+	db = server_db_get(srv);
+	MS_EACH(pool, db->pools)
+		if (rc == 0 && pool->state == MS_POOL_READY && loses_a_rank(db, pool, &leaving))
+			rc = warn_of_pool(srv, pool, &leaving, warnings);
+	ms_db_release(db);
+	server_selection_free(&leaving);
+	return warnings;
+}
+
 int
 method_guarded_exclude(struct server *srv, json_t *req, struct answer *a)
 {
-	int rc;
+	json_t *warnings = NULL;
+	int     rc;
 
-	if (!json_is_false(json_object_get(req, "force")) || json_is_true(json_object_get(req, "clear")) ||
-	    !names_running_rank(srv, req))
-		return method_system_exclude(srv, req, a);
-	server_guard_enter(srv);
-	rc = method_system_guard(srv, req, a);
-	if (rc == 0)
-		rc = method_system_exclude(srv, req, a);
-	server_guard_leave(srv);
+	if (json_is_false(json_object_get(req, "force")) && !json_is_true(json_object_get(req, "clear")) &&
+	    names_running_rank(srv, req))
+		warnings = warn_of_exclusion(srv, req);
+	rc = method_system_exclude(srv, req, a);
+	if (rc == 0 && json_array_size(warnings) > 0)
+		json_object_set(a->response, "warnings", warnings);
+	json_decref(warnings);
 	return rc;
 }
 
@@ -263,7 +305,7 @@ need_of_disks(struct server *srv, const struct ms_pool *pool, uint32_t rank)
 	const char                *need = NULL;
 	struct pool_call           call;
 
-	if (query_health(srv, pool, &call, &(struct answer){0}) != 0)
+	if (query_health(srv, pool, QUERY_TIMEOUT_S, &call, &(struct answer){0}) != 0)
 		return "does not respond";
 	query = (const Mgmt__PoolQueryResp *)call.resp;
 	if (QUERY_HAS(query, enabled_ranks, rank))

@@ -14,7 +14,7 @@ int method_system_guard(struct server *srv, json_t *req, struct answer *a);
 /** Guarded commands run one at a time between these calls, or two could each count on the rank that the other stops. */
 void server_guard_enter(struct server *srv);
 void server_guard_leave(struct server *srv);
-/** method_system_exclude() behind the guard. Earlier releases of dmg have no --force, so only a "force" of false is guarded. */
+/** method_system_exclude(), which scripts rely on, is never refused. With a "force" of false, the guard adds "warnings". */
 int method_guarded_exclude(struct server *srv, json_t *req, struct answer *a);
 /** Can every pool survive the loss of the disks of the dead @rank? Errors: RF one cannot, or does not say */
 int server_guard_disks(struct server *srv, uint32_t rank, struct answer *a);

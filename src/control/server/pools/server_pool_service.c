@@ -263,7 +263,7 @@ survey_replicas(struct recovery *rec, struct answer *a)
 			return answer_fail(
 				a, -DER_AGAIN,
 				"pool %s: rank %u is in the system, but does not answer (%s). Wait until it has started or "
-				"is excluded, or run `dmg system exclude --force --ranks %u`, and then try again",
+				"is excluded, or run `dmg system exclude --ranks %u`, and then try again",
 				rec->label, s->rank, d_errstr(s->status), s->rank);
 		rec->replicas[rec->replica_nr++] =
 			(struct arbiter_replica){s->rank, s->last_term, s->last_index, s->voter_nr, s->votes, s->leads, s->fenced};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The process `daos_server probe` (status_probe.h). */
 #include <daos_errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -157,8 +158,11 @@ status_run_probe(struct cli *cli)
 {
 	struct prober p = {.failures = json_object()};
 	json_t       *order;
+	sigset_t      none;
 	int           rc;
 
+	sigemptyset(&none);
+	pthread_sigmask(SIG_SETMASK, &none, NULL); /* the server's thread has passed on its blocked signals */
 	alarm(PROCESS_S);
 	order = json_loadf(stdin, 0, NULL);
 	for (size_t i = 0; i < DATA_BYTES; i++)
