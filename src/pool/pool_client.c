@@ -138,6 +138,24 @@ name_request(crt_rpc_t *rpc, const struct dtx_id *op)
 	uuid_copy(in->op_who.b, op->uuid);
 }
 
+/** A client that connects has no map yet. If a mirror takes the service over meanwhile, the system database learns of that. */
+static d_rank_t
+some_ms_rank(struct dc_pool *pool)
+{
+	d_rank_list_t *ranks = NULL, *asked = NULL;
+	d_rank_t       rank = CRT_NO_RANK;
+
+	if (client_ms_ranks(pool->dp_client, &ranks) == 0 && dc_svc_ranks(&pool->dp_svc, &asked) == 0) {
+		for (uint32_t i = 0; i < asked->rl_nr; i++)
+			(void)d_rank_list_del(ranks, asked->rl_ranks[i]);
+		if (ranks->rl_nr > 0)
+			rank = ranks->rl_ranks[plat_random() % ranks->rl_nr];
+	}
+	d_rank_list_free(ranks);
+	d_rank_list_free(asked);
+	return rank;
+}
+
 /** Any engine of the pool knows who has its service, if it runs. */
 static d_rank_t
 some_rank(struct dc_svc *svc)
@@ -151,7 +169,7 @@ some_rank(struct dc_svc *svc)
 		map = pool_map_addref(pool->dp_map);
 	pthread_mutex_unlock(&pool->dp_lock);
 	if (map == NULL)
-		return CRT_NO_RANK; /* it connects, and was just told the replicas */
+		return some_ms_rank(pool);
 	rank = pool_map_domain(map, plat_random() % pool_map_rank_nr(map))->rank;
 	pool_map_decref(map);
 	return rank;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
-import contextlib, mmap, shutil, sys
+import mmap, shutil, sys
 import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
