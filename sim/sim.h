@@ -345,6 +345,7 @@ enum sim_fault_kind {
 	SIM_F_LOSE,
 	SIM_F_STALL,
 	SIM_F_BLACKOUT,
+	SIM_F_WEAR,
 	SIM_F_NR
 };
 extern const char *const sim_fault_names[SIM_F_NR];

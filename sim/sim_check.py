@@ -168,7 +168,7 @@ say(code == 0, f'seeds {fixed}: {last(out)}', out[-3000:])
 code, out = sim('--seeds', '9..14', '--jobs', jobs)
 say(code == 0, f'seeds 9..14: {last(out)}', out[-3000:])
 for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..8', '120'), ('ruin', '1..3', '120'),
-                                ('outage', '1..8', '150')):
+                                ('outage', '1..8', '150'), ('wear', '1..4', '60')):
     code, out = sim('--faults', profile, '--seeds', seeds, '--seconds', seconds, '--jobs', jobs)
     say(code == 0, f'faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
 for profile, seeds in (('storm', '1..4'), ('rot', '1..2')):

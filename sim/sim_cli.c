@@ -29,7 +29,7 @@ static const char usage[] =
 	"  --ec K             erasure code in place of copies: K data cells, 2 or 4, and N of parity\n"
 	"  --cache KIB        memory of a target for metadata; absent pages are guarded (by the seed: 64, or enough)\n"
 	"  --hours H          of virtual time, until faults stop; --seconds S as well (300 s)\n"
-	"  --faults PROFILE   none, default, network, disk, crash, storm, outage, memory, full, rot, ruin, years, members\n"
+	"  --faults PROFILE   none, default, network, disk, crash, storm, outage, memory, full, rot, wear, ruin, years, members\n"
 	"  --only KIND,...    of the profile's faults only these: "
 	"see --list\n"
 	"  --work NAME,...    only these workloads\n"

@@ -19,30 +19,15 @@
 #define STEP_NS_MAX (12 * 3600 * SIM_SEC) /**< of one that is set by hand, or starts in another time zone */
 
 const char *const sim_fault_names[SIM_F_NR] = {
-	[SIM_F_KILL] = "kill",
-	[SIM_F_POWER] = "power",
-	[SIM_F_STOP] = "stop",
-	[SIM_F_PARTITION] = "partition",
-	[SIM_F_ONEWAY] = "oneway",
-	[SIM_F_RESET] = "reset",
-	[SIM_F_SLOW_LINK] = "slow-link",
-	[SIM_F_FLAKY] = "flaky",
-	[SIM_F_SLOW_DISK] = "slow-disk",
-	[SIM_F_CRASH_IO] = "crash-io",
-	[SIM_F_SHORT_IO] = "short-io",
-	[SIM_F_CLIENT_KILL] = "client-kill",
-	[SIM_F_CLOCK] = "clock",
-	[SIM_F_TWICE] = "twice",
-	[SIM_F_READ_ERROR] = "read-error",
-	[SIM_F_NO_MEMORY] = "no-memory",
-	[SIM_F_ROT] = "rot",
-	[SIM_F_ROT_META] = "rot-meta",
-	[SIM_F_SPLIT] = "split",
-	[SIM_F_LEADER] = "leader",
-	[SIM_F_PAUSE] = "pause",
-	[SIM_F_LOSE] = "lose",
-	[SIM_F_STALL] = "stall",
-	[SIM_F_BLACKOUT] = "blackout",
+	[SIM_F_KILL] = "kill",           [SIM_F_POWER] = "power",       [SIM_F_STOP] = "stop",
+	[SIM_F_PARTITION] = "partition", [SIM_F_ONEWAY] = "oneway",     [SIM_F_RESET] = "reset",
+	[SIM_F_SLOW_LINK] = "slow-link", [SIM_F_FLAKY] = "flaky",       [SIM_F_SLOW_DISK] = "slow-disk",
+	[SIM_F_CRASH_IO] = "crash-io",   [SIM_F_SHORT_IO] = "short-io", [SIM_F_CLIENT_KILL] = "client-kill",
+	[SIM_F_CLOCK] = "clock",         [SIM_F_TWICE] = "twice",       [SIM_F_READ_ERROR] = "read-error",
+	[SIM_F_NO_MEMORY] = "no-memory", [SIM_F_ROT] = "rot",           [SIM_F_ROT_META] = "rot-meta",
+	[SIM_F_SPLIT] = "split",         [SIM_F_LEADER] = "leader",     [SIM_F_PAUSE] = "pause",
+	[SIM_F_LOSE] = "lose",           [SIM_F_STALL] = "stall",       [SIM_F_BLACKOUT] = "blackout",
+	[SIM_F_WEAR] = "wear",
 };
 
 struct profile {
@@ -76,6 +61,7 @@ static const struct profile profiles[] = {
 	{"memory", {CRASHES(60, 0, 0, 0), [SIM_F_NO_MEMORY] = 8}},
 	{"full", {CRASHES(60, 60, 0, 0), [SIM_F_CLIENT_KILL] = 60}, .fills = true},
 	{"rot", {CRASHES(60, 60, 90, 0), [SIM_F_ROT] = 2}},
+	{"wear", {CRASHES(0, 0, 15, 0), [SIM_F_WEAR] = 1}},
 	{"ruin", {CRASHES(60, 60, 60, 0), [SIM_F_ROT] = 10, [SIM_F_ROT_META] = 3}},
 	{"years",
 	 {CRASHES(3600, 5400, 7200, 7200), LINKS(5400, 7200, 1800, 3600, 3600), SPLITS(7200, 7200), [SIM_F_SLOW_DISK] = 3600,
@@ -536,6 +522,17 @@ strike_rot(enum sim_fault_kind kind)
 	return true;
 }
 
+/** A bit of metadata flips on every engine. Each heap must repair that itself, so it excuses no error. */
+static bool
+strike_wear(void)
+{
+	bool struck = false;
+
+	for (uint32_t rank = 0; rank < sim.opts.engine_nr; rank++)
+		struck |= bio_sim_wear(sim.engines[rank].disk, rank % 2);
+	return struck;
+}
+
 /** Stopped for a while, then it goes on as if nothing had been; an engine or a client. */
 static bool
 strike_pause(void)
@@ -696,6 +693,8 @@ strike(enum sim_fault_kind kind)
 		return strike_blackout();
 	case SIM_F_NO_MEMORY:
 		return strike_memory();
+	case SIM_F_WEAR:
+		return strike_wear();
 	case SIM_F_ROT:
 	case SIM_F_ROT_META:
 		return strike_rot(kind);

@@ -508,6 +508,19 @@ bio_sim_rot_each(struct bio_ram *ram, bool (*hits)(const void *block, void *arg)
 }
 
 bool
+bio_sim_wear(struct bio_ram *ram, uint32_t odd)
+{
+	uint64_t chosen = 0, nr = 0, bit = psim_below((uint64_t)BIO_BLOCK_BYTES * 8);
+
+	for (uint64_t b = odd; b < ram->bytes / BIO_BLOCK_BYTES; b += 2)
+		if (ram->now[b] != NULL && ram->roles[b] == BIO_ROLE_META && psim_below(++nr) == 0)
+			chosen = b;
+	if (nr > 0)
+		bit_flip(ram, chosen, bit);
+	return nr > 0;
+}
+
+bool
 bio_sim_rot(struct bio_ram *ram, uint32_t roles)
 {
 	uint64_t block_nr = ram->bytes / BIO_BLOCK_BYTES, first = psim_below(block_nr);

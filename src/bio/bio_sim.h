@@ -25,6 +25,8 @@ struct bio_ram *bio_sim_image_save(const struct bio_ram *ram);
 void bio_sim_image_restore(struct bio_ram *ram, const struct bio_ram *image);
 /** Flip a bit somewhere in what was written of blobs with one of @roles. False: there is nothing of them. */
 bool bio_sim_rot(struct bio_ram *ram, uint32_t roles);
+/** Flips a bit in a written block of metadata whose number modulo 2 is @odd, and so never in both copies of a header. */
+bool bio_sim_wear(struct bio_ram *ram, uint32_t odd);
 /** Flips a bit in each block of data for which @hits returns true. */
 void bio_sim_rot_each(struct bio_ram *ram, bool (*hits)(const void *block, void *arg), void *arg);
 /** Memory the contents take, bytes. */
