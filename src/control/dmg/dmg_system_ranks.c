@@ -167,6 +167,8 @@ dmg_run_system_remove(struct cli *cli)
 		return rc;
 	json_object_set_new(req, "force", json_boolean(cli_has(cli, "force")));
 	rc = dmg_ms(cli, "system/remove", req, &resp);
+	if (rc == CLI_OK && json_object_get(resp, "keys_pending") != NULL) /* Only a request by ranks waits for the keys. */
+		json_object_set(resp, "waits_for", json_object_get(resp, "keys_pending"));
 	if (rc == CLI_OK)
 		rc = dmg_await_steps(cli, "system/remove",
 				     json_pack("{s:s, s:b}", "ranks", jstr(resp, "ranks"), "force", cli_has(cli, "force")), &resp);

@@ -282,6 +282,17 @@ advance_removal(struct removal *rm, struct answer *a)
 	return rc;
 }
 
+/** A request that names hosts cannot be repeated once they are gone, so it does not wait for the revocation of their keys. */
+static void
+tell_keys(struct server *srv, json_t *req, json_t *response)
+{
+	server_keys_tell_progress(srv, response);
+	if (db_str(req, "hosts")[0] == '\0' || db_str(response, "waits_for")[0] == '\0')
+		return;
+	json_object_set(response, "keys_pending", json_object_get(response, "waits_for"));
+	json_object_set_new(response, "waits_for", json_string(""));
+}
+
 int
 method_system_remove(struct server *srv, json_t *req, struct answer *a)
 {
@@ -302,7 +313,7 @@ method_system_remove(struct server *srv, json_t *req, struct answer *a)
 	if (rc == 0 && rm.ranks.n > 0)
 		rc = advance_removal(&rm, a);
 	if (rc == 0 && rm.waits_for[0] == '\0')
-		server_keys_tell_progress(srv, a->response);
+		tell_keys(srv, req, a->response);
 	json_decref(rm.hosts);
 	ms_db_release(rm.db);
 	server_selection_free(&sel);
