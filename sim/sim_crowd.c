@@ -94,8 +94,9 @@ sim_crowd_direct(void *arg)
 	rc = sim_pool_create("pool", 1, 1, 64ull << 20, 256ull << 20);
 	SIM_CHECK(rc == 0, "the pool cannot be made: " DF_RC, DP_RC(rc));
 	load_cont_set("crowd", NULL);
+	/* A single read of most of a second would make its client the slowest, however fair the target is. */
 	bio_sim_set_policy(sim.engines[0].disk,
-			   &(struct bio_sim_policy){.read_ns = DISK_NS, .write_ns = SIM_MS, .flush_ns = SIM_MS});
+			   &(struct bio_sim_policy){.read_ns = DISK_NS, .write_ns = SIM_MS, .flush_ns = SIM_MS, .is_steady = true});
 	all_get_their_turn();
 	a_modest_user_is_not_held_up();
 	scale_engines_stop();

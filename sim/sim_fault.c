@@ -155,7 +155,7 @@ fate(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *ret_delay_ns
 	uint64_t     ns = psim_delay(LAN_NS) + bytes * BYTE_PS / 1000;
 
 	*ret_delay_ns = ns;
-	if (sim_members_firewall_drops(from, to) || sim_partial_drops(from, to, bytes))
+	if (sim_members_firewall_drops(from, to) || sim_partial_drops(from, to, bytes, ret_delay_ns))
 		return NA_SIM_LOST;
 	if (from >= NODE_MAX || to >= NODE_MAX)
 		return NA_SIM_ARRIVES;

@@ -16,6 +16,7 @@
 #define FAULT_NS      (70 * SIM_SEC)
 #define RETURN_NS_MAX (120 * SIM_SEC)
 #define LOOK_NS       (50 * SIM_MS)
+#define RESENT_NS     (12 * SIM_SEC) /**< Before that, a request that is lost expires, because its path is silent. */
 #define MTU_BYTES     1400u
 
 enum kind { NONE, LINK, ONE_WAY, LARGE, CLIENT, THREAD, KIND_NR };
@@ -25,6 +26,7 @@ static struct {
 	enum kind kind;
 	uint32_t  a, b; /**< Nodes. */
 	d_rank_t  excluded;
+	uint64_t  repair_ns;
 } fault;
 
 bool
@@ -34,13 +36,18 @@ sim_partial_in_use(void)
 }
 
 bool
-sim_partial_drops(uint32_t from, uint32_t to, size_t bytes)
+sim_partial_drops(uint32_t from, uint32_t to, size_t bytes, uint64_t *delay_ns)
 {
 	bool there = from == fault.a && to == fault.b, back = from == fault.b && to == fault.a;
 
 	if (fault.kind == NONE || fault.kind == THREAD || (fault.kind == LARGE && bytes < MTU_BYTES))
 		return false;
-	return there || (back && fault.kind != ONE_WAY);
+	if (!there && !(back && fault.kind != ONE_WAY))
+		return false;
+	if (psim_now() + RESENT_NS < fault.repair_ns)
+		return true;
+	*delay_ns += fault.repair_ns - MIN_OF(psim_now(), fault.repair_ns); /* TCP sends it again after the repair. */
+	return false;
 }
 
 /* ---- threads ---- */
@@ -118,7 +125,7 @@ episode(void)
 
 	psim_sleep_ns(psim_between(SIM_SEC, 10 * SIM_SEC));
 	strike();
-	for (until_ns = psim_now() + FAULT_NS; psim_now() < until_ns; psim_sleep_ns(LOOK_NS)) {
+	for (fault.repair_ns = psim_now() + FAULT_NS; psim_now() < fault.repair_ns; psim_sleep_ns(LOOK_NS)) {
 		sim_work_check_stuck(CALL_NS_MAX);
 		map_check();
 	}

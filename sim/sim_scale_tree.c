@@ -211,8 +211,8 @@ broken_check(uint32_t dead)
 	for (uint32_t i = 0; i < cast.failed_nr; i++)
 		named |= cast.failed[i] == dead;
 	SIM_CHECK(cast.sum == cast.reached_nr && cast.reached_nr >= outside && cast.reached_nr <= ran,
-		  "rank %u died in a collective: %u ran it, it says %u (sum %u), %u were not below it", dead, ran,
-		  cast.reached_nr, cast.sum, outside);
+		  "rank %u died in a collective: %u ran it, it says %u (sum %u), %u were not below it; it blames rank %u: " DF_RC,
+		  dead, ran, cast.reached_nr, cast.sum, outside, cast.failed_nr > 0 ? cast.failed[0] : CRT_NO_RANK, DP_RC(cast.rc));
 	SIM_CHECK((cast.rc == 0) == (cast.reached_nr == sim.opts.engine_nr) && named == (cast.rc != 0),
 		  "rank %u died in a collective: " DF_RC ", %u of %u reached, %s named", dead, DP_RC(cast.rc), cast.reached_nr,
 		  sim.opts.engine_nr, named ? "it is" : "it is not");
@@ -404,8 +404,12 @@ step_casts(void)
 	scale_end("collective", hops);
 	whole_check();
 	scale_set_hop(LONG_HOP_NS);
-	for (uint32_t i = 0; i < KILL_NR && sim.opts.engine_nr > 2; i++)
+	for (uint32_t i = 0; i < KILL_NR && sim.opts.engine_nr > 2; i++) {
 		kill_in(i, cast_start, broken_check);
+		/* The first request to a restarted rank may fail, because its sender cannot know which process has received it. */
+		cast_start();
+		cast_wait();
+	}
 	scale_set_hop(0);
 }
 

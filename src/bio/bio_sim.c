@@ -545,7 +545,8 @@ cost_ns(const struct bio_ram *ram, enum bio_op op)
 	const struct bio_sim_policy *p = &ram->policy;
 	uint64_t mean = op == BIO_OP_READ ? p->read_ns : op == BIO_OP_WRITE ? p->write_ns : p->flush_ns;
 
-	return psim_delay(mean * MAX_OF(p->slow_x, 1u));
+	mean *= MAX_OF(p->slow_x, 1u);
+	return p->is_steady ? psim_between(mean / 2, mean + mean / 2) : psim_delay(mean);
 }
 
 /** Takes its time; the machine may stop meanwhile. */

@@ -10,6 +10,7 @@ struct bio_sim_policy {
 	uint32_t short_ppm;                   /**< comes back short, as the kernel may */
 	uint32_t read_error_ppm, write_error_ppm;
 	uint32_t crash_ppm;                   /**< the machine stops at this very request */
+	bool     is_steady;                   /**< no request takes many times the mean */
 	bool     hangs;                       /**< no request completes until the policy changes */
 };
 void bio_sim_set_policy(struct bio_ram *ram, const struct bio_sim_policy *policy);
