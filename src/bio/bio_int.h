@@ -42,7 +42,7 @@ struct bio_dev {
 	struct timed_call *patrol; /**< bio_timeout.c, as the rest; NULL: none is in flight */
 	uint32_t           patrol_age_s;
 	uint32_t           blocked_nr; /**< atomic; the threads that wait for it */
-	bool               has_hung; /**< atomic; the kernel may still carry out a request that has been abandoned */
+	bool               has_hung;   /**< atomic; the kernel may still carry out a request that has been abandoned */
 };
 
 /** Blocking I/O on the device, for superblock and table. Memory and offsets are block aligned. */
@@ -95,7 +95,7 @@ struct bio_seg {
 struct bio_io {
 	d_list_t       link; /**< on the context's free, backlog or done list */
 	struct bio_ctx *ctx;
-	struct bio_blob *blob; /**< NULL: the request was abandoned, and only the kernel still has it */
+	struct bio_blob   *blob; /**< NULL: the request was abandoned, and only the kernel still has it */
 	enum bio_op    op;
 	bool           flush;    /**< a flush is still to be done */
 	bool           flushes;  /**< one was asked for */

@@ -7,7 +7,7 @@
 #include "container/cont_internal.h"
 #include "container/cont_unfinished.h"
 
-#define DATA_CAPAS (SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_WRITE_DATA) /**< the only ones that targets check */
+#define DATA_CAPAS  (SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_WRITE_DATA) /**< the only ones that targets check */
 #define RECALLS_MAX 64                                                   /**< at a time */
 
 static const uint32_t access_props[] = {DAOS_PROP_CO_ACL, DAOS_PROP_CO_OWNER, DAOS_PROP_CO_OWNER_GROUP};
@@ -15,11 +15,11 @@ static const uint32_t access_props[] = {DAOS_PROP_CO_ACL, DAOS_PROP_CO_OWNER, DA
 MAY_YIELD int
 cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, struct cont_rights *ret_rights)
 {
-	struct rdb_path       path = cont_props_path(cont);
-	struct sec_ident     *ident;
-	struct pool_hdl       hdl;
-	daos_prop_t          *prop;
-	int                   rc = pool_hdl_find(tx, pool_hdl, &hdl);
+	struct rdb_path   path = cont_props_path(cont);
+	struct sec_ident *ident;
+	struct pool_hdl   hdl;
+	daos_prop_t      *prop;
+	int               rc = pool_hdl_find(tx, pool_hdl, &hdl);
 
 	if (rc == 0)
 		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);

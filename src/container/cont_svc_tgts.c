@@ -16,7 +16,7 @@ struct cast {
 	const char      *what;
 	bool             again; /**< nobody waits for it: ranks that are out of service are left out */
 	int (*examine)(struct cast *cast, const void *out); /**< NULL, or gets each successful reply. */
-	uint64_t     bytes;
+	uint64_t bytes;
 };
 
 _Static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&

@@ -87,7 +87,7 @@ struct ofi_addr {
 	d_list_t           link; /* ofi_ep.blocked iff msgs or rmas has something */
 	uint64_t           blocked_ns, probe_ns;
 	uint64_t           sent_ns; /* of the last message to this peer; 0: none */
-	struct ofi_cut    *cut;     /* NULL, or its host does not acknowledge: na_ofi_cut.c */
+	struct ofi_cut     *cut;     /* NULL, or its host does not acknowledge: na_ofi_cut.c */
 	struct ofi_sockets *sockets; /* NULL, or the connections that na_ofi_cut.c has found */
 	uint32_t           probe_nr;
 	uint32_t           sent_bytes; /* of sends under way, each with OFI_PACED_EXTRA */

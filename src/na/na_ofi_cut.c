@@ -26,11 +26,11 @@
 #include "na/na_ofi.h"
 #include "platform/platform.h"
 
-#define LOST_NR_MIN 3 /* retransmissions in a row, which take about 1.5 s */
+#define LOST_NR_MIN   3        /* retransmissions in a row, which take about 1.5 s */
 #define LOST_RTO_US   3000000u /* or fewer ones that took as long, because earlier losses have raised the timeout */
-#define SCAN_NS     NSEC_PER_SEC
-#define PROBE_NS    NSEC_PER_SEC
-#define SOCKET_NR   32u
+#define SCAN_NS       NSEC_PER_SEC
+#define PROBE_NS      NSEC_PER_SEC
+#define SOCKET_NR     32u
 #define KEEP_ALIVE_S  2
 #define FEW_FD_NR     512u
 #define CRAWL_RATE    (128u << 10)          /* bytes per second */
@@ -212,7 +212,7 @@ static void
 sockets_scan(struct ofi_ep *e, struct ofi_addr *a, uint64_t now_ns)
 {
 	DIR               *dir;
-	struct dirent *entry;
+	struct dirent     *entry;
 	uint64_t           fd_nr = 0;
 	struct ofi_sockets known;
 

@@ -127,7 +127,7 @@ struct begin {
 	uint32_t             lost; /**< sizes of groups that have members beside those that are DOWN */
 	const d_rank_list_t *back;
 	uint32_t             stuck; /**< sizes of groups that may have all their data on failed targets: they keep their places */
-	const bool          *unusable;
+	const bool            *unusable;
 };
 
 static bool

@@ -276,8 +276,8 @@ static int
 suspect_on(void *arg, uint32_t tgt)
 {
 	const struct alert *alert = arg;
-	struct pool_tls   *tls = dss_module_tls(&pool_module_key);
-	struct pool_child *child;
+	struct pool_tls    *tls = dss_module_tls(&pool_module_key);
+	struct pool_child  *child;
 
 	d_list_for_each(child, &tls->children, pub.spc_link)
 		if ((alert->of_data && vos_pool_shares_disk(child->pub.spc_vos, alert->vos)) ||

@@ -201,11 +201,11 @@ method_check_set_policy(struct server *srv, json_t *req, struct answer *a)
 int
 method_check_get_policy(struct server *srv, json_t *req, struct answer *a)
 {
-	const json_t *classes = json_object_get(req, "classes");
+	const json_t            *classes = json_object_get(req, "classes");
 	json_t                  *list = json_array(), *one;
 	struct ms_check_policies policies;
-	size_t        i;
-	int           rc = 0;
+	size_t                   i;
+	int                      rc = 0;
 
 	json_array_foreach(classes, i, one)
 		if (!json_is_string(one) || check_class_parse(json_string_value(one)) == 0)
@@ -213,8 +213,8 @@ method_check_get_policy(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_lock(&srv->lock);
 	policies = json_is_true(json_object_get(req, "last")) ? state_of(srv)->last : state_of(srv)->policies;
 	for (i = 1; i < CHECK_CLASS_END; i++) {
-		bool        wanted = json_array_size(classes) == 0;
-		size_t      k;
+		bool   wanted = json_array_size(classes) == 0;
+		size_t k;
 
 		for (k = 0; k < json_array_size(classes); k++)
 			wanted |= check_class_parse(text_at(classes, k)) == i;

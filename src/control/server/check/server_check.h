@@ -32,7 +32,7 @@ struct check {
 
 	/** NULL, or a report. The scan then only looks for that difference, and sets is_found. */
 	const struct ms_check_report *sought;
-	bool           is_found;
+	bool                          is_found;
 };
 
 /** Asks the engines of @ranks what they have of @pool. NULL means all. Returns new parts as in struct check. Without the lock. */

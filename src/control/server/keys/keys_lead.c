@@ -22,9 +22,9 @@
 struct keeper {
 	struct server *srv;
 	uint64_t       term;
-	json_t        *content;    /**< of the offer that `confirmed` refers to */
-	json_t        *confirmed;  /**< {UUID of a member: its incarnation when its host confirmed} */
-	uint64_t       drop_ns;    /**< when the former secrets may be dropped; 0: not all hosts use the new one */
+	json_t        *content;   /**< of the offer that `confirmed` refers to */
+	json_t        *confirmed; /**< {UUID of a member: its incarnation when its host confirmed} */
+	uint64_t       drop_ns;   /**< when the former secrets may be dropped; 0: not all hosts use the new one */
 };
 
 /* ---- changes ---- */

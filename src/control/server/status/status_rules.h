@@ -69,9 +69,9 @@ struct status_engine {
 /** A pool with damaged metadata on one engine. */
 struct status_shard {
 	const struct status_engine *engine;
-	const char                 *pool; /**< its UUID */
+	const char                 *pool;   /**< its UUID */
 	const char                 *damage; /**< what has become of @target */
-	uint32_t    target;
+	uint32_t                    target;
 	const char                 *unopened; /**< instead of @damage: why the shard of @target did not open */
 };
 

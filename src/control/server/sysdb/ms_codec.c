@@ -56,12 +56,12 @@ struct keyed {
 	const char *key;
 };
 
-#define AT(record, member)  offsetof(struct record, member)
-#define ENUM(name_table)    (&(const struct type){KIND_ENUM, sizeof(uint32_t), .names = (name_table)})
+#define AT(record, member)    offsetof(struct record, member)
+#define ENUM(name_table)      (&(const struct type){KIND_ENUM, sizeof(uint32_t), .names = (name_table)})
 #define OPEN_ENUM(name_table) (&(const struct type){KIND_OPEN_ENUM, sizeof(uint32_t), .names = (name_table)})
-#define RECORD(name, table) (&(const struct type){KIND_RECORD, sizeof(struct name), .fields = (table)})
-#define LIST(of)            (&(const struct type){KIND_LIST, sizeof(struct list), .item = (of)})
-#define MAP(of)             (&(const struct type){KIND_MAP, sizeof(struct list), .item = (of)})
+#define RECORD(name, table)   (&(const struct type){KIND_RECORD, sizeof(struct name), .fields = (table)})
+#define LIST(of)              (&(const struct type){KIND_LIST, sizeof(struct list), .item = (of)})
+#define MAP(of)               (&(const struct type){KIND_MAP, sizeof(struct list), .item = (of)})
 
 static const struct type boolean = {KIND_BOOL, sizeof(bool)};
 static const struct type u32 = {KIND_U32, sizeof(uint32_t)};

@@ -7,7 +7,7 @@
 
 #include "control/server/pools/server_known.h"
 
-#define QUEUED_MAX 4096 /* while the database cannot be written; the oldest facts are dropped */
+#define QUEUED_MAX   4096 /* while the database cannot be written; the oldest facts are dropped */
 #define RECEIPTS_MAX 128  /* A request is resent within seconds, and the oldest receipts are dropped. */
 
 struct server_fact {

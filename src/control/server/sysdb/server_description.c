@@ -141,7 +141,7 @@ struct update {
 /** These are not part of struct server, because a thread that hangs outlives it. */
 static pthread_mutex_t round_lock = PTHREAD_MUTEX_INITIALIZER, state_lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t  update_done = PTHREAD_COND_INITIALIZER;
-static struct update  *updates; /**< under round_lock, as the next */
+static struct update  *updates;                     /**< under round_lock, as the next */
 static json_t         *newest_doc;                  /**< that a leader has sent */
 static char            last_warning[WARNING_BYTES]; /**< written under both locks */
 
