@@ -349,6 +349,7 @@ def test_a_call_under_a_lost_lock_changes_nothing(lock, call, is_killed):
                     program.kill()
                 c.await_backoff(5)
             assert program.wait(60) != 0
+            wait_until('the old connection has ended, or has delivered its data', lambda: c.backoff() == 0)
         assert (near['near'] / name).read_bytes() == b'newer'
 
 
