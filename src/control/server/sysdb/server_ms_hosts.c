@@ -191,7 +191,7 @@ method_ms_announce(struct server *srv, json_t *req, struct answer *a)
 		return answer_fail(a, rc, "the system database in %s cannot be updated: %s", server_db_dir(srv->cfg),
 				   d_errdesc(rc));
 	server_replica_query(srv, &state);
-	if (state.set.index == 0 && state.set.nr == 1) /* it names no group, and must not pass for a replica of the caller's */
+	if (state.set.index == 0 && state.set.nr == 1) /* it names no group, and must not count as a replica of the caller's */
 		state.id = 0;
 	a->response = json_pack("{s:s, s:I, s:s}", "addr", srv->addr, "id", (json_int_t)state.id, "group", state.set.group);
 	return 0;
