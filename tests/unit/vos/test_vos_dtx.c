@@ -824,10 +824,10 @@ bank_client(void *arg)
 			b->restarts++;
 		else if (rc == -DER_INPROGRESS)
 			b->waits++;
-		else if (rc == 0 && b->story_nr < TX_NR)
+		else if (rc == 0) /* also beyond TX_NR, because a recorded transaction may have read its writes */
 			b->stories[b->story_nr++] = st;
 		else
-			assert_true(rc == 0 || rc == -DER_CANCELED);
+			assert_int_equal(rc, -DER_CANCELED);
 		ult_yield();
 	}
 	if (--b->clients == 0)
@@ -876,7 +876,7 @@ stories_check(struct bank *b)
 					there += now[k] != 0;
 				if (st->listed != 0)
 					fits &= st->listed == there + 1;
-				if (fits && (best == UINT32_MAX || st->write_nr == 0))
+				if (fits && (best == UINT32_MAX || (st->write_nr == 0 && st->punched < 0)))
 					best = n;
 			}
 			if (best == UINT32_MAX)
@@ -897,7 +897,7 @@ concurrent_transactions_are_serializable(void **state)
 	struct bank *b = calloc(1, sizeof(*b));
 	uint32_t     i;
 
-	b->stories = calloc(TX_NR, sizeof(*b->stories));
+	b->stories = calloc(TX_NR + CLIENT_NR, sizeof(*b->stories));
 	b->r = rnd_init("serializable", 77);
 	rig_init(&b->rig, RIG_RAM, &small);
 	ult_eventual_init(&b->done);
