@@ -263,6 +263,8 @@ http_create(const struct ctl_transport *transport, uint32_t timeout_s, struct ct
 	curl_easy_setopt(http->curl, CURLOPT_TCP_KEEPINTVL, 1L);
 	curl_easy_setopt(http->curl, CURLOPT_SOCKOPTFUNCTION, socket_watch);
 	curl_easy_setopt(http->curl, CURLOPT_NOSIGNAL, 1L);
+	/* If hosts exchange their addresses, a cached one leads to the wrong host, and that connection would then be kept. */
+	curl_easy_setopt(http->curl, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
 	curl_easy_setopt(http->curl, CURLOPT_NOPROGRESS, 0L);
 	curl_easy_setopt(http->curl, CURLOPT_XFERINFOFUNCTION, gives_up);
 	curl_easy_setopt(http->curl, CURLOPT_XFERINFODATA, http);
