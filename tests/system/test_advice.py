@@ -149,6 +149,13 @@ def test_the_guard_and_the_figure():
         c.recover()
 
 
+def test_a_removal_does_not_wait_for_a_stopped_rebuild():
+    with Site(spares=0) as c:
+        c.open()
+        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+        assert 'dmg pool rebuild start tank' in c.attempt('system remove --ranks 2').err
+
+
 def test_a_host_with_too_few_targets_is_named():
     with Installed(hosts=1, spares=1, disk='400MiB') as c:
         c.up()

@@ -99,6 +99,10 @@ note_progress(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQu
 
 	snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: %s", pool->label, note != NULL ? note : "its data is moving");
 	json_decref(notes);
+	if (query->verdict == 0 && query->rebuild_status == -DER_OP_CANCELED)
+		return answer_fail(a, -DER_BUSY,
+				   "the rebuild of pool %s is stopped: run `dmg pool rebuild start %s`, and repeat this command",
+				   pool->label, pool->label);
 	return query->verdict != 0 || query->next == POOL_QUERY_NEXT_WAITS ? answer_fail(a, -DER_BUSY, "%s", rm->waits_for) : 0;
 }
 
