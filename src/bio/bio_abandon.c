@@ -66,7 +66,7 @@ bio_abandon_prepare(struct bio_io *io, const struct iovec **iov, int *nr)
 
 	if (bio_buf_contains(io->ctx, span.iov_base, span.iov_len) || bio_reg_mem_find(io->ctx, span.iov_base, span.iov_len) >= 0 ||
 	    bio_huge_contains(io->ctx, span.iov_base, span.iov_len)) {
-		io->lent = span;
+		io->span = span;
 		return 0;
 	}
 	bounce = malloc(sizeof(*bounce) + *nr * sizeof(**iov) + BIO_BLOCK_BYTES + io->bytes);
@@ -99,9 +99,9 @@ is_lent(const struct bio_ctx *ctx, const void *mem, size_t bytes)
 	struct bio_io *io;
 
 	d_list_for_each(io, &ctx->abandoned, timed_link) {
-		uintptr_t start = (uintptr_t)io->lent.iov_base;
+		uintptr_t start = (uintptr_t)io->span.iov_base;
 
-		if (start < (uintptr_t)mem + bytes && (uintptr_t)mem < start + io->lent.iov_len)
+		if (start < (uintptr_t)mem + bytes && (uintptr_t)mem < start + io->span.iov_len)
 			return true;
 	}
 	return false;

@@ -108,7 +108,7 @@ struct bio_io {
 	bool             on_thread;  /**< atomic; a helper thread is doing it */
 	int                thread_err; /**< the errno of that thread */
 	struct bio_bounce *bounce;     /**< bio_abandon.c, as the next; NULL: the kernel gets the caller's memory */
-	struct iovec       lent;       /**< spans that memory, if the device has a time limit */
+	struct iovec       span;       /**< spans that memory, if the device has a time limit */
 	int            rc;
 	bio_cb_t       cb;
 	void          *arg;

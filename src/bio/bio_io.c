@@ -385,7 +385,7 @@ io_create(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const
 	io->rc       = 0;
 	io->on_thread = false;
 	io->bounce = NULL;
-	io->lent = (struct iovec){0};
+	io->span = (struct iovec){0};
 	seg_nr       = count_segs(blob, off, total);
 	io->segs     = io->seg_inline;
 	io->iov      = io->iov_inline;

@@ -62,7 +62,7 @@ struct ctl_http {
 	bool    asks_chain; /* the present call tells no secret, and its reply is not trusted */
 	char    refused[CTL_KEY_ID_BYTES], refused_addr[CTL_ADDR_TEXT]; /* the server of the last call, if it is unlisted */
 	char    endorsed[CTL_KEY_ID_BYTES];                             /* an unlisted key that the present call accepts */
-	char    leader[CTL_ADDR_TEXT];                                  /* who has last answered for the management service */
+	char    leader[CTL_ADDR_TEXT];                                  /* the last known leader of the management service */
 };
 
 struct body {
