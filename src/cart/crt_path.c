@@ -17,12 +17,15 @@
 #define PROBE_BYTES    12288u
 #define TICK_NS        (100 * NSEC_PER_MSEC)
 #define PACE_NS        (10 * NSEC_PER_MSEC) /**< From a reply to the next probe, until the path is good. */
+#define WATCH_NS       (50 * NSEC_PER_MSEC) /**< Afterwards, so that a new fault shows before anybody acts on the old state, */
+#define WATCHED_NS     (4 * NSEC_PER_SEC)   /**< for so long after a test. */
 #define REPEAT_NS      NSEC_PER_SEC         /**< Between probes otherwise. */
 #define LATE_NS        NSEC_PER_SEC
 #define LINGER_NS      (15 * NSEC_PER_SEC)   /**< Probing ends so long after the last late request or test. */
 #define STALE_NS       (3 * NSEC_PER_SEC)    /**< A context that has not run for so long knows nothing about its paths. */
 #define DELAYED_NS     (150 * NSEC_PER_MSEC) /**< TCP's shortest timeout is 200 ms. */
 #define DELAYED_NR     5u
+#define CLEAN_NR       32u /**< After so many replies without a retransmission, earlier delays are forgotten. */
 #define WINDOW_NR      64u /**< So many replies make a path good, */
 #define WINDOW_NR_BARE 8u  /**< or so many, if the transport counts no packets. */
 #define LOSSY_PCT      8u
@@ -141,8 +144,16 @@ crt_path_test(crt_context_t ctx, const crt_endpoint_t *ep)
 
 	pthread_mutex_lock(&ctx->lock);
 	path = crt_peer_get(ctx, ep->ep_rank, ep->ep_tag, &peer) == 0 ? path_get(peer, 0) : NULL;
-	if (path != NULL)
+	if (path != NULL) {
+		/* One probe a second proves little. */
+		if (path->by_replies == CRT_PATH_GOOD && plat_now_ns() >= path->tested_ns + WATCHED_NS) {
+			path->by_replies = CRT_PATH_ANSWERS;
+			path->reply_nr = 0;
+			path->probe_ns = plat_now_ns();
+			tick_at(ctx, path->probe_ns);
+		}
 		path->tested_ns = plat_now_ns();
+	}
 	pthread_mutex_unlock(&ctx->lock);
 }
 
@@ -167,7 +178,17 @@ loss_count(struct crt_path *path, uint64_t took_ns)
 {
 	struct na_loss loss = na_loss_sample(path->peer->ctx->ep, path->peer->addr);
 
+	path->loss.is_tcp = loss.is_tcp;
 	if (path->is_sampled) {
+		/* The many packets that have arrived earlier must not hide a new fault. */
+		if (loss.resent_nr > 0 && path->by_replies == CRT_PATH_GOOD) {
+			path->by_replies = CRT_PATH_ANSWERS;
+			path->reply_nr = 0;
+			path->loss.sent_nr = path->loss.resent_nr = 0;
+		}
+		path->clean_nr = loss.resent_nr > 0 ? 0 : path->clean_nr + 1;
+		if (path->clean_nr >= CLEAN_NR)
+			path->delayed_nr = 0;
 		path->loss.sent_nr += loss.sent_nr;
 		path->loss.resent_nr += loss.resent_nr;
 		path->delayed_nr += loss.resent_nr > 0 && took_ns >= DELAYED_NS;
@@ -175,6 +196,14 @@ loss_count(struct crt_path *path, uint64_t took_ns)
 	path->is_sampled = true;
 	if (path->loss.resent_nr > 0 && took_ns >= DELAYED_NS)
 		na_loss_guard(path->peer->ctx->ep, path->peer->addr);
+}
+
+static uint64_t
+pause_of(const struct crt_path *path)
+{
+	if (path->by_replies != CRT_PATH_GOOD)
+		return PACE_NS;
+	return plat_now_ns() < path->tested_ns + WATCHED_NS ? WATCH_NS : REPEAT_NS;
 }
 
 static void
@@ -185,17 +214,18 @@ reply_count(struct crt_path *path, uint64_t took_ns)
 		path->by_replies = path->delayed_nr >= DELAYED_NR ? CRT_PATH_LOSSY : CRT_PATH_DROPS;
 	else if (path->by_replies != CRT_PATH_GOOD)
 		path->by_replies = CRT_PATH_ANSWERS;
-	if (++path->reply_nr >= (path->loss.sent_nr > 0 ? WINDOW_NR : WINDOW_NR_BARE)) {
+	if (++path->reply_nr >= (path->loss.is_tcp ? WINDOW_NR : WINDOW_NR_BARE)) {
 		if (!loses(path, GOOD_PCT))
 			path->by_replies = CRT_PATH_GOOD;
 		if (!loses(path, LOSSY_PCT))
 			path->delayed_nr = 0;
 		path->reply_nr = 0;
-		path->loss = (struct na_loss){path->loss.sent_nr / 2, path->loss.resent_nr / 2};
+		path->loss.sent_nr /= 2;
+		path->loss.resent_nr /= 2;
 	}
 	path->awaits = false;
 	path->quiet_ns = 0;
-	path->probe_ns = plat_now_ns() + (path->by_replies == CRT_PATH_GOOD ? REPEAT_NS : PACE_NS);
+	path->probe_ns = plat_now_ns() + pause_of(path);
 	tick_at(path->peer->ctx, path->probe_ns);
 }
 
@@ -267,6 +297,8 @@ state_of(const struct crt_path *path)
 
 	if (path->quiet_ns >= (path->peer->is_cut ? config->cut_ns : config->silent_ns))
 		return CRT_PATH_SILENT;
+	if (path->by_replies == CRT_PATH_GOOD && path->quiet_ns >= DELAYED_NS && path->quiet_ns < LATE_NS)
+		return CRT_PATH_ANSWERS; /* The probe may be waiting for a retransmission. */
 	return path->quiet_ns >= LATE_NS && !crt_path_is_suspect(path->by_replies) ? CRT_PATH_LATE : path->by_replies;
 }
 

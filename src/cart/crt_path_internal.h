@@ -29,6 +29,7 @@ struct crt_path {
 	uint64_t                    quiet_ns;    /**< How long this context has run since then. */
 	uint32_t                    reply_nr;    /**< In the present window. */
 	uint32_t                    delayed_nr;  /**< Probes that waited for a retransmission. */
+	uint32_t                    clean_nr;    /**< Replies since the last retransmission. */
 	bool                        is_sampled;  /**< na_loss_sample() has a starting point. */
 	struct na_loss              loss;
 	struct crt_detour           detour;

@@ -20,6 +20,7 @@ void na_cut_forget(struct na_ep *ep, na_addr_t addr);
 struct na_loss {
 	uint64_t sent_nr, resent_nr; /**< Segments since the previous sample. The first number includes the second. */
 	bool     is_cut;             /**< The peer's host acknowledges nothing at present. */
+	bool     is_tcp;             /**< Even then the numbers lack a new connection for about a second. */
 };
 struct na_loss na_loss_sample(struct na_ep *ep, na_addr_t addr);
 /**

@@ -355,7 +355,7 @@ na_loss_sample(struct na_ep *ep, na_addr_t addr)
 {
 	struct ofi_ep   *e = ip_endpoint_of(ep, addr);
 	struct ofi_addr *a = e == NULL ? NULL : ofi_addr_of(addr);
-	struct na_loss   loss = {0};
+	struct na_loss   loss = {.is_tcp = a != NULL};
 
 	for (uint32_t i = 0; a != NULL && a->sockets != NULL && i < a->sockets->nr; i++) {
 		struct cut_socket *sock = &a->sockets->v[i];

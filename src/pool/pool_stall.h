@@ -8,6 +8,8 @@
 
 #define POOL_PATH_WORD_NR (sizeof(struct pool_path) / sizeof(uint32_t))
 #define POOL_PATH_NR_MAX  512u /**< In a request, and under test for one pool. Engines repeat the reports that did not fit. */
+/** Added to the state in the result of a test: some path between the two ranks is suspect. */
+#define POOL_PATH_RANK_SUSPECT 0x100u
 
 /* pool_tgt_paths.c */
 /** Reports this engine's suspect paths to the services of its pools. On any xstream. */

@@ -2,7 +2,7 @@
 /**
  * One end of each broken path has to leave. That is the problem of the smallest vertex cover, and this is its greedy solution:
  *
- *  1. If the system xstreams of the two ranks have trouble too, the link is at fault, and the ends are the whole ranks.
+ *  1. The ends are the whole ranks, unless the paths between their system xstreams are known to be good.
  *  2. The end with more blame leaves: one that works with no other node, or else one that has trouble with more ranks. If the pool
  *     cannot spare that end, nobody leaves, because the stall would go on without the other one.
  *  3. With equal blame, the end leaves that costs less: in failed nodes, then in an election, and then in targets.
@@ -15,7 +15,10 @@
 #include "placement/pool_history.h"
 #include "pool/pool_rules.h"
 
-#define ISOLATED UINT32_MAX
+/* The parts of an end's blame. Lost packets break a tie, because a busy host is late too, but loses none. */
+#define BLAME_ISOLATED (1u << 31)
+#define BLAME_PER_RANK 2u
+#define BLAME_LOSS     1u
 
 static uint32_t
 serving_nr(const struct pool_map *map, struct pool_end end)
@@ -60,7 +63,7 @@ path_widen(const struct pool_stall_facts *facts, const struct pool_path *path)
 	for (uint32_t i = 0; i < facts->path_nr; i++) {
 		const struct pool_end *other = other_end(&facts->paths[i], link.from);
 
-		if (other != NULL && pool_end_equal(*other, link.to) && crt_path_is_suspect(facts->paths[i].state))
+		if (other != NULL && pool_end_equal(*other, link.to) && facts->paths[i].state != CRT_PATH_GOOD)
 			return link;
 	}
 	return path->state == CRT_PATH_LOSSY ? link : *path;
@@ -84,7 +87,7 @@ static uint32_t
 blame_of(const struct pool_stall_facts *facts, struct pool_end end, d_rank_t opponent)
 {
 	uint32_t trouble_nr = 0;
-	bool     works = false;
+	bool     works = false, loses = false;
 
 	for (uint32_t i = 0; i < facts->path_nr; i++) {
 		const struct pool_path *path = &facts->paths[i];
@@ -93,12 +96,13 @@ blame_of(const struct pool_stall_facts *facts, struct pool_end end, d_rank_t opp
 		if (other == NULL || other->rank == opponent || path->state == CRT_PATH_UNKNOWN ||
 		    !pool_path_matters(facts->map, path, facts->leader))
 			continue;
+		loses |= path->state == CRT_PATH_DROPS || path->state == CRT_PATH_LOSSY;
 		if (crt_path_is_suspect(path->state))
 			trouble_nr += !has_trouble(facts, i, end, other->rank);
-		else
+		else if (!works && !has_trouble(facts, facts->path_nr, end, other->rank))
 			works |= pool_map_node(facts->map, other->rank) != pool_map_node(facts->map, end.rank);
 	}
-	return trouble_nr > 0 && !works ? ISOLATED : trouble_nr;
+	return (trouble_nr > 0 && !works ? BLAME_ISOLATED : trouble_nr * BLAME_PER_RANK) + (loses ? BLAME_LOSS : 0);
 }
 
 struct candidate {
@@ -122,7 +126,7 @@ consider(const struct pool_stall_facts *facts, struct pool_stall_action action, 
 	d_rank_list_t    ranks = {.rl_ranks = &action.victim.rank, .rl_nr = 1};
 	uint32_t         tgt_nr = serving_nr(facts->map, action.victim), failed_nr;
 	bool             fits = pool_exclusion_fits(facts->map, &ranks, facts->redun_fac, &failed_nr);
-	struct candidate candidate = {action, {ISOLATED - blame, failed_nr, leads, tgt_nr}};
+	struct candidate candidate = {action, {UINT32_MAX - blame, failed_nr, leads, tgt_nr}};
 
 	/* With a history, any target may have the last copy of some group. */
 	if ((leads && !facts->may_resign) || (tgt_nr > 0 && (!fits || pool_map_has_history(facts->map))))
@@ -145,8 +149,8 @@ pool_stall_next(const struct pool_stall_facts *facts)
 		if (!crt_path_is_broken(path->state) || !pool_path_matters(facts->map, path, facts->leader))
 			continue;
 		wide = path_widen(facts, path);
-		from_blame = blame_of(facts, wide.from, wide.to.rank);
-		to_blame = blame_of(facts, wide.to, wide.from.rank);
+		from_blame = MAX_OF(blame_of(facts, wide.from, wide.to.rank), blame_of(facts, path->from, wide.to.rank));
+		to_blame = MAX_OF(blame_of(facts, wide.to, wide.from.rank), blame_of(facts, path->to, wide.from.rank));
 		if (to_blame >= from_blame)
 			consider(facts, (struct pool_stall_action){POOL_STALL_EXCLUDE, wide.to, *path}, to_blame, &best);
 		if (from_blame >= to_blame)

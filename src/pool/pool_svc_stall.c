@@ -28,10 +28,11 @@
 /** A path under test. */
 struct trial {
 	struct pool_path path;
-	uint64_t         wanted_ns, result_ns;
+	uint64_t         begun_ns, wanted_ns, result_ns;
 	uint64_t         reported_ns;   /**< Of the last report; 0: there was none lately. */
 	uint64_t         heard_ns;      /**< By then its witnesses have been heard. */
 	bool             is_untestable; /**< Its engine is of an earlier release. */
+	bool             rank_is_suspect; /**< POOL_PATH_RANK_SUSPECT */
 };
 
 struct cause_df {
@@ -87,7 +88,7 @@ trial_want(struct pool_stalls *stalls, struct pool_end from, struct pool_end to)
 
 	if (trial == NULL && stalls->trial_nr < POOL_PATH_NR_MAX) {
 		trial = &stalls->trials[stalls->trial_nr++];
-		*trial = (struct trial){.path = {from, to}};
+		*trial = (struct trial){.path = {from, to}, .begun_ns = plat_now_ns()};
 	}
 	if (trial != NULL)
 		trial->wanted_ns = plat_now_ns();
@@ -106,8 +107,8 @@ witness_ask(struct pool_stalls *stalls, d_rank_t rank, struct pool_end end)
 }
 
 /** The witnesses are the leader and the ranks that follow it in the map, from nodes that are not involved. */
-static void
-witnesses_ask(struct pool_svc *svc, const struct pool_path *path)
+static uint32_t
+witnesses_find(const struct pool_svc *svc, const struct pool_path *path, d_rank_t ret_ranks[WITNESS_NR])
 {
 	const struct pool_map    *map = svc->ps_map;
 	const struct pool_domain *own = pool_map_find_rank(map, self_of(svc));
@@ -119,9 +120,19 @@ witnesses_ask(struct pool_svc *svc, const struct pool_path *path)
 		if (dom->node == pool_map_node(map, path->from.rank) || dom->node == pool_map_node(map, path->to.rank) ||
 		    (dom != own && !pool_rank_counts(map, dom->rank)))
 			continue;
-		witness_ask(svc->ps_stalls, dom->rank, path->from);
-		witness_ask(svc->ps_stalls, dom->rank, path->to);
-		nr++;
+		ret_ranks[nr++] = dom->rank;
+	}
+	return nr;
+}
+
+static void
+witnesses_ask(struct pool_svc *svc, const struct pool_path *path)
+{
+	d_rank_t ranks[WITNESS_NR];
+
+	for (uint32_t i = witnesses_find(svc, path, ranks); i-- > 0;) {
+		witness_ask(svc->ps_stalls, ranks[i], path->from);
+		witness_ask(svc->ps_stalls, ranks[i], path->to);
 	}
 }
 
@@ -152,15 +163,17 @@ pool_stall_suspect(struct pool_svc *svc, const struct pool_path *path)
 }
 
 static void
-trials_expire(struct pool_stalls *stalls)
+trials_expire(struct pool_svc *svc)
 {
+	struct pool_stalls *stalls = svc->ps_stalls;
 	uint64_t now_ns = plat_now_ns();
 	uint32_t nr = 0;
 
 	for (struct trial *trial = stalls->trials; trial < stalls->trials + stalls->trial_nr; trial++) {
 		if (now_ns >= trial->result_ns + FRESH_NS)
 			trial->path.state = CRT_PATH_UNKNOWN;
-		if (now_ns >= trial->reported_ns + WANTED_NS)
+		/* A rank that returns gets a new hearing. */
+		if (now_ns >= trial->reported_ns + WANTED_NS || !pool_path_matters(svc->ps_map, &trial->path, self_of(svc)))
 			trial->reported_ns = 0;
 		if (now_ns < trial->wanted_ns + WANTED_NS)
 			stalls->trials[nr++] = *trial;
@@ -181,8 +194,9 @@ results_take(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		const struct pool_path *path = (const struct pool_path *)out->paths.v + i;
 		struct trial           *trial = trial_find(stalls, path->from, path->to);
 
-		if (trial != NULL && path->from.rank == rank && path->state < CRT_PATH_STATE_NR) {
-			trial->path.state = path->state;
+		if (trial != NULL && path->from.rank == rank && (path->state & ~POOL_PATH_RANK_SUSPECT) < CRT_PATH_STATE_NR) {
+			trial->path.state = path->state & ~POOL_PATH_RANK_SUSPECT;
+			trial->rank_is_suspect = (path->state & POOL_PATH_RANK_SUSPECT) != 0;
 			trial->result_ns = plat_now_ns();
 		}
 	}
@@ -306,10 +320,33 @@ waits_to_return(const struct pool_map *map, d_rank_t rank)
 	return false;
 }
 
+/** The other connections between the two ranks may take longer to recover. */
 static bool
 has_passed(const struct trial *trial)
 {
-	return trial != NULL && (trial->path.state == CRT_PATH_GOOD || trial->is_untestable);
+	return trial != NULL && ((trial->path.state == CRT_PATH_GOOD && !trial->rank_is_suspect) || trial->is_untestable);
+}
+
+/** So may those to third ranks, which would have the rank excluded again. A witness that does not answer has no say. */
+static bool
+witnesses_object(struct pool_svc *svc, const struct cause_df *cause)
+{
+	struct pool_stalls *stalls = svc->ps_stalls;
+	d_rank_t            ranks[WITNESS_NR];
+	bool                objects = false;
+
+	for (uint32_t i = witnesses_find(svc, &cause->path, ranks); i-- > 0;) {
+		struct pool_end     witness = {ranks[i], DSS_TAG_SYS}, whole = {cause->rank, DSS_TAG_SYS};
+		const struct trial *there = trial_want(stalls, witness, whole), *back = trial_want(stalls, whole, witness);
+
+		if (there == NULL || back == NULL)
+			continue;
+		if (there->result_ns != 0 && plat_now_ns() < there->result_ns + FRESH_NS)
+			objects |= there->rank_is_suspect || back->rank_is_suspect;
+		else
+			objects |= plat_now_ns() < there->begun_ns + FRESH_NS;
+	}
+	return objects;
 }
 
 /** A cause also ends if the other end has left the pool, so that a dead rank keeps nobody out. */
@@ -323,7 +360,7 @@ cause_lasts(struct pool_svc *svc, const struct cause_df *cause)
 		return false;
 	there = trial_want(svc->ps_stalls, cause->path.from, cause->path.to);
 	back = trial_want(svc->ps_stalls, cause->path.to, cause->path.from);
-	return !has_passed(there) || !has_passed(back);
+	return !has_passed(there) || !has_passed(back) || witnesses_object(svc, cause);
 }
 
 MAY_YIELD static void
@@ -371,28 +408,49 @@ victim_exclude(struct pool_svc *svc, const struct pool_map *map, const struct po
 	return rc != 0 ? rc : pool_svc_commit(svc, &(struct pool_commit){.version = pool_map_version(map)}, after);
 }
 
+/** Is each path known to be good, or to have trouble in one direction? */
+static bool
+all_are_decided(struct pool_stalls *stalls, const struct pool_stall_facts *facts)
+{
+	for (const struct trial *trial = stalls->trials; trial < stalls->trials + stalls->trial_nr; trial++) {
+		const struct trial *back;
+
+		if (trial->path.state >= CRT_PATH_GOOD || trial->is_untestable ||
+		    !pool_path_matters(facts->map, &trial->path, facts->leader))
+			continue;
+		back = trial_find(stalls, trial->path.to, trial->path.from);
+		if (back == NULL || !crt_path_is_suspect(back->path.state))
+			return false;
+	}
+	return true;
+}
+
 /** A broken path counts only as suspect until its witnesses have been heard. Returns false if none is broken then. */
 static bool
 paths_gather(struct pool_svc *svc, struct pool_stall_facts *facts)
 {
 	struct pool_stalls *stalls = svc->ps_stalls;
-	bool                any_broken = false;
+	bool                any_broken = false, is_decided;
 
-	trials_expire(stalls);
+	trials_expire(svc);
+	is_decided = all_are_decided(stalls, facts);
 	for (uint32_t i = 0; i < stalls->trial_nr; i++) {
 		const struct trial *trial = &stalls->trials[i];
-		uint64_t            heard_ns = trial->heard_ns + (trial->path.state == CRT_PATH_LOSSY ? LOSS_HEARING_NS : 0);
+		bool                is_lossy = trial->path.state == CRT_PATH_LOSSY;
+		/* Lost packets can also make a path silent. */
+		uint64_t heard_ns = trial->heard_ns + (is_lossy || !is_decided ? LOSS_HEARING_NS : 0);
 
-		stalls->room[i] = trial->path;
+		if (trial->is_untestable)
+			continue;
+		stalls->room[facts->path_nr++] = trial->path;
 		if (!crt_path_is_broken(trial->path.state))
 			continue;
 		if (trial->reported_ns == 0 || stalls->round_ns < heard_ns)
-			stalls->room[i].state = CRT_PATH_LATE;
+			stalls->room[facts->path_nr - 1].state = is_lossy ? CRT_PATH_DROPS : CRT_PATH_LATE;
 		else
 			any_broken |= pool_path_matters(facts->map, &trial->path, facts->leader);
 	}
 	facts->paths = stalls->room;
-	facts->path_nr = stalls->trial_nr;
 	return any_broken;
 }
 

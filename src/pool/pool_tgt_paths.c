@@ -173,9 +173,8 @@ path_test(struct engine *eng, struct pool_path *path)
 
 	path->state = CRT_PATH_UNKNOWN;
 	crt_paths_foreach(dss_crt(eng), state_find, path);
-	/* The other connections between the two ranks may take longer to recover. */
-	if (path->state == CRT_PATH_GOOD && crt_rank_is_suspect(dss_crt(eng), path->to.rank))
-		path->state = CRT_PATH_ANSWERS;
+	if (crt_rank_is_suspect(dss_crt(eng), path->to.rank))
+		path->state |= POOL_PATH_RANK_SUSPECT;
 	if (to == NULL)
 		return;
 	*to = (crt_endpoint_t){.ep_rank = path->to.rank, .ep_tag = path->to.tag};

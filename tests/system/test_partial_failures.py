@@ -73,7 +73,7 @@ def excluding(c, nr):
     before = len(c.exclusions())
     yield
     c.await_health()
-    assert len(c.exclusions()) == before + nr, c.exclusions()
+    assert len(c.exclusions()) == before + nr, '\n'.join(sorted(c.exclusions()))
 
 
 def await_exclusion(c):
@@ -145,7 +145,7 @@ def test_a_host_without_power_is_excluded_before_swim_reports_it():
     before = c.exclusions()
     with dropping(host, ''):
         c.use_files()
-    [line] = set(c.exclusions()) - set(before)
+        [line] = set(c.exclusions()) - set(before)  # Later the engine may log that the system has excluded it too.
     assert f'rank {host} was excluded, because' in line
     c.await_health()
 

@@ -14,7 +14,7 @@
 
 /**
  * An end is a rank, followed by a or b for a target, or by s for the whole rank. Between the ends of a path stands its state:
- * = good, ? late, ~ drops, ! silent, % lossy. Rank 0 leads, and ranks 4 and 5 share a node.
+ * - answers, = good, ? late, ~ drops, ! silent, % lossy. Rank 0 leads, and ranks 4 and 5 share a node.
  */
 static const struct row {
 	const char *name, *paths, *expected;
@@ -26,6 +26,9 @@ static const struct row {
 	{"a broken link costs one rank", "1a!2a 1s?2s 0s=1s 0s=2s", "2s", "", 1},
 	{"that ends the stall", "1a!2a 2a!1a 1s!2s", "wait", "2s", 2},
 	{"a stuck target leaves alone", "1a!2b 1s=2s 0s?2b 0s=1a", "2b", "", 1},
+	{"but not before the link has proved good", "1a!2b 1s=2s 2s-1s 0s?2b 0s=1a", "2s", "", 1},
+	{"a rank answers for its target", "1a!0b 1s?0s 2s?0b 2s=1a 2s=0s 2s=1s", "0s", "", 1},
+	{"lost packets weigh more than a busy host", "1s%2s 0s~1s 1s-0s 0s?2s", "1s", "", 1},
 	{"a target is cheaper than a rank", "1a!2s 1s=2s", "1a", "", 1},
 	{"the accuser is at fault", "1s!2s 3s?1s 0s=1s 0s=2s 3s=2s", "1s", "", 1},
 	{"both directions count once", "1s!2s 3s?2s 2s?3s 0s=2s 3s?1s 4s?1s 0s=1s", "1s", "", 1},
@@ -71,7 +74,7 @@ map_of(const char *down)
 static void
 decisions(void **state)
 {
-	static const char states[] = "..=?~!%";
+	static const char states[] = ".-=?~!%";
 
 	for (const struct row *row = rows; row < rows + ARRAY_NR(rows); row++) {
 		struct pool_map         *map = map_of(row->down);
