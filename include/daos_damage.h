@@ -36,7 +36,7 @@ int daos_obj_query_damage(daos_handle_t coh, daos_obj_id_t oid, enum daos_damage
 /**
  * Call @cb for each object whose present state has a block that is corrupt in all replicas in service, as far as reads, rebuilds
  * and scrubs have found such blocks. An object may be reported more than once.
- * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | UNINIT
+ * Errors: TRUNC a target cannot search all its keys; the other objects were reported | NO_HDL | NO_PERM | INVAL | NOMEM | UNINIT
  */
 int daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg);
 
@@ -79,7 +79,8 @@ typedef int (*dfs_damage_cb_t)(const struct dfs_damage *damage, void *arg);
  * group, so it does not wait for excluded ranks. It reads the intact part of a damaged directory, and needs no superblock.
  * After a loss was accepted, it reports each affected file until that is overwritten, and each directory until it changes.
  * Files whose names are missing are not reported; daos_cont_list_objects() finds their objects.
- * Returns 0 or an errno. EINVAL: the container has no file system
+ * Returns 0 or an errno. EINVAL: the container has no file system | EMSGSIZE: the walk has ended, but files with corrupt blocks
+ * may be missing, as with DER_TRUNC of daos_cont_list_unreadable()
  */
 int dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void *arg);
 

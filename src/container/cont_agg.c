@@ -18,6 +18,9 @@
  * While data is being copied, versions must not disappear under the copy. A target that runs out of space therefore ends the round
  * of copying on its engine first. The rebuild then starts a new round, with a later epoch.
  *
+ * A restart forgets which containers are dirty, and a rebuild marks none. That only delays reclaiming until space is needed. But a
+ * corrupt block is reported until it is freed, so a shard that has one marks all containers then.
+ *
  * A change that finds no space waits (ds_cont_reclaim()): the ULT leaves its pause, and a pass with
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
  * when that pass is over what finds none fails. So does at once what finds none when nothing has
@@ -87,6 +90,17 @@ void
 cont_agg_gc(struct cont_tgt *tgt)
 {
 	tgt->gc = true;
+	wake(tgt);
+}
+
+void
+cont_child_damaged(struct ds_pool_child *child)
+{
+	struct cont_tgt *tgt = child->spc_cont_data;
+
+	if (tgt == NULL || tgt->reclaim.all_touched)
+		return;
+	tgt->reclaim.wants_all = true;
 	wake(tgt);
 }
 
@@ -185,8 +199,11 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 	if (rc != 0 && rc != -DER_CANCELED && rc != -DER_BUSY)
 		D_ERROR("pool " DF_UUID " container " DF_UUID " target %u: space cannot be reclaimed: " DF_RC,
 			DP_UUID(tgt->pool->spc_pool->sp_uuid), DP_UUID(cc->cc_uuid), tgt->pool->spc_tgt_idx, DP_RC(rc));
-	if ((cc->cc_touched < epoch && !is_copying(tgt)) || cc->cc_ending || tgt->stopping)
+	if ((cc->cc_touched < epoch && !is_copying(tgt)) || cc->cc_ending || tgt->stopping) {
+		if (after.hae < cc->cc_touched) /* A prepared write or an error has held the pass back. */
+			tgt->reclaim.all_touched = false;
 		cont_agg_forget(cc);
+	}
 	return merged;
 }
 
@@ -333,6 +350,9 @@ agg_ult(void *arg)
 			reclaim(tgt);
 			continue;
 		}
+		if (tgt->reclaim.wants_all)
+			cont_tgt_touch_all(tgt);
+		tgt->reclaim.wants_all = false;
 		cont_tgt_expire_history(tgt);
 		if (tgt->gc)
 			collect(tgt);
@@ -388,8 +408,12 @@ ds_cont_changed(struct ds_cont_hdl *hdl, uint64_t epoch)
 	struct cont_child *cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
 
 	tgt->reclaim.changed = MAX_OF(tgt->reclaim.changed, epoch);
-	/* A user's handle has marked it. Without one, snapshots may not be known here, and nothing may be reclaimed then. */
-	if (!(hdl->sch_sec_capas & SEC_CONT_CAPA_WRITE_DATA) && cc->cc_snaps_version != 0 && !cc->cc_ending)
+	/* A user's handle has marked it, but a pass may have ended while the request waited. */
+	if (cc->cc_dirty)
+		cc->cc_touched = MAX_OF(cc->cc_touched, epoch);
+	else if (cc->cc_snaps_version == 0) /* Nothing may be reclaimed before the snapshots are known. */
+		tgt->reclaim.all_touched = false;
+	else if (!cc->cc_ending)
 		cont_agg_touch(cc);
 }
 

@@ -308,7 +308,8 @@ struct cont_reclaim {
 	struct ult_mutex trim_lock;   /**< One request at a time shortens a history, */
 	uint64_t         trimmed;     /**< and the last one did so at this time. */
 	uint32_t         stalled_nr;  /**< Passes since then that have left its space unreclaimed. */
-	bool             all_touched; /**< cont_tgt_touch_all() has succeeded since the last start or copy. */
+	bool             all_touched; /**< Each container that may have something to reclaim is dirty. */
+	bool             wants_all;   /**< A corrupt block may be among that. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */
@@ -398,6 +399,8 @@ MAY_YIELD int  cont_agg_start(struct cont_tgt *tgt) MUST_CHECK;
 MAY_YIELD void cont_agg_stop(struct cont_tgt *tgt);
 /** A request may change the container. */
 void cont_agg_touch(struct cont_child *cc);
+/** ds_pool_cont_ops.child_damaged */
+void cont_child_damaged(struct ds_pool_child *child);
 /** Touches all containers of the target. After a restart, any of them may hold deleted data, although no client writes to it. */
 MAY_YIELD void cont_tgt_touch_all(struct cont_tgt *tgt);
 /** Give its reference up: the container goes. A pass under way has one of its own, and stops. */

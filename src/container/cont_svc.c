@@ -861,6 +861,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,
+	.child_damaged = cont_child_damaged,
 	.tgt_hdls_closed = cont_tgt_pool_hdls_closed,
 	.pool_stopped = cont_iv_pool_stopped,
 };

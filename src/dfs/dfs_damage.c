@@ -495,11 +495,12 @@ dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void 
 		rc = mount_for_walk(poh, coh, &walk, &dfs);
 	if (rc != 0)
 		return rc;
-	rc = daos_der2errno(daos_cont_list_unreadable(coh, unreadable_add, &walk));
+	rc = daos_cont_list_unreadable(coh, unreadable_add, &walk);
+	rc = rc == -DER_TRUNC ? EMSGSIZE : daos_der2errno(rc);
 	if (walk.unreadable_nr > 0)
 		qsort(walk.unreadable, walk.unreadable_nr, sizeof(*walk.unreadable), oid_cmp);
-	if (rc == 0)
-		rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, &walk);
+	if (rc == 0 || rc == EMSGSIZE)
+		rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, &walk) ?: rc;
 	(void)dfs_umount(dfs);
 	free(walk.unreadable);
 	free(walk.path);

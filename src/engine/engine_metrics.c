@@ -40,6 +40,10 @@ engine_metrics_start(struct engine *eng)
 
 	d_tm_engine_name(eng->drpc_dir, eng->instance_idx, name, sizeof(name));
 	rc = d_tm_create(shared ? name : NULL, shared ? NODE_NR_MAX : 0, &clock, &eng->tm);
+	if (rc != 0 && shared) { /* `dmg status` needs them. */
+		D_WARN("%s: cannot publish its metrics in /dev/shm: " DF_RC, eng->name, DP_RC(rc));
+		rc = d_tm_create(NULL, NODE_NR_MAX, &clock, &eng->tm);
+	}
 	if (rc != 0) {
 		D_WARN("%s: runs without metrics: " DF_RC, eng->name, DP_RC(rc));
 		eng->tm = NULL;

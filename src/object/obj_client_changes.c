@@ -28,6 +28,7 @@ struct change_list {
 	struct pool_map       *map;
 	uint32_t               served_from; /**< Objects that survive so many failures are known to be in service. */
 	bool                   is_outdated; /**< A request has failed, and the pool has another map by now. */
+	bool                   is_partial;  /**< A target could not name the owners of all its damaged blocks. */
 	uint32_t               target;
 	struct obj_changes_out page; /**< The target's last reply. Its buffers are copies. */
 };
@@ -170,7 +171,9 @@ list_target(struct change_list *list)
 	do {
 		rc = task_run(page_task, list);
 		list->is_outdated = rc != 0 && dc_pool_map_version(list->cont->dc_pool) != pool_map_version(list->map);
-		if (rc == -DER_UNREG && list->of_damage) { /* An engine of an earlier release keeps no such list. */
+		/* An engine of an earlier release keeps no such list. */
+		if ((rc == -DER_UNREG || rc == -DER_TRUNC) && list->of_damage) {
+			list->is_partial |= rc == -DER_TRUNC;
 			rc = 0;
 			break;
 		}
@@ -191,13 +194,13 @@ list_targets(struct change_list *list)
 
 	list->map = map;
 	list->served_from = UINT32_MAX;
-	list->is_outdated = false;
+	list->is_outdated = list->is_partial = false;
 	rc = check_served(list, (uint32_t)list->cont->dc_props.redun_fac);
 	for (list->target = 0; rc == 0 && list->target < pool_map_target_nr(map); list->target++)
 		if (pool_map_target(map, list->target)->status & PO_ST_SERVES)
 			rc = list_target(list);
 	pool_map_decref(map);
-	return rc;
+	return rc == 0 && list->is_partial ? -DER_TRUNC : rc;
 }
 
 static int

@@ -143,14 +143,20 @@ ds_obj_changes_hdlr(crt_rpc_t *rpc)
 
 /* ---- the akeys that have damaged blocks on this target ---- */
 
-/** The anchor is a position in one list. If a repair has replaced that list, the listing starts again. */
+/**
+ * The anchor is a position in one list. If a repair has replaced that list, the listing starts again.
+ * A partial list is followed by a reply with the error TRUNC.
+ */
 static int
 damage_list(struct obj_call *call, const struct obj_changes_in *in, struct obj_changes_out *out)
 {
 	const struct pool_bad_keys *keys;
 	struct changes_reply        reply = {.call = call};
 	int                         rc = pool_scrub_bad_keys(call->hdl->sch_pool, &keys);
+	bool                        is_partial = rc == -DER_TRUNC;
 
+	if (is_partial && (in->epoch != keys->epoch || in->seq < keys->nr))
+		rc = 0;
 	for (out->seq = in->epoch == keys->epoch ? in->seq : 0; rc == 0 && out->seq < keys->nr; out->seq++) {
 		const struct pool_bad_key *key = &keys->v[out->seq];
 		struct vos_difference      entry = {
@@ -159,7 +165,7 @@ damage_list(struct obj_call *call, const struct obj_changes_in *in, struct obj_c
 		if (uuid_compare(key->cont, in->hdr.cont.b) == 0)
 			rc = reply_add(&entry, &reply);
 	}
-	out->stage = out->seq < keys->nr;
+	out->stage = is_partial || out->seq < keys->nr;
 	out->epoch = keys->epoch;
 	if (rc >= 0)
 		rc = copy_to_reply(call->rpc, reply.pack.buf, reply.pack.bytes, &out->changes);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "pool/pool_bad_keys.h"
 
-#include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include "base/iov.h"
@@ -28,7 +27,7 @@ pool_bad_keys_add(struct pool_bad_keys *keys, const struct vos_wanted *wanted)
 	}
 	names = keys->nr < keys->cap ? malloc(dkey->iov_len + akey->iov_len) : NULL;
 	if (names == NULL) {
-		keys->rc = -DER_NOMEM;
+		keys->is_partial = true;
 		return;
 	}
 	key = &keys->v[keys->nr++];

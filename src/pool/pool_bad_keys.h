@@ -15,7 +15,7 @@ struct pool_bad_keys {
 	struct pool_bad_key *v;
 	size_t               nr, cap;
 	daos_epoch_t         epoch; /**< tells one list from the next */
-	int                  rc;    /**< NOMEM: keys are missing */
+	bool                 is_partial;
 };
 
 /** It leaves out a repetition of the last key. */

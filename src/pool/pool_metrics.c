@@ -111,8 +111,8 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 				  scrub_metrics[i].units, "scrubber/", scrub_metrics[i].name);
 }
 
-static void
-show_state(const struct ds_pool_child *child)
+void
+pool_tgt_metrics_sample(const struct ds_pool_child *child)
 {
 	struct vos_pool_info info;
 	uint64_t             counts[POOL_SCRUB_COUNT_NR];
@@ -145,7 +145,7 @@ pool_tgt_metrics_open(struct ds_pool_child *child)
 	if (a.rc != 0)
 		D_WARN("pool " DF_UUID ": target %u runs without some of its metrics: " DF_RC, DP_UUID(child->spc_pool->sp_uuid),
 		       child->spc_tgt_idx, DP_RC(a.rc));
-	show_state(child);
+	pool_tgt_metrics_sample(child);
 }
 
 void
@@ -365,7 +365,7 @@ tgt_tick(void *arg)
 	}
 	d_list_for_each(child, &tls->children, pub.spc_link) {
 		D_CHECK_INVARIANTS(pool_metrics_check_invariants(child));
-		show_state(&child->pub);
+		pool_tgt_metrics_sample(&child->pub);
 	}
 	ult_timer_arm(&tls->sampler, SAMPLE_NS);
 }

@@ -38,6 +38,8 @@ struct pool_module;
 struct pool_tls;
 /** Sets spc_metrics, free()d with @child; NULL: it runs without. */
 void pool_tgt_metrics_open(struct ds_pool_child *child);
+/** Updates the shard's gauges at once. */
+void pool_tgt_metrics_sample(const struct ds_pool_child *child);
 /** Before the pool is in the module's list, and after it was taken out and no target counts for it any more. */
 void pool_metrics_add(const struct ds_pool *pool);
 void pool_metrics_remove(const struct ds_pool *pool);

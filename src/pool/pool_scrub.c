@@ -23,6 +23,7 @@
 #include "bio/bio.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_metrics.h"
 #include "umem/umem.h"
 #include "vos/vos_mend.h"
 #include "vos/vos_probe.h"
@@ -73,6 +74,7 @@ struct pool_scrub {
 	uint64_t               worn_nr;             /**< blocks that were found when it asked to be drained last */
 	bool                   lost, lost_told;     /**< a page of the metadata */
 	bool                   lacks_page;
+	bool                   lacks_list; /**< The stored list of damaged blocks was unreadable, and no pass has replaced it. */
 	/* repairs that the heap has made by itself: all, those in the last event, and those of which the other shards have heard */
 	uint64_t page_nr, said_page_nr, alerted_page_nr;
 };
@@ -194,6 +196,7 @@ record_due_ns(const struct pool_scrub *s)
 MAY_YIELD static void
 record(struct pool_scrub *s)
 {
+	const struct ds_pool_cont_ops *ops = pool_module_of(s->child->spc_pool->sp_engine)->cont_ops;
 	struct vos_damage_stat stat;
 
 	vos_pool_damage(s->child->spc_vos, &stat);
@@ -202,6 +205,9 @@ record(struct pool_scrub *s)
 	s->recorded_ns = plat_now_ns();
 	if (mend_stop(s))
 		return;
+	if (stat.left_nr > 0 && ops != NULL)
+		ops->child_damaged(s->child);
+	pool_tgt_metrics_sample(s->child); /* `dmg status` must agree with the event, and with a scrub that ends now. */
 	say_damage(s);
 	say_repaired_pages(s);
 	drain_if_worn(s);
@@ -222,6 +228,7 @@ mend(struct pool_scrub *s)
 	pool_bad_keys_fini(&s->bad_keys);
 	s->bad_keys = s->walk_keys;
 	s->bad_keys.epoch = mend_now(s);
+	s->bad_keys.is_partial |= rc != 0;
 	s->walk_keys = (struct pool_bad_keys){0};
 	s->listed_nr = noted_nr;
 	s->mended_ns = plat_now_ns();
@@ -353,6 +360,7 @@ pass_end(struct pool_scrub *s)
 	s->pass_nr++;
 	if (!mend_stop(s))
 		s->verified_epoch = s->begun_epoch;
+	s->lacks_list &= s->verified_epoch == 0;
 }
 
 MAY_YIELD static int
@@ -499,7 +507,8 @@ pool_scrub_open(struct ds_pool_child *child)
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
 	s->noted_nr = 1; /* the stored damage, whose repair begins with the first map */
-	if (vos_pool_damage_load(child->spc_vos) != 0)
+	s->lacks_list = vos_pool_damage_load(child->spc_vos) != 0;
+	if (s->lacks_list)
 		D_ERROR("pool " DF_UUID
 			": target %u cannot read its list of damaged blocks; run `dmg pool scrub` to find them again",
 			DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx);
@@ -587,5 +596,7 @@ pool_scrub_bad_keys(const struct ds_pool_child *child, const struct pool_bad_key
 	bool                              has_damage = mend_due_ns(s) != NEVER;
 
 	*ret_keys = has_damage ? &s->bad_keys : &none;
-	return mend_stop((void *)s) || (has_damage && s->listed_nr != s->noted_nr) ? -DER_AGAIN : (*ret_keys)->rc;
+	if (mend_stop((void *)s) || (has_damage && s->listed_nr != s->noted_nr))
+		return -DER_AGAIN;
+	return s->lacks_list || (*ret_keys)->is_partial ? -DER_TRUNC : 0;
 }

@@ -35,5 +35,8 @@ void pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop);
 void pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR]);
 /** Returns the result of a pass that began after the epoch @since. It starts such a pass if needed, whatever the properties say. */
 enum pool_verified pool_scrub_verify(struct ds_pool_child *child, uint64_t since);
-/** The keys whose blocks the last repair has left damaged; valid until a yield. Errors: AGAIN newer damage has not been examined */
+/**
+ * The keys whose blocks the last repair has left damaged; valid until a yield.
+ * Errors: AGAIN newer damage has not been examined | TRUNC the keys are valid, but others may be missing
+ */
 int pool_scrub_bad_keys(const struct ds_pool_child *child, const struct pool_bad_keys **ret_keys) MUST_CHECK;

@@ -2,7 +2,9 @@
 /** Tells `dmg status` which shards of this engine are damaged or did not open, and answers its probes. */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
+#include <string.h>
 #include "base/rank_list.h"
+#include "base/telemetry.h"
 #include "drpc/drpc_modules.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_server.h"
@@ -131,6 +133,33 @@ list_findings(struct engine *eng, size_t *ret_nr)
 	return findings;
 }
 
+static int
+gauge_add(const struct d_tm_visit *visit, void *arg)
+{
+	Mgmt__ShardHealthResp *resp = arg;
+	const struct {
+		const char *path;
+		uint64_t   *sum;
+	} wanted[] = {
+		{"/scrubber/damaged", &resp->damaged_blocks}, {"net/small_mtu_peer", &resp->small_mtu_peer},
+		{"net/silent_peer", &resp->silent_peer},      {"net/lossy_peer", &resp->lossy_peer},
+		{"net/slow_peer", &resp->slow_peer},
+	};
+	struct d_tm_value gauge;
+
+	for (size_t i = 0; i < ARRAY_NR(wanted); i++) {
+		if (strstr(visit->path, wanted[i].path) == NULL)
+			continue;
+		d_tm_read(visit->node, &gauge);
+		*wanted[i].sum += gauge.value;
+	}
+	return 0;
+}
+
+/**
+ * Gauges can be read while a target is stuck. The engine reads them itself, because their file may have been deleted, or replaced
+ * by an engine in another container.
+ */
 MAY_YIELD static void
 drpc_health(struct engine *eng, struct dss_drpc_call *call)
 {
@@ -139,8 +168,10 @@ drpc_health(struct engine *eng, struct dss_drpc_call *call)
 	struct finding       *findings = list_findings(eng, &nr);
 
 	resp.faults = calloc(nr + 1, sizeof(Mgmt__ShardFault *));
-	if (findings == NULL || resp.faults == NULL)
+	if (findings == NULL || resp.faults == NULL || dss_tm(eng) == NULL)
 		resp.status = -DER_NOMEM;
+	else
+		resp.status = d_tm_foreach(dss_tm(eng), "", D_TM_GAUGE, gauge_add, &resp);
 	for (size_t i = 0; i < nr && resp.status == 0; i++) {
 		Mgmt__ShardFault *fault = &findings[i].fault;
 

@@ -50,6 +50,9 @@ struct mend {
 	bool                     is_array;
 	const daos_recx_t       *only; /**< NULL, or the records to whose blocks the repair is limited */
 	uint32_t                 step_nr;
+	struct vos_piece_pos     piece;
+	bool                     has_cont, has_oid; /**< The walk is past the first one. */
+	bool                     has_skipped;       /**< keys behind a lost page */
 	char                    *patched; /**< a block: as it was read, with the pieces put in */
 	char                    *fresh;   /**< another: the pieces, and zeroes */
 };
@@ -468,16 +471,21 @@ slice_look(void *arg)
 		vos_ahead_cont(&(struct vos_ahead){m->pool, SLICE_NR, .since = 1}, cont, &m->oid, &m->dkey, &m->akey);
 }
 
-/** Before each look. CANCELED: there is no need to go on. */
+/**
+ * Loads the pages that @look reads. A lost page that is met outside a look would make the whole shard fail.
+ * CANCELED: there is no need to go on.
+ */
 MAY_YIELD static int
-step(struct mend *m)
+step(struct mend *m, umem_look_t look)
 {
 	int rc = umem_sight(m->pool->umem);
 
 	if (rc == 0 && ++m->step_nr % SLICE_NR == 0) {
 		ult_yield();
-		rc = vos_warm(m->pool, slice_look, m);
+		(void)!vos_warm(m->pool, slice_look, m); /* It only reads ahead. */
 	}
+	if (rc == 0)
+		rc = vos_warm(m->pool, look, m);
 	if (rc != 0)
 		return rc;
 	return m->pool->damage.stat.left_nr == 0 || m->mender->stop(m->mender->arg) ? -DER_CANCELED : 0;
@@ -558,24 +566,37 @@ claim_and_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 	return rc;
 }
 
+static void
+piece_look(void *arg)
+{
+	const struct mend   *m = arg;
+	struct vos_key_df   *akey = akey_at(m);
+	struct vos_piece_pos next = m->piece;
+	struct vos_ext       x;
+
+	if (akey != NULL && vos_piece_next(m->pool, akey, &next, &x) && umem_sight(m->pool->umem) == 0 &&
+	    vos_media_is(x.flags, VOS_MEDIA_PARCEL))
+		(void)umem_ptr(m->pool->umem, x.addr);
+}
+
 /** What is missed since pieces moved meanwhile stays for the next walk. */
 MAY_YIELD static int
 akey_walk(struct mend *m)
 {
-	struct vos_piece_pos pos = {0};
 	uint64_t             blk = 0;
 	int                  rc = 0;
 
-	while (rc == 0 && (rc = step(m)) == 0) {
+	m->piece = (struct vos_piece_pos){0};
+	while (rc == 0 && (rc = step(m, piece_look)) == 0) {
 		struct vos_key_df   *akey = akey_at(m);
-		struct vos_piece_pos next = pos;
+		struct vos_piece_pos next = m->piece;
 		struct vos_ext       x;
 
 		if (akey == NULL || !vos_piece_next(m->pool, akey, &next, &x))
 			break;
 		m->is_array = akey->type == VOS_AKEY_ARRAY;
 		if (!damaged_next(m, &x, &blk)) {
-			pos = next;
+			m->piece = next;
 			blk = 0;
 		} else if (*claim_find(m->pool, blk) != NULL) {
 			claim_await(m->pool, blk);
@@ -586,18 +607,57 @@ akey_walk(struct mend *m)
 	return rc;
 }
 
+/** A lost page or a failed write ends only the part of the walk that has returned @rc. */
+static int
+skip_on_error(struct mend *m, int rc)
+{
+	m->has_skipped |= rc == -DER_IO;
+	return rc == -DER_IO ? 0 : rc;
+}
+
+static void
+next_key_look(struct vos_pool *pool, struct vos_btree_df *keys, const struct vos_key_pos *pos)
+{
+	struct vos_btree       tree = vos_key_tree(pool, keys);
+	struct vos_key_ent_df *ent = vos_btree_probe(&tree, pos->set ? VOS_BTREE_GT : VOS_BTREE_FIRST, &pos->probe, NULL);
+
+	if (ent != NULL)
+		(void)vos_key_of(pool, ent);
+}
+
+static void
+akey_look(void *arg)
+{
+	const struct mend *m = arg;
+	struct vos_key_df *dkey = dkey_at(m);
+
+	if (dkey != NULL)
+		next_key_look(m->pool, &dkey->akeys, &m->akey);
+}
+
 MAY_YIELD static int
 dkey_walk(struct mend *m)
 {
 	struct vos_key_df *dkey, *akey;
-	int                rc = step(m);
+	int                rc = 0;
 
-	for (m->akey.set = false; rc == 0 && (dkey = dkey_at(m)) != NULL; rc = akey_walk(m)) {
+	for (m->akey.set = false; rc == 0 && (rc = step(m, akey_look)) == 0 && (dkey = dkey_at(m)) != NULL;) {
 		rc = vos_key_pos_next(m->pool, &dkey->akeys, &m->akey, &akey);
 		if (rc != 0 || akey == NULL)
 			break;
+		rc = skip_on_error(m, akey_walk(m));
 	}
 	return rc;
+}
+
+static void
+dkey_look(void *arg)
+{
+	const struct mend *m = arg;
+	struct vos_obj_df *obj = obj_at(m);
+
+	if (obj != NULL)
+		next_key_look(m->pool, &obj->dkeys, &m->dkey);
 }
 
 MAY_YIELD static int
@@ -605,39 +665,67 @@ obj_walk(struct mend *m)
 {
 	struct vos_obj_df *obj;
 	struct vos_key_df *dkey;
-	int                rc = step(m);
+	int                rc = 0;
 
-	for (m->dkey.set = false; rc == 0 && (obj = obj_at(m)) != NULL; rc = dkey_walk(m)) {
+	for (m->dkey.set = false; rc == 0 && (rc = step(m, dkey_look)) == 0 && (obj = obj_at(m)) != NULL;) {
 		rc = vos_key_pos_next(m->pool, &obj->dkeys, &m->dkey, &dkey);
 		if (rc != 0 || dkey == NULL)
 			break;
+		rc = skip_on_error(m, dkey_walk(m));
 	}
 	return rc;
+}
+
+static struct vos_obj_ent_df *
+obj_next(const struct mend *m)
+{
+	struct vos_cont_df *cont = cont_at(m);
+	struct vos_btree    tree;
+
+	if (cont == NULL)
+		return NULL;
+	tree = vos_obj_tree(m->pool, cont);
+	return vos_btree_probe(&tree, m->has_oid ? VOS_BTREE_GT : VOS_BTREE_FIRST, &m->oid, NULL);
+}
+
+static void
+obj_look(void *arg)
+{
+	(void)obj_next(arg);
 }
 
 MAY_YIELD static int
 cont_walk(struct mend *m)
 {
-	struct vos_cont_df *cont;
-	int                 rc = step(m);
+	struct vos_obj_ent_df *ent;
+	int                    rc = 0;
 
-	for (enum vos_btree_op op = VOS_BTREE_FIRST; rc == 0 && (cont = cont_at(m)) != NULL; op = VOS_BTREE_GT) {
-		struct vos_btree       tree = vos_obj_tree(m->pool, cont);
-		struct vos_obj_ent_df *ent = vos_btree_probe(&tree, op, &m->oid, NULL);
-
-		if (ent == NULL)
-			break;
+	for (m->has_oid = false; rc == 0 && (rc = step(m, obj_look)) == 0 && (ent = obj_next(m)) != NULL; m->has_oid = true) {
 		m->oid = ent->oid;
-		rc = obj_walk(m);
+		rc = skip_on_error(m, obj_walk(m));
 	}
 	return rc;
+}
+
+static struct vos_cont_ent_df *
+cont_next(const struct mend *m)
+{
+	struct vos_btree tree = vos_cont_tree(m->pool);
+
+	return vos_btree_probe(&tree, m->has_cont ? VOS_BTREE_GT : VOS_BTREE_FIRST, m->cont, NULL);
+}
+
+static void
+cont_look(void *arg)
+{
+	(void)cont_next(arg);
 }
 
 MAY_YIELD int
 vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 {
 	struct mend m = {.pool = pool, .mender = mender, .patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES)};
-	struct vos_btree tree = vos_cont_tree(pool);
+	struct vos_cont_ent_df *ent;
 	int              rc = 0;
 
 	D_ASSERT_OWNED(pool);
@@ -645,14 +733,12 @@ vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 		return -DER_NOMEM;
 	m.fresh = m.patched + BIO_BLOCK_BYTES;
 	vos_damage_prune(pool);
-	for (enum vos_btree_op op = VOS_BTREE_FIRST; rc == 0; op = VOS_BTREE_GT) {
-		struct vos_cont_ent_df *ent = vos_btree_probe(&tree, op, m.cont, NULL);
-
-		if (ent == NULL)
-			break;
+	for (; rc == 0 && (rc = step(&m, cont_look)) == 0 && (ent = cont_next(&m)) != NULL; m.has_cont = true) {
 		uuid_copy(m.cont, ent->uuid);
-		rc = cont_walk(&m);
+		rc = skip_on_error(&m, cont_walk(&m));
 	}
+	if (rc == 0 && m.has_skipped)
+		rc = -DER_IO;
 	vos_key_pos_fini(&m.dkey);
 	vos_key_pos_fini(&m.akey);
 	free(m.patched);

@@ -2,7 +2,7 @@
 """A system as docs/start/install-cluster.md makes it: by `daos_server init`, `daos_server join` and `daos_agent join`.
 
 The product writes the configuration and the certificates, so these tests follow its defaults. Each storage host has its own name,
-network, /etc, /run, /var/lib and /var/log. The test itself is the client host, and so reaches the engines over TCP.
+network, /dev/shm, /etc, /run, /var/lib and /var/log. The test itself is the client host, and so reaches the engines over TCP.
 The test also plays systemd: the servers are its children, which it can stop and kill as in any other Cluster."""
 import json, os, re, shutil, subprocess
 from cluster import bytes_of
@@ -13,6 +13,7 @@ BOOT = '''cd "$1"
 hostname "${1##*/}"
 for folder in etc var/lib; do mount -n --rbind /$folder machine/$folder; done
 for folder in etc var/lib var/log run; do mount -n --bind $folder /$folder; done
+mount -nt tmpfs none /dev/shm
 echo booted
 exec cat'''
 # Passes its arguments to set_up(), and waits until that has done the work.

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Blocks rot on all hosts. A byte is lost only if every copy of it is, and then the system remembers and names its file."""
-import os
-from cluster import wait_until
+import os, re
+from cluster import Cluster, wait_until
 from defects import outcome
 from file_trees import write_at
 from installed import Installed
 from test_last_good_block import aggregate_now, blocks
 from test_loss import damaged
-from test_scrub import BLOCK, blocks_on, turn_bits
+from test_scrub import BLOCK, beyond_the_cache, copies_on, turn_bits
 from test_status import wait_healthy, wait_named
 
 CONTAINERS = {'plain': ['--file-oclass=RP_2G1'], 'summed': ['--file-oclass=RP_2G1', '--properties=cksum:crc32'],
@@ -35,7 +35,7 @@ def fill(c):
 def rot(c, is_hit):
     for host in range(3):
         disk = c.disks_of(host)[0]
-        turn_bits(disk, [at for nr, at in blocks_on(disk).items() if is_hit(host, nr)])
+        turn_bits(disk, [at for nr, at in copies_on(disk) if is_hit(host, nr)])
 
 
 def test_a_read_is_put_together_from_the_intact_blocks_of_all_replicas():
@@ -61,7 +61,11 @@ def test_a_lost_block_is_remembered_and_named_until_it_is_overwritten_or_deleted
     with Installed(disk='512MiB', targets=1) as c:
         files = fill(c)
         rot(c, lambda host, nr: nr in (3, 1003, 2003, 2003 + CELL_BLOCKS))
-        assert c.dmg('pool', 'scrub', 'tank', '--wait').rc != 0
+        scrub = c.dmg('pool', 'scrub', 'tank', '--wait')
+        assert scrub.rc != 0 and ' 6 damaged' in scrub.out, scrub
+        for host in range(3):  # as systemd-logind does, or an engine in another container with the same /dev/shm
+            c.run(*c.on_host(host), 'sh', '-c', 'rm /dev/shm/daos_engine_*', check=True)
+        assert sum(map(int, re.findall(r'not repaired: (\d+) in all', c.dmg('-j', 'status').out))) == 6
         c.dmg('system', 'stop', check=True)
         c.dmg('system', 'start', check=True)
         wait_named(c, 'blocks_corrupt')
@@ -79,3 +83,33 @@ def test_a_lost_block_is_remembered_and_named_until_it_is_overwritten_or_deleted
         c.umount(mnt)
         c.daos('cont', 'destroy', '--force', 'tank', 'filler', check=True)
         wait_healthy(c)
+
+
+def write_and_corrupt(c, mnt):
+    write_at(mnt / 'file', 0, blocks(0, FILE_BLOCKS))
+    turn_bits(c.dir / 'disk0', [at for nr, at in copies_on(c.dir / 'disk0') if nr == 3])
+    assert outcome((mnt / 'file').read_bytes) == 'EIO'
+
+
+def test_the_report_ends_although_the_engine_restarts_before_it_frees_the_block():
+    with Cluster(engines=1, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '100MB')
+        c.cont()
+        write_and_corrupt(c, mnt := c.mount('tank', 'home', '--disable-caching'))
+        wait_named(c, 'blocks_corrupt')
+        os.unlink(mnt / 'file')
+        c.umount(mnt)
+        c.wait_closed('tank', 'home')
+        c.dmg('system', 'stop', check=True)
+        c.dmg('system', 'start', check=True)
+        wait_healthy(c)
+
+
+def test_a_list_that_may_lack_files_fails():
+    """A lost page of metadata may hide owners of corrupt blocks. The search continues behind it, and the shard stays in service."""
+    with Cluster(engines=1, targets=1, disk='256MiB') as c:
+        beyond_the_cache(c, in_key=True)
+        c.cont('tank', 'other')
+        write_and_corrupt(c, c.mount('tank', 'other', '--disable-caching', name='other'))
+        r = c.daos('cont', 'list-damaged', 'tank', 'other')
+        assert r.rc == 1 and 'the list may lack files' in r.err and ' /file\n' in r.out, r

@@ -14,11 +14,6 @@ FILES = [(f'{kind}/f{n}', size) for kind, sizes in (('replicated', [4096, 4096, 
 
 
 class System(Installed):
-    def boot(self, name):
-        """`dmg status` reads the engines' metrics, whose files have the same name on all hosts."""
-        super().boot(name)
-        self.run(*self.with_folders_of(name), 'mount', '-nt', 'tmpfs', 'none', '/dev/shm', check=True)
-
     def query(self):
         return self.dmg('-j', 'pool', 'query', 'tank', '--health-only', check=True).json['response']
 

@@ -19,15 +19,20 @@ def write_file(path, block_nr, first=0):
     return data
 
 
-def blocks_on(disk):
-    """Where each block of the file is, by its number."""
-    found = {}
+def copies_on(disk):
+    """The number and the place of each block of the file. A write that was repeated leaves a second copy in free space."""
+    found = []
     with open(disk, 'rb') as f:
         for start in range(0, disk.stat().st_size, 1 << 20):
             part = f.read(1 << 20)
-            found |= {int.from_bytes(part[at + len(MARK):at + len(MARK) + 4], 'big'): start + at
-                      for at in range(0, len(part), BLOCK) if part.startswith(MARK, at)}
+            found += [(int.from_bytes(part[at + len(MARK):at + len(MARK) + 4], 'big'), start + at)
+                      for at in range(0, len(part), BLOCK) if part.startswith(MARK, at)]
     return found
+
+
+def blocks_on(disk):
+    """Where each block of the file is, by its number."""
+    return dict(copies_on(disk))
 
 
 def turn_bits(disk, places, first=32):
@@ -191,7 +196,7 @@ def test_damaged_metadata_without_a_copy_is_left_alone():
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
-def beyond_the_cache(c, *properties):
+def beyond_the_cache(c, *properties, in_key=False):
     """Files in pages that the last engine does not read when it starts; one of them is damaged."""
     c.env['DAOS_META_CACHE_MB'] = '1'
     c.up()
@@ -204,7 +209,7 @@ def beyond_the_cache(c, *properties):
     c.umount(mnt)
     last = c.engines - 1
     c.stop(f'server{last}')
-    turn_bits_of_small_values(c.dir / f'disk{last}', files['file250'][:100])
+    turn_bits_of_small_values(c.dir / f'disk{last}', b'file250' if in_key else files['file250'][:100])
     c.start_server(last)
     wait_until('it has joined again', lambda: c.join_nr()[last] == 2)
     return files, c.mount('tank', 'home', '--disable-caching')

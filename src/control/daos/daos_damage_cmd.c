@@ -14,6 +14,9 @@
 #include "control/daos/daos_table.h"
 
 #define ROW_FORMAT "%-10s %-10s %12s  %-32s %s\n"
+#define PARTIAL_TEXT \
+	"the list may lack files with corrupt blocks, because a target cannot search all its metadata. `dmg status` " \
+	"says what is wrong with it. Read all files to find the others"
 
 static const char *const state_names[] = {
 	[DAOS_DAMAGE_NONE] = "unreadable",
@@ -34,6 +37,7 @@ struct damage_list {
 	uint64_t        omitted_nr;                    /**< files of which only the size is in doubt, without --all */
 	struct oid_list named;                         /**< affected objects that have a path */
 	struct oid_list known;                         /**< affected objects that running targets know */
+	bool            is_partial;                    /**< objects with corrupt blocks may be missing */
 };
 
 /** @damage->dd_path is NULL for an object without a path. Returns 0 or ENOMEM. */
@@ -100,6 +104,9 @@ unnamed_objects_add(struct damage_list *list)
 
 	if (rc == 0)
 		rc = daos_cont_list_unreadable(list->coh, oid_list_add, &list->known);
+	list->is_partial |= rc == -DER_TRUNC;
+	if (rc == -DER_TRUNC)
+		rc = 0;
 	oid_list_sort(&list->named);
 	oid_list_sort(&list->known);
 	for (size_t i = 0; i < list->known.nr && rc == 0; i++) {
@@ -158,21 +165,22 @@ damage_list_run(struct cli *cli, struct damage_list *list)
 	if (err != 0)
 		return daos_cli_error(cli, "query of container", s->cont, err);
 	err = is_posix ? dfs_list_damaged(s->poh, s->coh, named_damage_add, list) : 0;
-	if (err != 0)
+	list->is_partial = err == EMSGSIZE;
+	if (err != 0 && !list->is_partial)
 		return daos_cli_errno(cli, "files of container", s->cont, err);
 	err = unnamed_objects_add(list);
 	if (err != 0)
 		return daos_cli_error(cli, "objects of container", s->cont, err);
-	if (cli->json)
-		return daos_cli_json(cli, json_pack("{s:O, s:I, s:I, s:I, s:I}", "damaged", list->rows, "lost",
-						    (json_int_t)list->row_nr[DAOS_DAMAGE_LOST], "waiting",
-						    (json_int_t)list->row_nr[DAOS_DAMAGE_WAITING], "unreadable",
-						    (json_int_t)list->row_nr[DAOS_DAMAGE_NONE], "omitted",
-						    (json_int_t)list->omitted_nr));
-	summary_print(list, is_posix, table_may_lack_objects(s->coh));
+	if (!cli->json)
+		summary_print(list, is_posix, table_may_lack_objects(s->coh));
 	if (fflush(stdout) != 0 || ferror(stdout))
 		return cli_fail(cli, CLI_FAILED, -DER_IO, "the list could not be written completely: %m");
-	return CLI_OK;
+	return daos_cli_verdict(cli,
+				json_pack("{s:O, s:I, s:I, s:I, s:I}", "damaged", list->rows, "lost",
+					  (json_int_t)list->row_nr[DAOS_DAMAGE_LOST], "waiting",
+					  (json_int_t)list->row_nr[DAOS_DAMAGE_WAITING], "unreadable",
+					  (json_int_t)list->row_nr[DAOS_DAMAGE_NONE], "omitted", (json_int_t)list->omitted_nr),
+				list->is_partial ? PARTIAL_TEXT : NULL);
 }
 
 int

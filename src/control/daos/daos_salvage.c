@@ -71,12 +71,12 @@ salvage_begin(daos_handle_t poh, daos_handle_t coh, struct oid_list *omitted)
 	int            rc = daos_cont_salvage(coh) ?: daos_errno2der(dfs_list_damaged(poh, coh, named_add, &s));
 
 	oid_list_sort(&s.kept);
-	if (rc == 0)
+	if (rc == 0 || rc == -DER_TRUNC) /* A corrupt block that is not listed fails the backup when it is read. */
 		rc = daos_cont_list_objects(coh, DAOS_TX_NONE, affected_add, &s)
 			     ?: daos_cont_list_unreadable(coh, unreadable_add, &s);
 	oid_list_sort(omitted);
 	free(s.kept.v);
-	return rc;
+	return rc == -DER_TRUNC ? 0 : rc;
 }
 
 bool

@@ -6,7 +6,6 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/telemetry.h"
 #include "control/pki/ctl_cert.h"
 #include "control/server/host/server_clock.h"
 #include "control/server/keys/server_keys.h"
@@ -99,7 +98,14 @@ disks_json(struct server_engine *eng)
 	return disks;
 }
 
-/** Adds "shards", or "shards_error" if the engine does not answer in time. */
+static void
+add_peer(json_t *doc, const char *name, uint64_t gauge)
+{
+	if (gauge > 0)
+		json_object_set_new(doc, name, json_integer((json_int_t)gauge - 1));
+}
+
+/** Adds "shards", "damaged" and the peers with bad links, or "shards_error" if the engine does not answer in time. */
 static void
 add_shard_faults(struct server_engine *eng, json_t *doc)
 {
@@ -119,6 +125,11 @@ add_shard_faults(struct server_engine *eng, json_t *doc)
 					      json_pack("{s:s, s:s, s:I, s:s}", "pool", fault->uuid, "damage", fault->damage,
 							"target", (json_int_t)fault->target, "unopened", fault->unopened));
 		}
+		json_object_set_new(doc, "damaged", json_integer((json_int_t)resp->damaged_blocks));
+		add_peer(doc, "small_mtu_peer", resp->small_mtu_peer);
+		add_peer(doc, "silent_peer", resp->silent_peer);
+		add_peer(doc, "lossy_peer", resp->lossy_peer);
+		add_peer(doc, "slow_peer", resp->slow_peer);
 		mgmt__shard_health_resp__free_unpacked(resp, NULL);
 	}
 	if (rc != 0)
@@ -126,28 +137,11 @@ add_shard_faults(struct server_engine *eng, json_t *doc)
 	json_object_set_new(doc, "shards", faults);
 }
 
-static int
-add_metric(const struct d_tm_visit *visit, void *arg)
-{
-	json_t           *engine = arg;
-	struct d_tm_value metric;
-
-	d_tm_read(visit->node, &metric);
-	if (strstr(visit->path, "/scrubber/damaged") != NULL)
-		json_object_set_new(engine, "damaged",
-				    json_integer((json_int_t)db_int(engine, "damaged") + (json_int_t)metric.value));
-	else if (strstr(visit->path, "net/") != NULL && strstr(visit->name, "_peer") != NULL && metric.value > 0)
-		json_object_set_new(engine, visit->name, json_integer((json_int_t)metric.value - 1));
-	return 0;
-}
-
 static json_t *
 engine_json(struct server_engine *eng)
 {
 	enum status_process process;
-	struct d_tm        *tm;
 	json_t             *doc;
-	char                name[64];
 
 	pthread_mutex_lock(&eng->srv->lock);
 	process = process_of(eng);
@@ -158,11 +152,6 @@ engine_json(struct server_engine *eng)
 	if (process == STATUS_PROCESS_SERVING)
 		add_shard_faults(eng, doc);
 	json_object_set_new(doc, "process", json_integer(process));
-	d_tm_engine_name(eng->srv->cfg->socket_dir, eng->idx, name, sizeof(name));
-	if (process == STATUS_PROCESS_SERVING && d_tm_open(name, &tm) == 0) {
-		(void)!d_tm_foreach(tm, "", D_TM_GAUGE | D_TM_COUNTER, add_metric, doc);
-		d_tm_close(tm);
-	}
 	return doc;
 }
 
