@@ -221,8 +221,8 @@ mode_of(const struct rebuild_item *item, daos_epoch_t since)
 	return item->own_nr > 0 || item->state == REBUILD_ITEM_FAILED ? REBUILD_COMPARE : REBUILD_FRESH;
 }
 
-MAY_YIELD int
-rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
+static struct rebuild_copy
+copy_of(struct rebuild_round *round, const struct rebuild_item *item)
 {
 	struct rebuild_copy copy = {
 		.round = round,
@@ -231,12 +231,45 @@ rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 		.to = item->entry.oid,
 		.since = round->work.sources[item->entry.source].since,
 		.epoch = round->epoch};
-	int rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
 
 	copy.from.id_shard = item->entry.from;
 	copy.mode = round->salvages ? REBUILD_UPDATE : mode_of(item, copy.since);
 	copy.source.is_only = round->salvages && copy.from.id_shard == copy.to.id_shard;
 	uuid_copy(copy.cont, item->entry.cont);
+	return copy;
+}
+
+MAY_YIELD int
+rebuild_item_newest(struct rebuild_round *round, const struct rebuild_item *item, daos_epoch_t *ret_epoch)
+{
+	const uint64_t     *punches = round->work.list.punches.v;
+	struct rebuild_copy copy = copy_of(round, item);
+	daos_anchor_t       anchor = {0};
+	int                 rc = 0;
+
+	copy.since = item->entry.newest;
+	*ret_epoch = MAX_OF(copy.since, item->entry.punch_nr == 0 ? 0 : punches[item->punch_at + item->entry.punch_nr - 1]);
+	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+		struct rebuild_keys_at at = {0};
+		struct rebuild_key     dkey;
+		crt_rpc_t             *rpc;
+
+		rc = rebuild_list_next(&copy, OBJ_OPC_ENUM_DKEY, 0, NULL, NULL, &anchor, &rpc);
+		if (rc != 0)
+			break;
+		while (rc == 0 && rebuild_keys_next(rpc->cr_output, &at, &dkey, &rc))
+			*ret_epoch = MAX_OF(*ret_epoch, dkey.newest);
+		crt_req_decref(rpc);
+	}
+	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
+}
+
+MAY_YIELD int
+rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
+{
+	struct rebuild_copy copy = copy_of(round, item);
+	int                 rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
+
 	if (rc == 0) {
 		if (item->entry.is_own) /* The source no longer has the object. */
 			rc = rebuild_discard(round, copy.vos, &(struct vos_surplus){.oid = copy.to, .hi = copy.epoch});

@@ -61,9 +61,10 @@ age_cmp(const void *a, const void *b)
  * because the replicas say which of them count.
  */
 MAY_YIELD static int
-is_outdated(struct rebuild_round *round, const struct rebuild_entry *entry, bool *ret_is)
+is_outdated(struct rebuild_round *round, const struct rebuild_item *item, bool *ret_is)
 {
-	daos_epoch_t     newest = 0;
+	const struct rebuild_entry *entry = &item->entry;
+	daos_epoch_t     newest = 0, theirs = entry->newest;
 	struct vos_cont *vos;
 	int              rc = uoid_has_cells(entry->from) ? -DER_NONEXIST : vos_cont_open(round->child->spc_vos, entry->cont, &vos);
 
@@ -71,7 +72,9 @@ is_outdated(struct rebuild_round *round, const struct rebuild_entry *entry, bool
 		rc = vos_obj_query_key(vos, entry->oid, 0, DAOS_EPOCH_MAX, NULL, NULL, NULL, NULL, &newest);
 		vos_cont_close(vos);
 	}
-	*ret_is = newest > entry->newest;
+	if (rc == 0 && newest > theirs)
+		rc = rebuild_item_newest(round, item, &theirs);
+	*ret_is = newest > theirs;
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
@@ -91,10 +94,9 @@ item_salvage(struct rebuild_round *round, const struct rebuild_item *item)
 	int rc = rebuild_round_is_over(round) ? -DER_AGAIN : vos_cont_create(round->child->spc_vos, item->entry.cont);
 
 	if (rc == 0 || rc == -DER_EXIST)
-		rc = is_outdated(round, &item->entry, &skips);
-	if (rc != 0 || skips)
-		return rc;
-	rc = rebuild_item_copy(round, item);
+		rc = is_outdated(round, item, &skips);
+	if (rc == 0 && !skips)
+		rc = rebuild_item_copy(round, item);
 	if (!is_unusable(rc))
 		return rc;
 	D_WARN("object " DF_UOID " of container " DF_UUID ": a part of its old copy on target %u of rank %u cannot be used: " DF_RC,

@@ -128,6 +128,8 @@ struct dtx_member rebuild_member(const struct rebuild_round *round, uint32_t id)
 /* rebuild_object.c */
 /** Makes the local shard equal to its source's, up to the round's epoch. */
 MAY_YIELD int rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item) MUST_CHECK;
+/** Asks the source for the newest change of the shard. The entry lacks punches, and what an interrupted copy has stored there. */
+MAY_YIELD int rebuild_item_newest(struct rebuild_round *round, const struct rebuild_item *item, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Waits until *@running is at most @nr_max. */
 MAY_YIELD void rebuild_ults_await(struct rebuild_round *round, const uint32_t *running, uint32_t nr_max);
 /** Decrements *@running, and *@of_shard unless that is NULL. */
