@@ -475,6 +475,9 @@ ds_pool_svc_handle(crt_rpc_t *rpc, pool_svc_op_t op)
 		out->begun = true;
 		out->time = hlc_get(dss_hlc(dss_engine()));
 		out->rc = run_once(CONTAINER_OF(rsvc, struct pool_svc, ps_rsvc), rpc, op);
+		if (out->rc == -DER_CANCELED &&
+		    rsvc->rs_stopping) /* The caller has cancelled nothing, and must ask the next leader. */
+			out->rc = -DER_NOTLEADER;
 		rsvc_put_leader(rsvc);
 	} else if (hint.sh_flags & 1) {
 		out->hint_valid = true;
