@@ -94,7 +94,7 @@ def disasters(host_nr: int, events: str) -> list[str]:
 
 # Of disasters.
 planted += [(53, disasters(3, 'away,lose')), (54, disasters(3, 'rewind')), (56, disasters(6, 'die')), (57, disasters(3, 'away'))]
-planted += [(74, disasters(3, 'rot'))]
+planted += [(74, disasters(3, 'rot')), (79, ['--faults', 'wear', '--seconds', '60'])]
 # Those that take longer.
 planted += [(58, ['--count', 'restarts']),
                 (46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),

@@ -87,7 +87,8 @@
 	X(D_PLANTED_STALL_IGNORED, "the pool service ignores reports of broken paths") \
 	X(D_PLANTED_STALL_FLAPS, "an excluded rank returns while its path is still broken") \
 	X(D_PLANTED_OWN_CLOCK, "a host trusts its own clock") \
-	X(D_PLANTED_JUMP_AGES, "a jump of the epochs counts as time that has passed")
+	X(D_PLANTED_JUMP_AGES, "a jump of the epochs counts as time that has passed") \
+	X(D_PLANTED_NO_PARITY, "a corrupt page of metadata costs its whole shard")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

@@ -11,6 +11,7 @@
 #include "dtx/dtx_internal.h"
 #include "placement/pl_groups.h"
 #include "placement/pool_history.h"
+#include "pool/pool_suppliers.h"
 
 static struct dtx_place *
 place_of(struct dtx_tgt *tgt, daos_obj_id_t oid)
@@ -187,6 +188,8 @@ dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cell
 			ret_cells->remains |= 1u << i;
 		else if (shard_returns(child->spc_pool, lo, shard))
 			ret_cells->returns |= 1u << i;
+		if (!full && pool_suppliers_have(child, (struct pool_supplier){shard->rank, ret_cells->members[i].tgt_idx}))
+			ret_cells->remains |= 1u << i;
 		if (!shard_is(shard, &self) && !(lo->moves && shard_is(shard + lo->shard_nr, &self)))
 			continue;
 		ret_cells->own |= 1u << i;

@@ -63,7 +63,7 @@ struct dtx_cells {
 	uint32_t          data_nr, slot_nr;
 	uint32_t          full;    /**< slots whose members have all their cells */
 	uint32_t          returns; /**< others, whose members come back by themselves */
-	uint32_t          remains; /**< others, whose members are in service and may have cells that an accepted loss has left */
+	uint32_t          remains; /**< others, whose members may have some cells: after an accepted loss, or as suppliers */
 	uint32_t          own;     /**< slots whose cells this target stores: one, and while data moves perhaps another */
 	uint32_t          fills;   /**< of those, which it is being filled with */
 	bool              lost;    /**< PL_GROUP_LOST */

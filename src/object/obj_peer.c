@@ -7,6 +7,7 @@
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "object/ec/ec_server.h"
+#include "pool/pool_suppliers.h"
 
 #define TIMEOUT_S 5
 
@@ -244,15 +245,38 @@ obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void
 	return daos_rc_is_damage(rc) ? read_from_others(peer, wanted, buf, rc) : rc;
 }
 
+/** Returns whether a supplier has the bytes. Only the checksum of the damaged block can tell whether they are current. */
+MAY_YIELD static bool
+read_from_suppliers(struct obj_peer peer, const struct vos_wanted *wanted, void *buf)
+{
+	struct vos_wanted    latest = *wanted;
+	struct pool_supplier supplier;
+	int                  rc = -DER_NONEXIST;
+
+	latest.epoch = hlc_get(dss_hlc(peer.child->spc_pool->sp_engine));
+	for (uint32_t i = 0; rc != 0 && pool_suppliers_get(peer.child, i, &supplier); i++) {
+		peer.who = (struct dtx_member){supplier.rank, supplier.tgt_idx};
+		rc = read_from(&peer, wanted, buf);
+		if (rc == -DER_DATA_LOSS) /* The supplier may have merged the bytes with later ones. */
+			rc = read_from(&peer, &latest, buf);
+		if (rc == -DER_TIMEDOUT) /* Otherwise each further block would wait as long. */
+			pool_suppliers_remove(peer.child, supplier);
+	}
+	return rc == 0;
+}
+
 MAY_YIELD int
 obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf)
 {
 	struct obj_peer nobody = {.child = child, .who.rank = CRT_NO_RANK, .version = child->spc_pool->sp_map_version};
+	int             rc;
 
 	if (wanted->parcel_bytes != 0)
 		return obj_csum_read_raw(child, wanted, buf);
 	if (child->spc_dtx == NULL)
 		return -DER_NOTSUPPORTED;
-	return uoid_has_cells(wanted->oid.id_shard) ? read_cells(child, wanted, true, buf)
-						    : read_from_others(&nobody, wanted, buf, -DER_CSUM);
+	if (uoid_has_cells(wanted->oid.id_shard))
+		return read_cells(child, wanted, true, buf);
+	rc = read_from_others(&nobody, wanted, buf, -DER_CSUM);
+	return rc != 0 && !wanted->exact && read_from_suppliers(nobody, wanted, buf) ? 0 : rc;
 }

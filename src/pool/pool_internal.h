@@ -10,6 +10,7 @@
 #include "pool/pool_metrics.h"
 #include "pool/pool_rules.h"
 #include "pool/pool_svc.h"
+#include "pool/pool_suppliers.h"
 #include "pool/pool_svc_record.h"
 
 struct pool_destroyed {
@@ -54,6 +55,12 @@ struct pool_heal_job {
 	bool     running;
 	int      rc; /**< how it ended */
 };
+/** What the engine knows about one of its shards of a pool, whether that is open or not. */
+struct pool_shard {
+	int          open_rc;    /**< why it did not open at the start, although the disks have it */
+	_Atomic bool is_kept;    /**< it is damaged, and pool_tgt_damage.c keeps it out of service */
+	bool         is_skipped; /**< by the last job for returning targets */
+};
 /** ds_pool and what others need not see. */
 struct pool_entry {
 	struct ds_pool       pub; /**< first */
@@ -63,10 +70,9 @@ struct pool_entry {
 	struct damage       *damages;         /**< the list of pool_tgt_damage.c */
 	bool                 replica_unnamed; /**< the service said last that it has no replica here */
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
-	uint32_t             damaged_nr;      /**< of shards that pool_tgt_damage.c keeps closed */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
 	bool                 tending;         /**< a ULT of pool_tgt_missing.c runs */
-	int                 *open_rcs;        /**< [dss_tgt_nr()] why a shard that the disks have did not open at the start */
+	struct pool_shard   *shards;          /**< [dss_tgt_nr()] */
 	_Atomic bool         is_missing[]; /**< [dss_tgt_nr()] the disks here lack the shard or a part of it, or it did not open */
 };
 /** ds_pool_child and what others need not see. */
@@ -75,6 +81,8 @@ struct pool_child {
 	bool                 stopping;
 	struct ult_eventual  idle; /**< set when stopping and the last reference is gone */
 	struct pool_scrub   *scrub;
+	bool                  is_damaged; /**< it has lost a page, and a ULT of pool_tgt_damage.c looks after it */
+	struct pool_suppliers suppliers;
 };
 struct pool_tls {
 	d_list_t         children; /**< of struct pool_child, by pub.spc_link */
@@ -186,6 +194,8 @@ MAY_YIELD int pool_grow_at_start(struct engine *eng) MUST_CHECK;
 /* pool_target.c: one shard, on its target's xstream */
 MAY_YIELD int pool_child_close(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 MAY_YIELD int pool_child_open(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
+/** Opens a closed shard without the pages that it has lost. */
+MAY_YIELD int pool_child_open_damaged(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 
 /* pool_svc_disk.c */
 /** POOL_MAP_DISK_LOST. Errors: BUSY they are in service | RF they may have the last copy of some data */

@@ -503,6 +503,7 @@ pool_scrub_open(struct ds_pool_child *child)
 	*s = (struct pool_scrub){.child = child, .at.blk_off = mark.blk_off, .running = mark.blk_off != 0, .begun_s = mark.begun_s};
 	s->meta.ended = s->running;
 	s->is_new = child->spc_pool->sp_creating;
+	s->lacks_page = s->lost_told = CONTAINER_OF(child, struct pool_child, pub)->is_damaged;
 	s->retry_ns = RETRY_NS_MIN;
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
@@ -548,6 +549,12 @@ pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop)
 	s->thresh = prop_list_num(prop, DAOS_PROP_PO_SCRUB_THRESH, s->thresh);
 	if (mode != DAOS_SCRUB_MODE_OFF || mend_due_ns(s) != NEVER || s->page_nr != s->said_page_nr)
 		wake(s);
+}
+
+void
+pool_scrub_retry(struct ds_pool_child *child)
+{
+	wake(scrub_of(child));
 }
 
 /* ---- what it says ---- */

@@ -22,6 +22,7 @@
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_scrub.h"
+#include "vos/vos_probe.h"
 
 #define BEHIND_TIMEOUT_S 30
 
@@ -128,6 +129,7 @@ child_free(struct pool_child *child)
 	ds_pool_put(child->pub.spc_pool);
 	free(child->pub.spc_metrics);
 	free(child->scrub);
+	free(child->suppliers.v);
 	free(child);
 }
 
@@ -156,7 +158,7 @@ child_full(void *arg)
 }
 
 MAY_YIELD static int
-child_open(struct ds_pool *pool, uint32_t tgt)
+child_open(struct ds_pool *pool, uint32_t tgt, bool is_damaged)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(pool->sp_engine)->cont_ops;
 	const struct ds_pool_dtx_ops  *dtx_ops = ds_pool_dtx_ops(pool->sp_engine);
@@ -171,7 +173,8 @@ child_open(struct ds_pool *pool, uint32_t tgt)
 	d_list_init(&child->pub.spc_link);
 	d_list_init(&child->pub.spc_cont_list);
 	ult_eventual_init(&child->idle);
-	rc = vos_pool_open(&dss_self()->dx_store, pool->sp_uuid, &child->pub.spc_vos);
+	child->is_damaged = is_damaged;
+	rc = (is_damaged ? vos_pool_open_damaged : vos_pool_open)(&dss_self()->dx_store, pool->sp_uuid, &child->pub.spc_vos);
 	if (rc != 0) {
 		free(child);
 		return rc;
@@ -212,7 +215,7 @@ child_start_on(void *arg, uint32_t tgt)
 
 	if (tgt >= pool->sp_tgt_nr || child_find(pool->sp_uuid) != NULL)
 		return 0;
-	rc = child_open(pool, tgt);
+	rc = child_open(pool, tgt, false);
 	if (rc != 0)
 		D_ERROR("pool " DF_UUID ": its shard on target %u cannot be opened: " DF_RC, DP_UUID(pool->sp_uuid), tgt,
 			DP_RC(rc));
@@ -263,6 +266,13 @@ pool_child_open(struct ds_pool *pool, uint32_t tgt)
 	return child_start_on(pool, tgt);
 }
 
+MAY_YIELD int
+pool_child_open_damaged(struct ds_pool *pool, uint32_t tgt)
+{
+	D_ASSERT(child_find(pool->sp_uuid) == NULL);
+	return child_open(pool, tgt, true);
+}
+
 /** On all targets; there is no way to go on without. */
 MAY_YIELD static void
 children_stop(struct engine *eng, struct ds_pool *pool)
@@ -286,10 +296,10 @@ pool_alloc(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 	entry->pub.sp_ref = 1;
 	entry->pub.sp_reclaim = DAOS_RECLAIM_LAZY;
 	entry->pub.sp_tgt_status = calloc(dss_tgt_nr(eng), sizeof(*entry->pub.sp_tgt_status));
-	entry->open_rcs = calloc(dss_tgt_nr(eng), sizeof(*entry->open_rcs));
-	if (entry->pub.sp_tgt_status == NULL || entry->open_rcs == NULL) {
+	entry->shards = calloc(dss_tgt_nr(eng), sizeof(*entry->shards));
+	if (entry->pub.sp_tgt_status == NULL || entry->shards == NULL) {
 		free(entry->pub.sp_tgt_status);
-		free(entry->open_rcs);
+		free(entry->shards);
 		free(entry);
 		return NULL;
 	}
@@ -309,7 +319,7 @@ ds_pool_put(struct ds_pool *pool)
 		pool_map_decref(pool->sp_map);
 	d_rank_list_free(pool->sp_svc_ranks);
 	free(pool->sp_tgt_status);
-	free(CONTAINER_OF(pool, struct pool_entry, pub)->open_rcs);
+	free(CONTAINER_OF(pool, struct pool_entry, pub)->shards);
 	free(CONTAINER_OF(pool, struct pool_entry, pub));
 }
 
@@ -567,7 +577,7 @@ struct start {
 static int
 unopened_note(struct ds_pool *pool, uint32_t tgt, int rc)
 {
-	CONTAINER_OF(pool, struct pool_entry, pub)->open_rcs[tgt] = rc;
+	CONTAINER_OF(pool, struct pool_entry, pub)->shards[tgt].open_rc = rc;
 	pool_missing_of(pool)[tgt] = true;
 	return 0;
 }

@@ -2,9 +2,10 @@
 /**
  * Shards whose heap or log is damaged. Such a shard may still hold the only intact copy of other data, so it is erased last:
  *
- *  1. The pool's service takes the target out of service, and the engine closes the shard. If the pool cannot do without an open
- *     shard, that shard goes on with all that the damaged page does not hold.
- *  2. The targets of all other ranks read everything that they store. The shard stays as it is while one of them finds damage.
+ *  1. The pool's service takes the target out of service, and the engine closes the shard. If the pool cannot do without the
+ *     shard, it goes on with all that the lost pages do not hold.
+ *  2. The targets of all other ranks read everything that they store. While one of them finds damage, the shard is open again, and
+ *     supplies their repairs (pool_suppliers.h).
  *  3. The service confirms that every container survives the loss. The shard is then emptied, and filled like one on a new disk.
  */
 #define D_LOGFAC LOG_FAC_POOL
@@ -14,6 +15,7 @@
 #include "pool/pool_internal.h"
 #include "pool/pool_rules.h"
 #include "pool/pool_scrub.h"
+#include "vos/vos_probe.h"
 
 #define PAUSE_NS     (1 * NSEC_PER_SEC)
 #define PAUSE_NS_MAX (60 * NSEC_PER_SEC)
@@ -38,19 +40,22 @@ static const char *const outcome_texts[] = {
 	[DAMAGE_NEEDED] = "It is kept but serves no requests, because the pool has too few replicas. Bring back the ranks that are "
 			  "offline, or restore the pool from a backup",
 	[DAMAGE_VERIFYING] = "It is out of service, and is kept until the other ranks have verified their replicas",
-	[DAMAGE_OTHERS_DAMAGED] =
-		"It is out of service, and is kept, because another rank has damaged data too. Overwrite or delete "
-		"that data; the log of that rank names it",
+	[DAMAGE_OTHERS_DAMAGED] = "It is out of service, and is kept, because another rank has damaged data too. If that is not "
+				  "repaired within minutes, "
+				  "overwrite or delete it; `daos container list-damaged` names it",
 	[DAMAGE_UNREPLICATED] =
 		"It is out of service, and is kept, because a container has too little redundancy to lose it. Bring "
 		"back the ranks that are offline, or destroy the containers with rd_fac:0",
 	[DAMAGE_ERASED] = "The target was erased and is being rebuilt from replicas; check its disk",
 };
 
+enum shard_use { SHARD_CLOSED, SHARD_SUPPLIES, SHARD_SERVES };
+
 struct damage {
 	struct ds_pool *pool; /**< with a reference */
 	uint32_t        tgt;
-	bool            open;              /**< still */
+	enum shard_use  use;
+	bool            cannot_open;       /**< its log or one of its roots is damaged */
 	uint64_t        since;             /**< the epoch after which the others must have read their data; 0: none yet */
 	bool            others_had_damage; /**< in the passes since then */
 
@@ -64,6 +69,13 @@ entry_of(const struct damage *d)
 	return CONTAINER_OF(d->pool, struct pool_entry, pub);
 }
 
+static void
+use_set(struct damage *d, enum shard_use use)
+{
+	d->use = use;
+	entry_of(d)->shards[d->tgt].is_kept = use != SHARD_SERVES;
+}
+
 /* ---- on the target ---- */
 
 /** Errors: ALREADY its device was replaced meanwhile */
@@ -71,30 +83,52 @@ MAY_YIELD static int
 check_on_target(void *arg)
 {
 	const struct damage  *d = arg;
-	struct ds_pool_child *child = d->open ? NULL : ds_pool_child_lookup(d->pool->sp_uuid);
+	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
+	int                   rc;
 
 	D_ASSERT(dss_self()->dx_tgt_id == (int)d->tgt);
 	if (child == NULL)
 		return 0;
+	rc = CONTAINER_OF(child, struct pool_child, pub)->is_damaged ? 0 : -DER_ALREADY;
 	ds_pool_child_put(child);
-	return -DER_ALREADY;
+	return rc;
 }
 
 MAY_YIELD static int
 close_on_target(void *arg)
 {
 	const struct damage *d = arg;
+	int                  rc = check_on_target(arg);
 
-	return pool_child_close(d->pool, d->tgt);
+	return rc != 0 ? rc : pool_child_close(d->pool, d->tgt);
+}
+
+/** A heap refuses all calls after a change has needed a lost page. Such a shard is closed first. */
+MAY_YIELD static int
+open_on_target(void *arg)
+{
+	const struct damage  *d = arg;
+	int                   rc = check_on_target(arg);
+	struct ds_pool_child *child = rc != 0 ? NULL : ds_pool_child_lookup(d->pool->sp_uuid);
+
+	D_ASSERT(d->use != SHARD_SERVES);
+	if (child != NULL) {
+		rc = vos_pool_probe(child->spc_vos);
+		ds_pool_child_put(child);
+		if (rc == 0)
+			return 0;
+		rc = pool_child_close(d->pool, d->tgt);
+	}
+	return rc != 0 ? rc : pool_child_open_damaged(d->pool, d->tgt);
 }
 
 MAY_YIELD static int
 wipe_on_target(void *arg)
 {
 	const struct damage *d = arg;
-	int                  rc = check_on_target(arg);
+	int                  rc = close_on_target(arg);
 
-	D_ASSERT(!d->open);
+	D_ASSERT(d->use != SHARD_SERVES);
 	if (rc == 0)
 		rc = vos_pool_wipe(&dss_self()->dx_store, d->pool->sp_uuid);
 	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
@@ -137,7 +171,7 @@ verify_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 MAY_YIELD static enum pool_verified
 others_ask(const struct damage *d, const struct pool_map *map)
 {
-	struct pool_tgt_query_in in = {.verify_since = d->since};
+	struct pool_tgt_query_in in = {.verify_since = d->since, .supplier1 = d->use == SHARD_SUPPLIES ? d->tgt + 1 : 0};
 	d_rank_list_t            ranks = {.rl_ranks = calloc(pool_map_rank_nr(map), sizeof(d_rank_t))};
 	uint32_t                 worst = POOL_VERIFIED_INTACT;
 	struct dss_cast          all = {.ranks = &ranks,
@@ -194,13 +228,31 @@ take_out_of_service(struct damage *d)
 
 	if (rc == 0)
 		rc = service_tell(d, POOL_MAP_PAGE_LOST);
-	if (rc != 0 || !d->open)
+	if (rc != 0 || d->use != SHARD_SERVES)
 		return rc;
-	entry_of(d)->damaged_nr++;
+	use_set(d, SHARD_CLOSED);
 	rc = run_on_target(d, close_on_target);
-	d->open = rc != 0;
-	entry_of(d)->damaged_nr -= d->open;
+	if (rc != 0)
+		use_set(d, SHARD_SERVES);
 	return rc;
+}
+
+/** If the shard stays closed, the next step finds the reason, or tries again. */
+MAY_YIELD static void
+open_for(struct damage *d, enum shard_use use)
+{
+	int rc;
+
+	if (d->use == SHARD_SERVES || d->cannot_open)
+		return;
+	rc = run_on_target(d, open_on_target);
+	d->cannot_open = rc == -DER_DF_INVAL;
+	if (d->cannot_open)
+		D_ERROR("pool " DF_UUID ": no part of the damaged shard of target %u can be read", DP_UUID(d->pool->sp_uuid),
+			d->tgt);
+	use_set(d, rc == 0 ? use : SHARD_CLOSED);
+	if (d->use == SHARD_SERVES) /* It lacks the pool's properties. */
+		ds_pool_behind(d->pool);
 }
 
 static enum damage_outcome
@@ -222,7 +274,8 @@ damage_step(struct damage *d)
 
 	if (rc == -DER_RF) {
 		d->since = 0;
-		return d->open ? DAMAGE_SERVES : DAMAGE_NEEDED;
+		open_for(d, SHARD_SERVES);
+		return d->use == SHARD_SERVES ? DAMAGE_SERVES : DAMAGE_NEEDED;
 	}
 	if (rc != 0)
 		return outcome_of_error(d, rc);
@@ -233,6 +286,8 @@ damage_step(struct damage *d)
 	}
 	verified = others_verify(d, map);
 	pool_map_decref(map);
+	if (verified == POOL_VERIFIED_DAMAGED)
+		open_for(d, SHARD_SUPPLIES);
 	if (verified != POOL_VERIFIED_INTACT)
 		return verified == POOL_VERIFIED_DAMAGED ? DAMAGE_OTHERS_DAMAGED : DAMAGE_VERIFYING;
 	rc = service_tell(d, POOL_MAP_SHARD_DAMAGED);
@@ -277,7 +332,7 @@ damage_ult(void *arg)
 	while (*link != d)
 		link = &(*link)->next;
 	*link = d->next;
-	entry_of(d)->damaged_nr -= !d->open;
+	entry_of(d)->shards[d->tgt].is_kept = pm->heal_stopping && d->use != SHARD_SERVES;
 	ds_pool_put(d->pool);
 	free(d);
 	pool_heal_left(pm);
@@ -292,7 +347,7 @@ damage_start(void *arg)
 	int                  rc;
 
 	D_ASSERT_SYS_XS();
-	if (what->open && pm->heal_stopping)
+	if (what->use == SHARD_SERVES && pm->heal_stopping)
 		return -DER_SHUTDOWN;
 	d = malloc(sizeof(*d));
 	if (d == NULL)
@@ -300,10 +355,9 @@ damage_start(void *arg)
 	*d = *what;
 	d->pool->sp_ref++;
 	pm->heal_nr++;
-	entry_of(d)->damaged_nr += !d->open;
+	use_set(d, d->use);
 	rc = dss_ult_create(d->pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, damage_ult, d, NULL);
 	if (rc != 0) {
-		entry_of(d)->damaged_nr -= !d->open;
 		ds_pool_put(d->pool);
 		free(d);
 		pool_heal_left(pm);
@@ -329,7 +383,8 @@ pool_shard_damaged(struct ds_pool *pool, uint32_t tgt)
 MAY_YIELD int
 pool_shard_lost_page(struct ds_pool_child *child)
 {
-	struct damage d = {.pool = child->spc_pool, .tgt = child->spc_tgt_idx, .open = true};
+	struct damage d = {.pool = child->spc_pool, .tgt = child->spc_tgt_idx, .use = SHARD_SERVES};
 
+	CONTAINER_OF(child, struct pool_child, pub)->is_damaged = true;
 	return dss_ult_execute(d.pool->sp_engine, DSS_TAG_SYS, damage_start, &d);
 }

@@ -22,7 +22,8 @@ struct disk {
 bool
 pool_tgt_is_usable(struct ds_pool *pool, uint32_t tgt)
 {
-	return !pool_missing_of(pool)[tgt] && !dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, tgt);
+	return !pool_missing_of(pool)[tgt] && !CONTAINER_OF(pool, struct pool_entry, pub)->shards[tgt].is_kept &&
+	       !dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, tgt);
 }
 
 bool

@@ -99,8 +99,8 @@ static void
 unopened_find(const struct pool_entry *entry, Mgmt__ShardFault *fault)
 {
 	for (uint32_t t = 0; t < entry->pub.sp_tgt_nr && fault->damage[0] == '\0'; t++) {
-		if (entry->is_missing[t] && entry->open_rcs[t] != 0) {
-			fault->unopened = (char *)d_errdesc(entry->open_rcs[t]);
+		if (entry->is_missing[t] && entry->shards[t].open_rc != 0) {
+			fault->unopened = (char *)d_errdesc(entry->shards[t].open_rc);
 			fault->target = t;
 			return;
 		}

@@ -42,7 +42,7 @@ state_of(struct ds_pool *pool, uint32_t idx)
 		return MISSING_IN_SERVICE;
 	if (tgt == NULL || dss_absent_dev_nr(pool->sp_engine) > 0)
 		return MISSING_AWAITED;
-	if (CONTAINER_OF(pool, struct pool_entry, pub)->open_rcs[idx] != 0) /* Only the replacement of its disk erases it. */
+	if (CONTAINER_OF(pool, struct pool_entry, pub)->shards[idx].open_rc != 0) /* Only the replacement of its disk erases it. */
 		return MISSING_AWAITED;
 	if (tgt->fseq == 1)
 		return MISSING_LOST;

@@ -90,14 +90,15 @@ widest_on(void *arg, uint32_t tgt)
 
 struct verify {
 	struct ds_pool  *pool;
-	uint64_t         since;
+	const crt_rpc_t *rpc;
 	_Atomic uint32_t worst; /**< enum pool_verified */
 };
 
 MAY_YIELD static int
 verify_on(void *arg, uint32_t tgt)
 {
-	struct verify        *verify = arg;
+	struct verify                  *verify = arg;
+	const struct pool_tgt_query_in *in = verify->rpc->cr_input;
 	struct ds_pool_child *child;
 	uint32_t              result = POOL_VERIFIED_DAMAGED, worst = verify->worst;
 
@@ -105,7 +106,10 @@ verify_on(void *arg, uint32_t tgt)
 		return 0;
 	child = ds_pool_child_lookup(verify->pool->sp_uuid);
 	if (child != NULL) {
-		result = pool_scrub_verify(child, verify->since);
+		if (in->supplier1 != 0 &&
+		    pool_suppliers_add(child, (struct pool_supplier){verify->rpc->cr_ep.ep_rank, in->supplier1 - 1}))
+			pool_scrub_retry(child);
+		result = pool_scrub_verify(child, in->verify_since);
 		ds_pool_child_put(child);
 	}
 	while (result > worst && !atomic_compare_exchange_weak(&verify->worst, &worst, result))
@@ -114,9 +118,9 @@ verify_on(void *arg, uint32_t tgt)
 }
 
 MAY_YIELD static int
-tgts_verify(const uuid_t uuid, uint64_t since, uint32_t *ret_verified)
+tgts_verify(const uuid_t uuid, const crt_rpc_t *rpc, uint32_t *ret_verified)
 {
-	struct verify verify = {.pool = ds_pool_lookup(dss_engine(), uuid), .since = since, .worst = POOL_VERIFIED_INTACT};
+	struct verify verify = {.pool = ds_pool_lookup(dss_engine(), uuid), .rpc = rpc, .worst = POOL_VERIFIED_INTACT};
 	int           rc;
 
 	if (verify.pool == NULL)
@@ -144,7 +148,7 @@ pool_tgt_query_handler(crt_rpc_t *rpc)
 	if (out->rc == 0 && in->asks_widest)
 		out->rc = dss_tgt_collective(dss_engine(), widest_on, &widest);
 	if (out->rc == 0 && in->verify_since != 0)
-		out->rc = tgts_verify(in->pool.b, in->verify_since, &out->verified);
+		out->rc = tgts_verify(in->pool.b, rpc, &out->verified);
 	out->widest = widest.cid;
 	out->space.v = v;
 	out->scrub.v = scrub;

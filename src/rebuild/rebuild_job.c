@@ -102,9 +102,9 @@ is_held(struct ds_pool *pool, uint32_t idx)
 	return held;
 }
 
-/** Do faulty disks leave the rank no target to bring back? A driver of an earlier release takes all of them or none. */
+/** Do faulty disks and damage leave the rank no target to bring back? A driver of an earlier release takes all of them or none. */
 static bool
-lacks_disks(struct ds_pool *pool, bool returns_partly)
+lacks_storage(struct ds_pool *pool, bool returns_partly)
 {
 	bool any_unusable = false, any_returns = false;
 
@@ -121,17 +121,6 @@ lacks_disks(struct ds_pool *pool, bool returns_partly)
 	return any_unusable && !any_returns;
 }
 
-/** Does a faulty device or a damaged shard keep the rank's targets from returning? job_on_target() tests each shard again. */
-static bool
-lacks_storage(struct pool_entry *entry, bool returns_partly)
-{
-	uint32_t held_nr = 0;
-
-	for (uint32_t t = 0; t < entry->pub.sp_tgt_nr && entry->damaged_nr > 0; t++)
-		held_nr += is_held(&entry->pub, t);
-	return entry->damaged_nr > held_nr || lacks_disks(&entry->pub, returns_partly);
-}
-
 MAY_YIELD static int
 job_on_target(void *arg, uint32_t tgt)
 {
@@ -139,7 +128,8 @@ job_on_target(void *arg, uint32_t tgt)
 	struct ds_pool_child *child;
 	int                   rc;
 
-	if (entry->heal.what == POOL_HEAL_RETURN && !pool_tgt_is_usable(&entry->pub, tgt)) /* The reply names it. */
+	entry->shards[tgt].is_skipped = entry->heal.what == POOL_HEAL_RETURN && !pool_tgt_is_usable(&entry->pub, tgt);
+	if (entry->shards[tgt].is_skipped) /* The reply names it, even if it is usable by then. */
 		return 0;
 	child = ds_pool_child_lookup(entry->pub.sp_uuid);
 	/* A shard that is away with its device must not pass for an empty one. */
@@ -206,13 +196,13 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_SALVAGE_CELLS)
 		return -DER_INVAL;
 	if (in->what == POOL_HEAL_PROBE)
-		return version == 0 || !lacks_storage(entry, in->returns_partly) ? 0 : -DER_NVME_IO;
+		return version == 0 || !lacks_storage(pool, in->returns_partly) ? 0 : -DER_NVME_IO;
 	if (in->version != version) {
 		if (in->version > version)
 			ds_pool_behind(pool);
 		return -DER_AGAIN;
 	}
-	if (in->what == POOL_HEAL_RETURN && lacks_storage(entry, in->returns_partly))
+	if (in->what == POOL_HEAL_RETURN && lacks_storage(pool, in->returns_partly))
 		return -DER_NVME_IO;
 	if (in->what == POOL_HEAL_ROUND) {
 		pool->sp_round_may_end = version;
@@ -236,8 +226,11 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 static int
 unusable_list(struct ds_pool *pool, crt_rpc_t *rpc, struct crt_u32_array *ret_tgts)
 {
+	const struct pool_shard *shards = CONTAINER_OF(pool, struct pool_entry, pub)->shards;
+	bool                     returns = ((const struct pool_tgt_heal_in *)rpc->cr_input)->what == POOL_HEAL_RETURN;
+
 	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++) {
-		if (pool_tgt_is_usable(pool, t))
+		if (pool_tgt_is_usable(pool, t) && !(returns && shards[t].is_skipped))
 			continue;
 		if (ret_tgts->v == NULL)
 			ret_tgts->v = crt_req_alloc(rpc, pool->sp_tgt_nr * sizeof(*ret_tgts->v));

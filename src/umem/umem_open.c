@@ -14,6 +14,7 @@
 #include "umem/umem_int.h"
 #include "umem/umem_log.h"
 #include "umem/umem_page.h"
+#include "umem/umem_probe.h"
 
 #define UMEM_BYTES_MIN   (4U * UMEM_CHUNK_BYTES)
 #define UMEM_BYTES_MAX   (8ULL << 40)
@@ -185,7 +186,7 @@ umem_format(const struct umem_attr *attr, const unsigned char uuid[16])
 
 /** A small heap is read whole: its damage shows before anything is built on it. */
 MAY_YIELD static int
-pages_load(struct umem *u)
+pages_load(struct umem *u, uint64_t preload_bytes)
 {
 	struct umem_pages *pg = u->pages;
 	int                rc = table_load(u->table);
@@ -193,7 +194,7 @@ pages_load(struct umem *u)
 	if (rc != 0)
 		return rc;
 	pages_placed(pg);
-	if (pg->blank == NULL || pg->owed_nr * page_bytes(pg) <= MIN_OF(cache_room(pg->cache), PRELOAD_BYTES))
+	if (pg->blank == NULL || pg->owed_nr * page_bytes(pg) <= MIN_OF(cache_room(pg->cache), preload_bytes))
 		rc = pages_read_all(pg, false);
 	if (rc == 0 && u->heap.tab_off == UMEM_TAB_OFF)
 		return umem_keep(u, 0, heap_table_end(&u->heap));
@@ -204,7 +205,7 @@ pages_load(struct umem *u)
 
 /** Nothing is written, unless the log holds more than the cache does. */
 MAY_YIELD static int
-load_media(struct umem *u, const struct umem_attr *attr, uint64_t *ret_replay_begin_ns)
+load_media(struct umem *u, const struct umem_attr *attr, uint64_t preload_bytes, uint64_t *ret_replay_begin_ns)
 {
 	int rc = log_create(u, attr->wal, &u->log);
 
@@ -216,7 +217,7 @@ load_media(struct umem *u, const struct umem_attr *attr, uint64_t *ret_replay_be
 		rc = -DER_DF_INVAL;
 	}
 	if (rc == 0)
-		rc = pages_load(u);
+		rc = pages_load(u, preload_bytes);
 	*ret_replay_begin_ns = plat_now_ns();
 	if (rc == 0)
 		rc = log_replay(u->log);
@@ -274,7 +275,7 @@ start_media(struct umem *u, uint64_t replay_begin_ns)
 }
 
 MAY_YIELD static int
-open_durable(struct umem_attr attr, const unsigned char uuid[16], struct umem **ret_umem)
+open_durable(struct umem_attr attr, const unsigned char uuid[16], uint64_t preload_bytes, struct umem **ret_umem)
 {
 	struct meta_hdr_df hdr;
 	struct umem       *u;
@@ -290,7 +291,7 @@ open_durable(struct umem_attr attr, const unsigned char uuid[16], struct umem **
 		rc = umem_new(&attr, &hdr, uuid, &u);
 	if (rc != 0)
 		return rc;
-	rc = load_media(u, &attr, &replay_begin_ns);
+	rc = load_media(u, &attr, preload_bytes, &replay_begin_ns);
 	if (rc == 0) {
 		u->replay_rate = REPLAY_RATE;
 		u->replay_ms = attr.replay_ms != 0 ? attr.replay_ms : UMEM_REPLAY_MS;
@@ -329,8 +330,13 @@ umem_open(const struct umem_attr *attr, const unsigned char uuid[16], struct ume
 {
 	if ((attr->meta == NULL) != (attr->wal == NULL))
 		return -DER_INVAL;
-	return attr->meta == NULL ? open_volatile(attr, uuid, ret_umem)
-				  : open_durable(*attr, uuid, ret_umem);
+	return attr->meta == NULL ? open_volatile(attr, uuid, ret_umem) : open_durable(*attr, uuid, PRELOAD_BYTES, ret_umem);
+}
+
+MAY_YIELD int
+umem_open_damaged(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem)
+{
+	return attr->meta == NULL || attr->wal == NULL ? -DER_INVAL : open_durable(*attr, uuid, 0, ret_umem);
 }
 
 MAY_YIELD void

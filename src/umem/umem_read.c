@@ -23,6 +23,7 @@
 #include "base/crc32c.h"
 #include "base/invariants.h"
 #include "base/log.h"
+#include "base/planted.h"
 #include "bio/bio_group.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_page.h"
@@ -85,8 +86,8 @@ page_rewrite(struct umem_pages *pg, uint32_t page, const uint8_t *image)
 int
 page_restore(struct umem_pages *pg, uint32_t page, uint8_t *buf, int rc)
 {
-	int restored =
-		rc == -DER_NVME_IO || rc == -DER_NOMEM ? rc : stripes_restore(pg->u->ckpt->stripes, page_place(pg, page), buf);
+	bool is_futile = rc == -DER_NVME_IO || rc == -DER_NOMEM || D_PLANTED(D_PLANTED_NO_PARITY);
+	int  restored = is_futile ? rc : stripes_restore(pg->u->ckpt->stripes, page_place(pg, page), buf);
 
 	if (restored == 0)
 		page_rewrite(pg, page, buf);
@@ -101,6 +102,7 @@ umem_set_lost_fn(struct umem *u, void (*fn)(void *arg), void *arg)
 {
 	u->pages->lost_fn = fn;
 	u->pages->lost_arg = arg;
+	u->pages->lost_page1 = 0; /* The next read reports a page again that was found before. */
 }
 
 static int

@@ -12,7 +12,9 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "bio/bio.h"
+#include "umem/umem_probe.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_probe.h"
 #include "vos/vos_shelf.h"
 #include "vos/vos_ts.h"
 
@@ -237,7 +239,7 @@ pool_attr(const struct vos_pool *pool)
 }
 
 MAY_YIELD static int
-pool_umem_open(struct vos_pool *pool)
+pool_umem_open(struct vos_pool *pool, bool is_damaged)
 {
 	struct umem_attr attr;
 
@@ -253,7 +255,7 @@ pool_umem_open(struct vos_pool *pool)
 		return 0;
 	}
 	attr = pool_attr(pool);
-	return umem_open(&attr, pool->uuid, &pool->umem);
+	return (is_damaged ? umem_open_damaged : umem_open)(&attr, pool->uuid, &pool->umem);
 }
 
 MAY_YIELD static void
@@ -388,8 +390,8 @@ pool_free(struct vos_pool *pool)
 	free(pool);
 }
 
-MAY_YIELD int
-vos_pool_open(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
+MAY_YIELD static int
+pool_open(struct vos_store *store, const uuid_t uuid, bool is_damaged, struct vos_pool **ret_pool)
 {
 	struct vos_pool *pool;
 	int		 rc;
@@ -397,7 +399,7 @@ vos_pool_open(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_
 	rc = pool_new(store, uuid, &pool);
 	if (rc != 0)
 		return rc;
-	rc = pool_umem_open(pool);
+	rc = pool_umem_open(pool, is_damaged);
 	if (rc == 0)
 		rc = pool_load(pool);
 	if (rc != 0) {
@@ -406,6 +408,18 @@ vos_pool_open(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_
 	}
 	*ret_pool = pool;
 	return 0;
+}
+
+MAY_YIELD int
+vos_pool_open(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
+{
+	return pool_open(store, uuid, false, ret_pool);
+}
+
+MAY_YIELD int
+vos_pool_open_damaged(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
+{
+	return pool_open(store, uuid, true, ret_pool);
 }
 
 MAY_YIELD void
@@ -501,7 +515,7 @@ pool_format(struct vos_store *store, const uuid_t uuid, bool csums)
 		rc = umem_format(&attr, uuid);
 	}
 	if (rc == 0)
-		rc = pool_umem_open(pool);
+		rc = pool_umem_open(pool, false);
 	if (rc == 0)
 		rc = root_init(pool, csums);
 	pool_free(pool);

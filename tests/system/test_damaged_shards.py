@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A shard with damaged metadata is erased only when the other ranks have all that it holds."""
-import os, re
+import os
+import pytest
 from cluster import Cluster, wait_until
-from test_scrub import all_serve, blocks_on, small_files, turn_bits_of_small_values, write_file
+from defects import outcome
+from file_trees import write_at
+from installed import Installed
+from test_last_good_block import blocks
+from test_scrub import all_serve, blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
 
 ERASED = 'being rebuilt from replicas'
+SHARD_MB = 240  # In a smaller shard, the bitmap of the blocks has the size of the attributes below, and shares their pages.
 
 
 def events(c):
@@ -36,6 +42,7 @@ def test_a_shard_is_kept_while_another_rank_has_damage():
         bad_bit = blocks_on(c.dir / 'disk0')[7] + 100
         c.stop('server1')
         flip(c.dir / 'disk0', bad_bit)
+        turn_bits(c.dir / 'disk1', [blocks_on(c.dir / 'disk1')[7]])  # Otherwise the shard would supply the block.
         damage_metadata(c, files['file0'])
         wait_until('the engine decides', lambda: 'another rank has damaged data too' in events(c) or ERASED in events(c))
         assert ERASED not in events(c)
@@ -56,8 +63,6 @@ def test_a_shard_with_unreplicated_objects_is_kept_through_a_rebuild():
         stored = (c.dir / 'disk1').read_bytes()
         damage_metadata(c, next(data for data in files.values() if data in stored))
         wait_until('the engine decides', lambda: 'too little redundancy' in events(c) or ERASED in events(c))
-        target, rank = re.search(r'metadata of target (\d+) of rank (\d+)', events(c)).groups()
-        c.dmg('pool', 'exclude', 'tank', '--ranks', rank, '--target-idx', target, '--force', check=True)
         wait_until('the other target of the rank returns', lambda: all_serve(c, 5))
         wait_until('the replicas have moved', lambda: 'rebuild completed' in events(c) and all_serve(c, 5))
         assert ERASED not in events(c)
@@ -66,3 +71,71 @@ def test_a_shard_with_unreplicated_objects_is_kept_through_a_rebuild():
         wait_until('the shard is erased', lambda: ERASED in events(c))
         wait_until('all serve', lambda: all_serve(c, 6))
         assert {name: (mnt / name).read_bytes() for name in files} == files
+
+
+def lose_a_page(c, host, value):
+    c.stop(f'server{host}')
+    turn_bits_of_small_values(c.disks_of(host)[0], value)
+
+
+def value_in_its_own_page(mnt, name='marked'):
+    """Returns bytes of an attribute whose neighbours in the heap are attributes too, so that no file needs its page."""
+    mark = f'the middle of an attribute of {name}'.encode()
+    (mnt / name).touch()
+    for n in range(24):
+        os.setxattr(mnt / name, f'user.{n}', bytes(1500) + (mark if n == 14 else b'') + bytes(1500))
+    return mark
+
+
+@pytest.mark.parametrize('hosts, options', [(2, '--file-oclass=RP_2G1'), (2, '--properties=cksum:crc32'),
+                                            (3, '--file-oclass=EC_2P1G1 --dir-oclass=RP_3G1 --properties=ec_cell_sz:64KiB')])
+def test_a_shard_with_a_lost_page_supplies_the_last_copy_of_a_block(hosts, options):
+    with Installed(hosts=hosts, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{hosts * SHARD_MB}MB', '--properties=rd_fac:1,scrub:off')
+        c.cont('tank', 'home', *options.split())
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        mark, data = value_in_its_own_page(mnt), write_file(mnt / 'thesis', 128)
+        rotten = next(host for host in range(hosts) if 50 in blocks_on(c.disks_of(host)[0]))
+        supplier = max(set(range(hosts)) - {rotten})
+        lose_a_page(c, supplier, mark)
+        turn_bits(c.disks_of(rotten)[0], [blocks_on(c.disks_of(rotten)[0])[50]])
+        c.start_server(supplier)
+        wait_until('the shard is erased', lambda: ERASED in events(c))
+        assert 'another rank has damaged data too' in events(c)
+        assert (mnt / 'thesis').read_bytes() == data
+
+
+@pytest.mark.parametrize('options', ['--file-oclass=RP_2G1', '--properties=cksum:crc32'])
+def test_a_shard_supplies_no_outdated_block(options):
+    with Installed(hosts=2, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{2 * SHARD_MB}MB', '--properties=rd_fac:1,scrub:off')
+        c.cont('tank', 'home', options)
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        mark, old = value_in_its_own_page(mnt), write_file(mnt / 'kept', 64)
+        write_at(mnt / 'changed', 0, blocks(1000, 8))
+        lose_a_page(c, 1, mark)
+        write_at(mnt / 'changed', 0, blocks(2000, 8))
+        disk = c.disks_of(0)[0]
+        turn_bits(disk, [blocks_on(disk)[nr] for nr in (50, 2003)])
+        c.start_server(1)
+        wait_until('the unchanged block is repaired', lambda: '1 repaired from replicas, 1 left' in events(c))
+        assert (mnt / 'kept').read_bytes() == old
+        assert outcome((mnt / 'changed').read_bytes) == 'EIO'
+        c.cont('tank', 'other')
+        c.daos('cont', 'create-snap', 'tank', 'home', check=True)
+        c.daos('cont', 'destroy', 'tank', 'other', check=True)
+        assert ERASED not in events(c)
+
+
+def test_the_only_copy_of_a_small_shard_opens_without_its_lost_page():
+    with Installed(hosts=1, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{SHARD_MB}MB')
+        c.cont()
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        files, mark = small_files(mnt), value_in_its_own_page(mnt)
+        lose_a_page(c, 0, mark)
+        c.start_server(0)
+        wait_until('the engine decides', lambda: 'It keeps serving readable data' in events(c))
+        assert outcome(lambda: os.getxattr(mnt / 'marked', 'user.14')) == 'EIO'
+        assert {name: (mnt / name).read_bytes() for name in files} == files
+        assert 'is damaged' in c.dmg('status').out

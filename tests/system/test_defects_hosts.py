@@ -1,30 +1,32 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
-import mmap, shutil, sys
+import mmap, os, shutil, sys
 import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
 from defects import outcome
+from test_damaged_shards import SHARD_MB, value_in_its_own_page
 from test_loss import power_off, wait_for_pool
 from test_old_disk import ThreeReplicas
-from test_scrub import blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
+from test_scrub import turn_bits_of_small_values
 
 
 # ---- disks ----
 
 @pytest.mark.known_defect('damaged-shard-unread')
-def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():
-    with Cluster(engines=2, targets=1, disk='256MiB') as c:
-        c.up().pool('tank', '200MB', '--properties=rd_fac:1')
+def test_lost_pages_on_two_hosts_cost_no_value():
+    with Cluster(engines=2, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{2 * SHARD_MB}MB', '--properties=rd_fac:1')
         c.cont()
         mnt = c.mount('tank', 'home', '--disable-caching')
-        small, thesis = small_files(mnt), write_file(mnt / 'thesis', 128)
-        c.stop('server1')
-        turn_bits(c.dir / 'disk0', [blocks_on(c.dir / 'disk0')[50]])
-        turn_bits_of_small_values(c.dir / 'disk1', small['file0'])
-        c.start_server(1)
-        wait_until('the damage is found', lambda: 'another rank has damaged data too' in c.dmg('system', 'events').out)
-        expect_right(outcome((mnt / 'thesis').read_bytes) == thesis, 'the intact copy is not used')
+        marks = {name: value_in_its_own_page(mnt, name) for name in ('one', 'two')}
+        for host, mark in enumerate(marks.values()):
+            c.stop(f'server{host}')
+            turn_bits_of_small_values(c.dir / f'disk{host}', mark)
+        for host in 0, 1:
+            c.start_server(host)
+        wait_until('one shard serves', lambda: 'It keeps serving readable data' in c.dmg('system', 'events').out)
+        expect_right('EIO' not in [outcome(lambda: os.getxattr(mnt / name, 'user.14')) for name in marks], 'the intact copy is not used')
 
 
 # ---- hosts that return ----

@@ -187,7 +187,7 @@ def test_damaged_metadata_without_a_copy_is_left_alone():
         c.stop('server0')
         turn_bits_of_small_values(c.dir / 'disk0', files['file0'])
         c.start_server(0)
-        wait_until('an event says so', lambda: 'It is kept but serves no requests' in c.dmg('system', 'events').out)
+        wait_until('an event says so', lambda: 'because the pool has too few replicas' in c.dmg('system', 'events').out)
         c.stop('server0')
         turn_bits_of_small_values(c.dir / 'disk0', bytes([files['file0'][0] ^ 1]) + files['file0'][1:])  # back
         c.start_server(0)

@@ -11,6 +11,7 @@
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "pool/pool_suppliers.h"
 #include "vos/vos_sealed.h"
 
 #define TRY_NR 6u /**< The number of attempts at one member whose chunks arrive corrupted. */
@@ -121,27 +122,46 @@ fetch_unverified(const struct obj_peer *peer, struct fetched *f, uint32_t how)
 
 /* ---- reading for repair ---- */
 
+/** The other full members come first, and then the suppliers. Returns false if there are not that many. */
+static bool
+source_get(const struct dtx_group *group, uint32_t idx, struct obj_peer *peer)
+{
+	struct pool_supplier supplier;
+
+	peer->version = group->version;
+	if (idx < group->full_nr)
+		peer->who = group->others[idx];
+	else if (pool_suppliers_get(peer->child, idx - group->full_nr, &supplier))
+		peer->who = (struct dtx_member){supplier.rank, supplier.tgt_idx};
+	else
+		return false;
+	return true;
+}
+
 MAY_YIELD int
 obj_csum_read_raw(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf)
 {
 	struct vos_wanted first = *wanted;
 	daos_recx_t       recx = {wanted->iod.iod_type == DAOS_IOD_ARRAY ? wanted->iod.iod_recxs[0].rx_idx : 0, 1};
 	struct fetched    f = {.wanted = &first};
+	struct obj_peer   peer = {.child = child};
 	struct dtx_group  group;
 	int               rc = -DER_NONEXIST;
 
 	D_ASSERT(wanted->parcel_bytes > 0);
 	if (child->spc_dtx != NULL)
 		rc = dtx_group_find(child, wanted->oid.id_pub, wanted->oid.id_shard, &group);
-	if (rc != 0 || wanted->member >= group.full_nr)
+	if (rc != 0 || !source_get(&group, wanted->member, &peer))
 		return -DER_NONEXIST;
 	first.iod.iod_recxs = wanted->iod.iod_type == DAOS_IOD_ARRAY ? &recx : NULL;
-	rc = fetch_unverified(&(struct obj_peer){child, group.others[wanted->member], group.version}, &f, OBJ_CSUM_RAW);
+	rc = fetch_unverified(&peer, &f, OBJ_CSUM_RAW);
 	if (rc == -DER_NONEXIST ||
 	    (rc == 0 && (uint64_t)f.found->seal->bytes + f.found->seal->stored_bytes != wanted->parcel_bytes))
 		rc = -DER_DATA_LOSS;
 	if (rc == 0)
 		memcpy(mempcpy(buf, f.found->seal, f.found->seal->bytes), f.found->payload, f.found->seal->stored_bytes);
+	if (rc == 0 && wanted->member >= group.full_nr) /* An outdated parcel matches its own seal, so the local one must decide. */
+		memset(buf, 0, f.found->seal->bytes);
 	fetched_fini(&f);
 	return rc;
 }
