@@ -698,6 +698,12 @@ cont_child_gone(struct ds_pool_child *child)
 	(void)child;
 }
 
+void
+cont_child_damaged(struct ds_pool_child *child)
+{
+	(void)child;
+}
+
 MAY_YIELD int
 cont_tgt_pool_hdls_closed(const uuid_t pool, const uuid_t *pool_hdls, uint32_t nr)
 {
