@@ -86,6 +86,8 @@ cont_snaps_with(struct cont_snaps snaps, struct crt_u64_array timeline)
 
 /** A request about an open container: checks the handle and what it may do. @df of the handle. */
 MAY_YIELD int cont_hdl_check(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, uint64_t capa, struct cont_hdl_df *ret_df) MUST_CHECK;
+/** The same without a check of rights, so it also gives a suspended handle. */
+MAY_YIELD int cont_hdl_of(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, struct cont_hdl_df *ret_df) MUST_CHECK;
 
 /* cont_svc_holders.c: which engines have which handles */
 /** Returns NULL if memory runs out. */
@@ -194,13 +196,16 @@ struct cont_rights {
 };
 MAY_YIELD int cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, struct cont_rights *ret_rights) MUST_CHECK;
 /**
- * After a change of the ACL or the owners in @op: gives each handle of @cont the rights that it would get now, and evicts those
- * that would get none. @author, which may be NULL, is the handle that made the change. cont_revoke_end() must follow.
+ * After a change of the ACL or the owners in @op: gives each handle of @cont the rights that it would get now, and evicts or
+ * suspends the others. @author, which may be NULL, is the handle that made the change. cont_revoke_end() must follow.
  */
 MAY_YIELD int cont_hdls_review(struct pool_op *op, const uuid_t cont, const unsigned char *author,
 			       struct cont_revocation **ret_revocation) MUST_CHECK;
+/** ds_pool_cont_ops.hdls_review */
+MAY_YIELD int cont_pool_hdls_review(struct pool_op *op, const uuid_t *pool_hdls, uint32_t nr, enum ds_pool_review why,
+				    struct cont_revocation **ret_revocation) MUST_CHECK;
 /**
- * Before such a change, outside a transaction: mounts store what they have cached under leases, while they still may.
+ * Before a change of rights, outside a transaction: mounts store what they have cached under leases, while they still may.
  * @cont NULL stands for all containers. A failure must not keep a right from ending, so there is no result.
  */
 MAY_YIELD void cont_recall_writers(struct pool_svc *svc, const unsigned char *cont);

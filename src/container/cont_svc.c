@@ -461,7 +461,7 @@ close_tx(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_close_in *in
 {
 	struct cont_hdl_df hdl;
 	struct cont_df     df;
-	int                rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &hdl);
+	int                rc = cont_hdl_of(tx, in->cont.b, in->cont_hdl.b, &hdl);
 
 	if (rc == 0)
 		rc = cont_revoke_begin(svc, tx, &in->cont_hdl.b, 1, ret_revocation);
@@ -658,7 +658,7 @@ hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	struct cont_hdl_df        df;
 	struct pool_hdl           pool_hdl;
 	d_rank_list_t             sender = {.rl_ranks = &rpc->cr_ep.ep_rank, .rl_nr = 1};
-	int                       rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &df);
+	int                       rc = cont_hdl_of(tx, in->cont.b, in->cont_hdl.b, &df);
 
 	if (rc != 0)
 		return rc;
@@ -852,6 +852,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.step_down = cont_step_down,
 	.sweep = cont_sweep,
 	.hdls_closed = cont_hdls_closed,
+	.hdls_review = cont_pool_hdls_review,
 	.hdls_revoke = cont_revoke_end,
 	.recall_writers = cont_recall_writers,
 	.limits_changed = cont_limits_changed,

@@ -5,6 +5,7 @@
 #include "base/prop_table.h"
 #include "container/cont_copy.h"
 #include "container/cont_internal.h"
+#include "container/cont_svc_creation.h"
 #include "container/cont_unfinished.h"
 
 #define DATA_CAPAS  (SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_WRITE_DATA) /**< the only ones that targets check */
@@ -37,74 +38,124 @@ cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, str
 	return rc;
 }
 
-/** A handle for writing whose user may only read becomes one for reading, unless it keeps the others out. */
+/** A handle for writing whose user may only read becomes one for reading. Errors: NO_PERM it has to be evicted */
 MAY_YIELD static int
-present_capas(struct rdb_tx *tx, daos_prop_t *prop, const struct cont_hdl_df *df, uint64_t *ret_capas)
+present_capas(struct rdb_tx *tx, daos_prop_t *prop, const struct cont_hdl_df *df, enum ds_pool_review why, uint64_t *ret_capas)
 {
 	struct sec_owner  owner = {prop_list_str(prop, DAOS_PROP_CO_OWNER), prop_list_str(prop, DAOS_PROP_CO_OWNER_GROUP)};
 	struct daos_acl  *acl = daos_prop_entry_get(prop, DAOS_PROP_CO_ACL)->dpe_val_ptr;
 	struct sec_ident *ident;
 	struct pool_hdl   hdl;
+	uint64_t          capas = 0;
+	bool              is_shared = !(df->flags & DAOS_COO_EX), may_suspend; /* an exclusive one would keep the others out */
 	int               rc = pool_hdl_find(tx, df->pool_hdl, &hdl);
 
-	*ret_capas = 0;
 	if (rc == 0)
 		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);
 	if (rc != 0)
-		return rc == -DER_NO_HDL ? 0 : rc;
-	rc = sec_cont_capas(acl, &owner, ident, df->flags & ~(uint64_t)DAOS_COO_EVICT_ALL, ret_capas);
-	if (rc == -DER_NO_PERM && !(df->flags & DAOS_COO_EX))
-		rc = sec_cont_capas(acl, &owner, ident, DAOS_COO_RO, ret_capas);
+		return rc == -DER_NO_HDL ? -DER_NO_PERM : rc;
+	rc = sec_cont_capas(acl, &owner, ident, df->flags & ~(uint64_t)DAOS_COO_EVICT_ALL, &capas);
+	if (rc != 0 && is_shared)
+		rc = sec_cont_capas(acl, &owner, ident, DAOS_COO_RO, &capas);
+	may_suspend = why == DS_POOL_NEW_RULES && is_shared && (rc == 0 || sec_acl_depends_on_groups(acl, &owner, ident));
 	free(ident);
-	return rc == -DER_NO_PERM ? 0 : rc;
+	*ret_capas = hdl.capas == 0 ? 0 : pool_reviewed_capas(why, df->capas & ~CONT_HDL_REVISED, capas);
+	return *ret_capas != 0 || may_suspend ? 0 : -DER_NO_PERM;
+}
+
+struct review {
+	struct pool_op      *op;
+	enum ds_pool_review  why;
+	const unsigned char *author; /**< a handle that is left alone, or NULL */
+	struct cont_hdls     hdls;
+	daos_prop_t         *prop; /**< the access_props of @cont, or NULL */
+	uuid_t               cont;
+};
+
+MAY_YIELD static int
+review_read_props(struct review *r, const uuid_t cont)
+{
+	struct rdb_path path = cont_props_path(cont);
+
+	if (r->prop != NULL && uuid_compare(r->cont, cont) == 0)
+		return 0;
+	daos_prop_free(r->prop);
+	r->prop = NULL;
+	uuid_copy(r->cont, cont);
+	return pool_props_get(r->op->tx, &path, true, access_props, ARRAY_NR(access_props), &r->prop);
 }
 
 /** Errors: NO_PERM the handle has to be evicted */
 MAY_YIELD static int
-review_hdl(struct pool_op *op, daos_prop_t *prop, const uuid_t hdl)
+review_hdl(struct review *r, const uuid_t hdl)
 {
 	struct cont_hdl_df df;
 	uint64_t           capas = 0, changed;
-	int                rc = cont_hdl_get(op->tx, hdl, &df);
+	int                rc = cont_hdl_get(r->op->tx, hdl, &df);
 
 	if (rc == 0)
-		rc = present_capas(op->tx, prop, &df, &capas);
-	if (rc != 0 || capas == 0)
-		return rc != 0 ? rc : -DER_NO_PERM;
+		rc = review_read_props(r, df.cont);
+	if (rc == 0)
+		rc = present_capas(r->op->tx, r->prop, &df, r->why, &capas);
+	if (rc != 0)
+		return rc;
 	changed = (df.capas & ~CONT_HDL_REVISED) ^ capas;
 	df.capas ^= changed;
 	if (changed & DATA_CAPAS) {
 		df.capas |= CONT_HDL_REVISED;
-		rc = cont_holders_outdate(op->svc, hdl);
+		rc = cont_holders_outdate(r->op->svc, hdl);
 	}
-	return rc != 0 || changed == 0 ? rc : cont_hdl_put(op->tx, hdl, &df);
+	return rc != 0 || changed == 0 ? rc : cont_hdl_put(r->op->tx, hdl, &df);
+}
+
+/** Frees the members of @r. */
+MAY_YIELD static int
+review_all(struct review *r, struct cont_revocation **ret_revocation)
+{
+	uint32_t evicted_nr = 0;
+	int      rc = 0;
+
+	for (uint32_t i = 0; i < r->hdls.nr && rc == 0; i++) {
+		if (r->author == NULL || uuid_compare(r->hdls.v[i], r->author) != 0)
+			rc = review_hdl(r, r->hdls.v[i]);
+		if (rc == -DER_NO_PERM) {
+			memmove(r->hdls.v[evicted_nr++], r->hdls.v[i], sizeof(uuid_t));
+			rc = 0;
+		}
+	}
+	if (rc == 0)
+		rc = cont_revoke_begin(r->op->svc, r->op->tx, r->hdls.v, evicted_nr, ret_revocation);
+	free(r->hdls.v);
+	daos_prop_free(r->prop);
+	return rc;
 }
 
 /** The author keeps its rights: dfs_cont_set_owner() of every release gives the container away, and then its root directory. */
 MAY_YIELD int
 cont_hdls_review(struct pool_op *op, const uuid_t cont, const unsigned char *author, struct cont_revocation **ret_revocation)
 {
-	struct rdb_path  path = cont_props_path(cont);
-	struct cont_hdls hdls = {0};
-	uint32_t         evicted_nr = 0;
-	daos_prop_t     *prop;
-	int              rc = pool_props_get(op->tx, &path, true, access_props, ARRAY_NR(access_props), &prop);
+	struct review r = {.op = op, .why = DS_POOL_NEW_RULES, .author = author};
 
-	if (rc != 0)
-		return rc;
-	rc = cont_hdls_find(op->tx, cont, NULL, 0, &hdls);
-	for (uint32_t i = 0; i < hdls.nr && rc == 0; i++) {
-		if (author == NULL || uuid_compare(hdls.v[i], author) != 0)
-			rc = review_hdl(op, prop, hdls.v[i]);
-		if (rc == -DER_NO_PERM) {
-			memmove(hdls.v[evicted_nr++], hdls.v[i], sizeof(uuid_t));
-			rc = 0;
-		}
-	}
+	return cont_hdls_find(op->tx, cont, NULL, 0, &r.hdls) ?: review_all(&r, ret_revocation);
+}
+
+MAY_YIELD int
+cont_pool_hdls_review(struct pool_op *op, const uuid_t *pool_hdls, uint32_t nr, enum ds_pool_review why,
+		      struct cont_revocation **ret_revocation)
+{
+	struct review r = {.op = op, .why = why};
+	uuid_t       *evicted = calloc(nr, sizeof(*evicted));
+	uint32_t      evicted_nr = 0;
+	int           rc = evicted == NULL ? -DER_NOMEM : cont_hdls_find(op->tx, NULL, pool_hdls, nr, &r.hdls);
+
 	if (rc == 0)
-		rc = cont_revoke_begin(op->svc, op->tx, hdls.v, evicted_nr, ret_revocation);
-	free(hdls.v);
-	daos_prop_free(prop);
+		rc = review_all(&r, ret_revocation);
+	for (uint32_t i = 0; i < nr && rc == 0; i++)
+		if (pool_hdl_find(op->tx, pool_hdls[i], &(struct pool_hdl){0}) == -DER_NO_HDL)
+			uuid_copy(evicted[evicted_nr++], pool_hdls[i]);
+	if (evicted_nr > 0)
+		rc = cont_creations_discard(op->svc, op->tx, evicted, evicted_nr);
+	free(evicted);
 	return rc;
 }
 

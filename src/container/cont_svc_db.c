@@ -132,15 +132,21 @@ cont_hdl_del(struct rdb_tx *tx, const uuid_t hdl)
 }
 
 MAY_YIELD int
-cont_hdl_check(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, uint64_t capa, struct cont_hdl_df *ret_df)
+cont_hdl_of(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, struct cont_hdl_df *ret_df)
 {
 	int rc = cont_hdl_get(tx, hdl, ret_df);
 
+	return rc == 0 && uuid_compare(ret_df->cont, cont) != 0 ? -DER_NO_HDL : rc;
+}
+
+MAY_YIELD int
+cont_hdl_check(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, uint64_t capa, struct cont_hdl_df *ret_df)
+{
+	int rc = cont_hdl_of(tx, cont, hdl, ret_df);
+
 	if (rc != 0)
 		return rc;
-	if (uuid_compare(ret_df->cont, cont) != 0)
-		return -DER_NO_HDL;
-	return (ret_df->capas & capa) == capa ? 0 : -DER_NO_PERM;
+	return (ret_df->capas & ~CONT_HDL_REVISED) != 0 && (ret_df->capas & capa) == capa ? 0 : -DER_NO_PERM;
 }
 
 struct match {

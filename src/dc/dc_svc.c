@@ -443,6 +443,25 @@ svc_call_renamed(struct svc_call *call, const struct dc_svc_reply *reply)
 	return true;
 }
 
+bool
+dc_svc_may_renew(const struct dc_svc *svc, tse_task_t *task)
+{
+	const struct client *cl = dc_task2client(task);
+
+	return svc->ds_renew != NULL && cl->sock_path[0] != '\0' && cl->cred.iov_buf == NULL;
+}
+
+/** The call needs a new name, because the service has recorded the refusal under the old one. */
+static void
+svc_call_renewed(void *arg, int rc)
+{
+	struct svc_call *call = arg;
+
+	call->begun = call->c.may_renew = false;
+	call->last_rc = rc != 0 ? -DER_NO_PERM : -DER_TIMEDOUT;
+	svc_call_pause_over(call);
+}
+
 static void
 svc_call_replied(const struct crt_cb_info *info)
 {
@@ -467,6 +486,10 @@ svc_call_replied(const struct crt_cb_info *info)
 		call->timeout_nr += rc == -DER_TIMEDOUT;
 		svc_call_note_lost(call, rc);
 		svc_call_next(call, &reply);
+		return;
+	}
+	if (rc == -DER_NO_PERM && info->cci_rc == 0 && call->c.may_renew && dc_svc_may_renew(call->c.svc, call->task)) {
+		call->c.svc->ds_renew(call->c.svc, call->task, svc_call_renewed, call);
 		return;
 	}
 	if (info->cci_rc == 0 && reply.hint_valid)

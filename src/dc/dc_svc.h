@@ -33,6 +33,8 @@ struct dc_svc {
 	void (*ds_name)(crt_rpc_t *rpc, const struct dtx_id *op);
 	/** Some rank that may know today's replicas, once a round, when none of @ds_ranks leads on; NULL: there is none. */
 	d_rank_t (*ds_other)(struct dc_svc *svc);
+	/** Presents the user's present groups, in the context of @task. @cb runs exactly once. It may be NULL. */
+	void (*ds_renew)(struct dc_svc *svc, tse_task_t *task, void (*cb)(void *arg, int rc), void *arg);
 	uuid_t   ds_who;  /**< names are made of it and of a time that grows */
 	uint64_t ds_time; /**< the service's, HLC, as heard at ds_time_ns; 0: nothing heard yet */
 	uint64_t ds_time_ns;
@@ -47,6 +49,8 @@ void dc_svc_hint(struct dc_svc *svc, d_rank_t leader, uint64_t term);
 /** Copy of the replicas, d_rank_list_free(). */
 int  dc_svc_ranks(struct dc_svc *svc, d_rank_list_t **ret_ranks) MUST_CHECK;
 d_rank_t dc_svc_leader(struct dc_svc *svc);
+/** Is ds_renew worth a try after -DER_NO_PERM? Only an agent gives a client other groups than before. */
+bool dc_svc_may_renew(const struct dc_svc *svc, tse_task_t *task);
 
 /** A leader hint as found in a reply; hint_valid false: none. */
 struct dc_svc_reply {
@@ -63,6 +67,7 @@ struct dc_svc_call {
 	uint32_t       timeout_s; /**< overall; 0: DC_SVC_TIMEOUT_S */
 	bool           may_wait;  /**< it has no overall limit while client_waits() */
 	bool           may_repeat; /**< it does no harm if it is carried out twice, so it can take a new name at any time */
+	bool           may_renew;  /**< after -DER_NO_PERM, it uses ds_renew and tries once more */
 	const void    *in;        /**< the struct of the request's input, copied for each attempt */
 	size_t         in_bytes;
 	/**

@@ -162,6 +162,8 @@ struct obj_op {
 	struct obj_part          *parts;
 	struct obj_part           part1;     /**< of operations that have one */
 
+	enum { OBJ_RENEWAL_NONE, OBJ_RENEWAL_DUE, OBJ_RENEWAL_DONE } renewal; /**< of the credential, after a refusal */
+
 	uint32_t                  req_flags; /**< enum obj_req_flags */
 	crt_bulk_t                bulk;
 	d_iov_t                  *bulk_iovs; /**< what bulk describes */

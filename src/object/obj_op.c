@@ -422,6 +422,11 @@ part_answered(const struct crt_cb_info *info)
 		return;
 	}
 	rc = part_excuse(part, rc);
+	if (rc == -DER_NO_PERM && info->cci_rc == 0 && op->renewal != OBJ_RENEWAL_DONE &&
+	    dc_svc_may_renew(&op->obj->cont->dc_pool->dp_svc, op->task)) {
+		op->renewal = OBJ_RENEWAL_DUE;
+		rc = -DER_AGAIN;
+	}
 	if (UNLIKELY(op->in_doubt) && rc != 0 && is_result(rc) && !needs_other_map(rc))
 		rc = -DER_TX_UNCERTAIN;
 	if (info->cci_rc == 0) {
@@ -687,6 +692,28 @@ give_up(struct obj_op *op, int rc)
 	tse_task_complete(op->task, rc);
 }
 
+/** Whatever the result, the next round gets the answer that counts. */
+static void
+credential_renewed(void *arg, int rc)
+{
+	struct obj_op *op = arg;
+
+	if (op->task != NULL)
+		retry_later(op, -DER_AGAIN);
+	obj_op_put(op);
+}
+
+/** The user may have joined a group that has the right. */
+static void
+renew_credential(struct obj_op *op)
+{
+	struct dc_svc *svc = &op->obj->cont->dc_pool->dp_svc;
+
+	op->renewal = OBJ_RENEWAL_DONE;
+	op->ref++;
+	svc->ds_renew(svc, op->task, credential_renewed, op);
+}
+
 static void
 round_end(struct obj_op *op)
 {
@@ -701,7 +728,9 @@ round_end(struct obj_op *op)
 		note_busy(op);
 		if (wants_address(rc))
 			client_refresh(op->obj->cl);
-		if (!may_retry(op, rc))
+		if (op->renewal == OBJ_RENEWAL_DUE)
+			renew_credential(op);
+		else if (!may_retry(op, rc))
 			give_up(op, rc);
 		else if (wants_map(op, rc))
 			refresh_map(op, rc);

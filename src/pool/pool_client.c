@@ -116,6 +116,7 @@ dc_pool_svc_send(tse_task_t *task, struct dc_pool *pool, struct dc_svc_call *cal
 
 	call->svc = &pool->dp_svc;
 	call->in = in;
+	call->may_renew = call->opc != POOL_OPC(POOL_CONNECT);
 	call->result = dc_pool_rpc_result;
 	uuid_copy(head->pool.b, pool->dp_uuid);
 	uuid_copy(head->hdl.b, pool->dp_hdl);
@@ -175,6 +176,8 @@ some_rank(struct dc_svc *svc)
 	return rank;
 }
 
+static void renew(struct dc_svc *svc, tse_task_t *task, void (*cb)(void *arg, int rc), void *arg);
+
 int
 dc_pool_svc_init(struct dc_pool *pool, const d_rank_list_t *svc_ranks)
 {
@@ -182,6 +185,7 @@ dc_pool_svc_init(struct dc_pool *pool, const d_rank_list_t *svc_ranks)
 
 	pool->dp_svc.ds_name = name_request;
 	pool->dp_svc.ds_other = some_rank;
+	pool->dp_svc.ds_renew = renew;
 	return rc;
 }
 
@@ -546,7 +550,7 @@ dc_pool_query(tse_task_t *task)
 	return query_start(task, pool, &query);
 }
 
-/* ---- the map ---- */
+/* ---- a newer map or credential for another operation ---- */
 
 struct refresh {
 	struct dc_pool *pool;
@@ -580,10 +584,10 @@ refresh_end(tse_task_t *task, void *arg)
 }
 
 static int
-refresh_start(tse_task_t *task, struct refresh *refresh)
+refresh_start(tse_task_t *task, tse_task_func_t func, struct refresh *refresh)
 {
 	tse_task_t *sub;
-	int         rc = dc_task_create(refresh_task, tse_task2sched(task), NULL, &sub);
+	int         rc = dc_task_create(func, tse_task2sched(task), NULL, &sub);
 
 	if (rc != 0)
 		return rc;
@@ -597,29 +601,63 @@ refresh_start(tse_task_t *task, struct refresh *refresh)
 	return 0;
 }
 
+static void
+refresh_run(tse_task_t *task, tse_task_func_t func, struct refresh params)
+{
+	struct refresh *refresh = malloc(sizeof(*refresh));
+	int             rc;
+
+	if (refresh == NULL) {
+		params.cb(params.arg, -DER_NOMEM);
+		return;
+	}
+	*refresh = params;
+	dc_pool_addref(params.pool);
+	rc = refresh_start(task, func, refresh);
+	if (rc != 0) {
+		dc_pool_put(params.pool);
+		free(refresh);
+		params.cb(params.arg, rc);
+	}
+}
+
 void
 dc_pool_map_refresh(tse_task_t *task, struct dc_pool *pool, uint32_t min_version, void (*cb)(void *arg, int rc), void *arg)
 {
-	struct refresh *refresh;
-	int             rc;
-
-	if (min_version != 0 && dc_pool_map_version(pool) >= min_version) {
+	if (min_version != 0 && dc_pool_map_version(pool) >= min_version)
 		cb(arg, 0);
-		return;
-	}
-	refresh = malloc(sizeof(*refresh));
-	if (refresh == NULL) {
-		cb(arg, -DER_NOMEM);
-		return;
-	}
-	*refresh = (struct refresh){.pool = pool, .min_version = min_version, .cb = cb, .arg = arg};
-	dc_pool_addref(pool);
-	rc = refresh_start(task, refresh);
+	else
+		refresh_run(task, refresh_task, (struct refresh){.pool = pool, .min_version = min_version, .cb = cb, .arg = arg});
+}
+
+static int
+renew_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *cred)
+{
+	free(cred);
+	return rc;
+}
+
+/** A leader of an earlier release replies -DER_INVAL. */
+static int
+renew_task(tse_task_t *task)
+{
+	struct dc_pool        *pool = (*(struct refresh **)dc_task_get_args(task))->pool;
+	struct pool_connect_in in = {.flags = POOL_CONNECT_RENEW};
+	struct dc_svc_call     call = {.opc = POOL_OPC(POOL_CONNECT), .in_bytes = sizeof(in), .may_wait = true, .done = renew_done};
+	int                    rc = client_request_cred(pool->dp_client, &in.cred);
+
 	if (rc != 0) {
-		dc_pool_put(pool);
-		free(refresh);
-		cb(arg, rc);
+		tse_task_complete(task, rc);
+		return rc;
 	}
+	call.arg = in.cred.iov_buf;
+	return dc_pool_svc_send(task, pool, &call, &in);
+}
+
+static void
+renew(struct dc_svc *svc, tse_task_t *task, void (*cb)(void *arg, int rc), void *arg)
+{
+	refresh_run(task, renew_task, (struct refresh){.pool = CONTAINER_OF(svc, struct dc_pool, dp_svc), .cb = cb, .arg = arg});
 }
 
 /** Finding pools speaks the management protocol. */

@@ -353,6 +353,8 @@ MAY_YIELD int pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t 
 
 /* pool_svc_conn.c */
 MAY_YIELD int pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc);
+/** Could a client connect now? Errors: BUSY there is an exclusive handle | those of a commit */
+MAY_YIELD int pool_svc_probe(struct pool_svc *svc) MUST_CHECK;
 MAY_YIELD int pool_op_disconnect(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int pool_op_evict(struct pool_svc *svc, crt_rpc_t *rpc);
 /** pool_op_end() for a change of the ACL or the owners. Each handle gets the rights that it would get now, or is evicted. */

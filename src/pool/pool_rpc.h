@@ -119,6 +119,7 @@ CRT_RPC_DECLARE(pool_svc_state, POOL_SVC_STATE_IN, POOL_SVC_STATE_OUT)
 
 /** @map: sent when newer than the version the caller has. So are the @losses (pool_losses.h) of the replies below. */
 #define POOL_INFO_OUT(F) F(uint32_t, map_version) F(iov, map) F(ranks, svc_ranks) F(uint32_t, leader) F(pool_space, space)
+#define POOL_CONNECT_RENEW (1ull << 63) /**< The only flag: the handle is open, and @cred has its user's present groups. */
 #define POOL_CONNECT_IN(F)  POOL_IN_HEAD(F) F(uint64_t, flags) F(uint64_t, bits) F(iov, cred)
 #define POOL_CONNECT_OUT(F) POOL_OUT_HEAD(F) F(uint64_t, capas) POOL_INFO_OUT(F) F(pool_status, status) F(iov, losses)
 CRT_RPC_DECLARE(pool_connect, POOL_CONNECT_IN, POOL_CONNECT_OUT)
@@ -223,6 +224,7 @@ CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 /**
  * The test of `dmg status`, which a client with a ticket for POOL_PROBE_USER sends to each context of an engine. Context 0 checks
  * @cred and looks the pool up, as for a connect. A target writes to its shard and reads from it, and returns @data.
+ * Without @cred, context 0 runs pool_svc_probe() if it leads the service.
  * Errors: NO_PERM | NONEXIST the pool is not open there | AGAIN it has no map | those of vos_pool_probe() and of the credential
  */
 #define POOL_PROBE_USER       "daos_server" /**< It lacks the @ of a principal, so no agent gives a user this ticket. */

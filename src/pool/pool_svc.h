@@ -201,6 +201,20 @@ enum ds_pool_closing {
 };
 struct cont_revocation;
 
+/** Why the rights of handles are computed again (docs/internals/handles.md). */
+enum ds_pool_review {
+	DS_POOL_NEW_RULES,   /**< A handle may lose rights, and be suspended or evicted. */
+	DS_POOL_NEW_GROUPS,  /**< It may only gain rights. A suspended one that gains none is evicted. */
+	DS_POOL_SAME_GROUPS, /**< A suspended one is evicted. */
+};
+
+/** Returns the rights of a handle that had @before, and would get @now from a new open. */
+static inline uint64_t
+pool_reviewed_capas(enum ds_pool_review why, uint64_t before, uint64_t now)
+{
+	return why == DS_POOL_NEW_RULES || (why == DS_POOL_NEW_GROUPS && (now & before) == before) ? now : before;
+}
+
 struct ds_pool_cont_ops {
 	/** Make its stores in a fresh service. */
 	int (*bootstrap)(struct rdb_tx *tx);
@@ -208,6 +222,9 @@ struct ds_pool_cont_ops {
 	MAY_YIELD void (*step_down)(struct pool_svc *svc);
 	/** Pool handles [nr] are being closed in @tx: removes their container handles. hdls_revoke() must follow. */
 	MAY_YIELD int (*hdls_closed)(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr,
+				     struct cont_revocation **ret_revocation);
+	/** @op has changed or removed pool handles [nr]: reviews their container handles. hdls_revoke() must follow. */
+	MAY_YIELD int (*hdls_review)(struct pool_op *op, const uuid_t *hdls, uint32_t nr, enum ds_pool_review why,
 				     struct cont_revocation **ret_revocation);
 	/**
 	 * Makes the engines drop the handles, after their transaction has ended with @tx_rc. Takes @revocation, which may be NULL.

@@ -11,6 +11,8 @@
 #include "base/prop_table.h"
 #include "pool/pool_internal.h"
 
+#define PROBE_CRED_BYTES 1024 /**< about the size of a signed credential */
+
 /** All handles there are, or those of a machine. */
 struct hdl_list {
 	const char *machine; /* NULL: of all */
@@ -73,9 +75,9 @@ hdl_list(struct rdb_tx *tx, struct hdl_list *list)
 
 /* ---- connect ---- */
 
-/** What the credential's owner may do. */
+/** What the credential's owner may do. @ret_by_groups may be NULL, and is also set with -DER_NO_PERM. */
 MAY_YIELD static int
-decide(struct rdb_tx *tx, const struct sec_ident *ident, uint64_t flags, uint64_t *ret_capas)
+decide(struct rdb_tx *tx, const struct sec_ident *ident, uint64_t flags, uint64_t *ret_capas, bool *ret_by_groups)
 {
 	static const uint32_t   types[] = {DAOS_PROP_PO_ACL, DAOS_PROP_PO_OWNER, DAOS_PROP_PO_OWNER_GROUP};
 	struct rdb_path         path = pool_path(POOL_KVS_PROPS);
@@ -90,6 +92,8 @@ decide(struct rdb_tx *tx, const struct sec_ident *ident, uint64_t flags, uint64_
 	owner.user = prop_list_str(prop, DAOS_PROP_PO_OWNER);
 	owner.group = prop_list_str(prop, DAOS_PROP_PO_OWNER_GROUP);
 	rc = sec_pool_capas(acl->dpe_val_ptr, &owner, ident, flags, ret_capas);
+	if (ret_by_groups != NULL)
+		*ret_by_groups = sec_acl_depends_on_groups(acl->dpe_val_ptr, &owner, ident);
 	daos_prop_free(prop);
 	return rc;
 }
@@ -163,6 +167,34 @@ put_hdl(struct rdb_tx *tx, const uuid_t uuid, const struct pool_hdl *hdl)
 	return rc;
 }
 
+static int
+delete_hdl(struct rdb_tx *tx, const uuid_t uuid)
+{
+	struct rdb_path path = pool_path(POOL_KVS_HDLS);
+	d_iov_t         key;
+
+	d_iov_set(&key, (void *)uuid, sizeof(uuid_t));
+	return rdb_tx_delete(tx, &path, &key);
+}
+
+/** No client has the null handle. One transaction stores and deletes it, so a crash leaves nothing behind. */
+MAY_YIELD int
+pool_svc_probe(struct pool_svc *svc)
+{
+	static const uuid_t none;
+	static const char   cred[PROBE_CRED_BYTES];
+	struct rdb_tx      *tx;
+	int                 rc = pool_tx_begin(svc, true, &tx);
+
+	if (rc != 0)
+		return rc;
+	rdb_tx_set_level(tx, RDB_URGENT);
+	rc = check_exclusive(tx, DAOS_PC_RO);
+	if (rc == 0)
+		rc = put_hdl(tx, none, &(struct pool_hdl){.cred = (void *)cred, .cred_bytes = sizeof(cred)});
+	return pool_tx_end(svc, tx, true, rc != 0 ? rc : delete_hdl(tx, none));
+}
+
 MAY_YIELD static int
 connect_tx(struct pool_op *op, const struct sec_ident *ident, uint64_t *ret_capas)
 {
@@ -176,7 +208,7 @@ connect_tx(struct pool_op *op, const struct sec_ident *ident, uint64_t *ret_capa
 		return 0;
 	}
 	if (rc == -DER_NO_HDL)
-		rc = decide(tx, ident, in->flags, ret_capas);
+		rc = decide(tx, ident, in->flags, ret_capas, NULL);
 	if (rc == 0)
 		rc = check_exclusive(tx, in->flags);
 	if (rc == 0)
@@ -202,6 +234,8 @@ connect_again(struct pool_op *op, uint64_t *ret_capas)
 
 #define CRED_BYTES_MAX 65536
 
+MAY_YIELD static int renew(struct pool_svc *svc, crt_rpc_t *rpc, const struct sec_ident *ident);
+
 MAY_YIELD int
 pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -211,7 +245,8 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 	struct pool_op           op;
 	int                      rc;
 
-	if (uuid_is_null(in->hdl.b) || (in->flags & ~(uint64_t)DAOS_PC_MASK) || in->cred.iov_len > CRED_BYTES_MAX)
+	if (uuid_is_null(in->hdl.b) || (in->flags != POOL_CONNECT_RENEW && (in->flags & ~(uint64_t)DAOS_PC_MASK)) ||
+	    in->cred.iov_len > CRED_BYTES_MAX)
 		return -DER_INVAL;
 	rc = ds_mgmt_check_cred(svc->ps_rsvc.rs_engine, in->cred.iov_buf, in->cred.iov_len, &ident);
 	if (rc == 0 && !crt_req_may_be_of(rpc, ident->user)) { /* credentials travel in clear unless requests are encrypted */
@@ -220,6 +255,11 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 	}
 	if (rc != 0) {
 		D_WARN("pool " DF_UUID ": authentication of a connecting client failed: " DF_RC, DP_UUID(in->pool.b), DP_RC(rc));
+		return rc;
+	}
+	if (in->flags == POOL_CONNECT_RENEW) {
+		rc = renew(svc, rpc, ident);
+		free(ident);
 		return rc;
 	}
 	rc = pool_op_begin(svc, rpc, &op);
@@ -249,15 +289,11 @@ MAY_YIELD static int
 drop_hdls(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr, struct cont_revocation **ret_revocation)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
-	struct rdb_path                path = pool_path(POOL_KVS_HDLS);
-	d_iov_t                        key;
 	int                            rc = ops == NULL ? 0 : ops->hdls_closed(svc, tx, hdls, nr, ret_revocation);
 
 	pool_svc_check(svc, true);
-	for (uint32_t i = 0; i < nr && rc == 0; i++) {
-		d_iov_set(&key, (void *)hdls[i], sizeof(uuid_t));
-		rc = rdb_tx_delete(tx, &path, &key);
-	}
+	for (uint32_t i = 0; i < nr && rc == 0; i++)
+		rc = delete_hdl(tx, hdls[i]);
 	return rc;
 }
 
@@ -304,7 +340,7 @@ pool_op_disconnect(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = pool_tx_begin(svc, true, &tx);
 	if (rc != 0)
 		return rc;
-	rc = pool_hdl_get(tx, rpc, &hdl);
+	rc = pool_hdl_find(tx, hdls[0], &hdl);
 	if (rc == 0)
 		rc = drop_hdls(svc, tx, hdls, 1, &revocation);
 	return revoke_hdls(svc, revocation, DS_POOL_CLOSE, pool_tx_end(svc, tx, true, rc));
@@ -388,13 +424,27 @@ pool_op_destroy_prep(struct pool_svc *svc, crt_rpc_t *rpc)
 
 /* ---- changed rights ---- */
 
-/** A user who may only read keeps the connection, unless it is exclusive. Errors: NO_PERM the handle has to be evicted */
+/** A user who may only read keeps the connection, unless it is exclusive. Without any right, @ret_capas is 0. */
 MAY_YIELD static int
-review_hdl(struct rdb_tx *tx, const uuid_t uuid)
+present_capas(struct rdb_tx *tx, const struct sec_ident *ident, uint64_t flags, uint64_t *ret_capas, bool *ret_may_suspend)
+{
+	int rc;
+
+	*ret_capas = 0;
+	rc = decide(tx, ident, flags, ret_capas, NULL);
+	if (rc == -DER_NO_PERM && !(flags & DAOS_PC_EX))
+		rc = decide(tx, ident, DAOS_PC_RO, ret_capas, ret_may_suspend);
+	return rc == -DER_NO_PERM ? 0 : rc;
+}
+
+/** @ret_affects_conts: the handle is evicted or suspended, or was suspended. */
+MAY_YIELD static int
+review_hdl(struct rdb_tx *tx, const uuid_t uuid, bool *ret_affects_conts)
 {
 	struct sec_ident *ident;
 	struct pool_hdl   hdl;
 	uint64_t          before;
+	bool              may_suspend = false;
 	int               rc = pool_hdl_find(tx, uuid, &hdl);
 
 	if (rc == 0)
@@ -402,30 +452,84 @@ review_hdl(struct rdb_tx *tx, const uuid_t uuid)
 	if (rc != 0)
 		return rc;
 	before = hdl.capas;
-	rc = decide(tx, ident, hdl.flags, &hdl.capas);
-	if (rc == -DER_NO_PERM && !(hdl.flags & DAOS_PC_EX))
-		rc = decide(tx, ident, DAOS_PC_RO, &hdl.capas);
+	rc = present_capas(tx, ident, hdl.flags, &hdl.capas, &may_suspend);
 	free(ident);
+	*ret_affects_conts = before == 0 || hdl.capas == 0;
+	if (rc == 0 && hdl.capas == 0 && !may_suspend)
+		return delete_hdl(tx, uuid);
 	return rc != 0 || hdl.capas == before ? rc : put_hdl(tx, uuid, &hdl);
+}
+
+MAY_YIELD static int
+review_conts(struct pool_op *op, const uuid_t *hdls, uint32_t nr, enum ds_pool_review why, struct cont_revocation **ret_revocation)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(op->svc->ps_rsvc.rs_engine)->cont_ops;
+
+	return ops == NULL || nr == 0 ? 0 : ops->hdls_review(op, hdls, nr, why, ret_revocation);
 }
 
 MAY_YIELD int
 pool_op_end_access_change(struct pool_op *op, int rc)
 {
 	struct hdl_list list = {0};
-	uint32_t        evicted_nr = 0;
+	uint32_t        nr = 0;
 
 	if (rc == 0 && !op->found)
 		rc = hdl_list(op->tx, &list);
 	for (uint32_t i = 0; i < list.nr && rc == 0; i++) {
-		rc = review_hdl(op->tx, list.v[i]);
-		if (rc == -DER_NO_PERM) {
-			memmove(list.v[evicted_nr++], list.v[i], sizeof(uuid_t));
-			rc = 0;
-		}
+		bool affects_conts = false;
+
+		rc = review_hdl(op->tx, list.v[i], &affects_conts);
+		if (affects_conts)
+			memmove(list.v[nr++], list.v[i], sizeof(uuid_t));
 	}
 	if (rc == 0)
-		rc = drop_hdls(op->svc, op->tx, list.v, evicted_nr, &list.revocation);
+		rc = review_conts(op, list.v, nr, DS_POOL_NEW_RULES, &list.revocation);
 	free(list.v);
 	return revoke_hdls(op->svc, list.revocation, DS_POOL_EVICT, pool_op_end(op, rc));
+}
+
+MAY_YIELD static int
+renew_tx(struct pool_op *op, const struct sec_ident *ident, struct cont_revocation **ret_revocation)
+{
+	const struct pool_connect_in *in = op->rpc->cr_input;
+	enum ds_pool_review           why;
+	struct sec_ident             *former;
+	struct pool_hdl               hdl;
+	uint64_t                      capas;
+	int                           rc = pool_hdl_find(op->tx, in->hdl.b, &hdl);
+
+	if (rc == 0)
+		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &former);
+	if (rc != 0)
+		return rc;
+	why = sec_same_groups(former, ident) ? DS_POOL_SAME_GROUPS : DS_POOL_NEW_GROUPS;
+	rc = strcmp(former->user, ident->user) == 0 ? present_capas(op->tx, ident, hdl.flags, &capas, NULL) : -DER_NO_PERM;
+	free(former);
+	if (rc != 0)
+		return rc;
+	capas = pool_reviewed_capas(why, hdl.capas, capas);
+	if (capas == 0)
+		rc = delete_hdl(op->tx, in->hdl.b);
+	else if (why == DS_POOL_NEW_GROUPS)
+		rc = choose_level(op, ident)
+			     ?: put_hdl(op->tx, in->hdl.b,
+					&(struct pool_hdl){hdl.flags, capas, in->cred.iov_buf, in->cred.iov_len});
+	return rc != 0 ? rc : review_conts(op, &in->hdl.b, 1, why, ret_revocation);
+}
+
+/** It can be repeated, so it needs no record. Most renewals change nothing, and then write nothing. */
+MAY_YIELD static int
+renew(struct pool_svc *svc, crt_rpc_t *rpc, const struct sec_ident *ident)
+{
+	struct cont_revocation *revocation = NULL;
+	struct pool_op          op = {.svc = svc, .rpc = rpc};
+	int                     rc = pool_tx_begin(svc, true, &op.tx);
+
+	if (rc != 0)
+		return rc;
+	rc = pool_tx_end(svc, op.tx, true, renew_tx(&op, ident, &revocation));
+	rc = revoke_hdls(svc, revocation, DS_POOL_CLOSE, rc);
+	/* As a repeated close does, it waits for each engine with an outdated copy. A concurrent renewal may have left one. */
+	return rc != 0 ? rc : revoke_hdls(svc, NULL, DS_POOL_CLOSE, -DER_NO_HDL);
 }

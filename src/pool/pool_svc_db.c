@@ -288,7 +288,7 @@ pool_hdl_get(struct rdb_tx *tx, const crt_rpc_t *rpc, struct pool_hdl *ret_hdl)
 		*ret_hdl = (struct pool_hdl){.flags = DAOS_PC_RW, .capas = UINT64_MAX};
 		return 0;
 	}
-	return pool_hdl_find(tx, in->hdl.b, ret_hdl);
+	return pool_hdl_find(tx, in->hdl.b, ret_hdl) ?: ret_hdl->capas == 0 ? -DER_NO_PERM : 0; /* it is suspended */
 }
 
 MAY_YIELD int

@@ -29,6 +29,21 @@ probe_connect(const struct pool_tgt_probe_in *in)
 	return rc;
 }
 
+/** Only the leader has anything to test. The pool's query shows if there is none. */
+MAY_YIELD static int
+probe_service(const struct pool_tgt_probe_in *in)
+{
+	struct rsvc     *leader;
+	struct rsvc_hint hint;
+	int              rc;
+
+	if (rsvc_lookup_leader(dss_engine(), RSVC_CLASS_POOL, in->pool.b, &leader, &hint) != 0)
+		return 0;
+	rc = pool_svc_probe(CONTAINER_OF(leader, struct pool_svc, ps_rsvc));
+	rsvc_put_leader(leader);
+	return rc == -DER_NOTLEADER || rc == -DER_INPROGRESS || rc == -DER_CANCELED ? 0 : rc;
+}
+
 /** Clients send nothing to a target that is out of service. A faulty disk is reported as such. */
 MAY_YIELD static int
 probe_shard(struct ds_pool *pool, uint32_t tgt)
@@ -71,7 +86,7 @@ pool_tgt_probe_handler(crt_rpc_t *rpc)
 	if (!crt_req_may_be_of(rpc, POOL_PROBE_USER))
 		out->rc = -DER_NO_PERM;
 	else if (dss_self()->dx_id == DSS_TAG_SYS)
-		out->rc = probe_connect(in);
+		out->rc = in->cred.iov_len > 0 ? probe_connect(in) : probe_service(in);
 	else
 		out->rc = dss_self()->dx_tgt_id >= 0 ? probe_target(in) : -DER_BAD_TARGET;
 	if (out->rc == 0)

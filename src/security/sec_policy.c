@@ -79,6 +79,43 @@ group_perms(struct daos_acl *acl, const struct sec_owner *owner, const struct se
 	return found;
 }
 
+static bool
+find_own_entry(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident, struct daos_ace **ret_ace)
+{
+	return (same(ident->user, owner->user) && daos_acl_get_ace_for_principal(acl, DAOS_ACL_OWNER, NULL, ret_ace) == 0) ||
+	       daos_acl_get_ace_for_principal(acl, DAOS_ACL_USER, ident->user, ret_ace) == 0;
+}
+
+bool
+sec_acl_depends_on_groups(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident)
+{
+	struct daos_ace *ace;
+
+	if (acl == NULL || daos_acl_validate(acl) != 0 || ident->user == NULL || find_own_entry(acl, owner, ident, &ace))
+		return false;
+	/* EVERYONE@ counts too, because leaving a group can uncover it. */
+	for (ace = daos_acl_get_next_ace(acl, NULL); ace != NULL; ace = daos_acl_get_next_ace(acl, ace))
+		if (ace->dae_principal_type != DAOS_ACL_OWNER && ace->dae_principal_type != DAOS_ACL_USER &&
+		    ace->dae_allow_perms != 0)
+			return true;
+	return false;
+}
+
+static bool
+has_groups_of(const struct sec_ident *ident, const struct sec_ident *other)
+{
+	for (uint32_t i = 0; i < other->group_nr; i++)
+		if (!in_group(ident, other->groups[i]))
+			return false;
+	return in_group(ident, other->group);
+}
+
+bool
+sec_same_groups(const struct sec_ident *a, const struct sec_ident *b)
+{
+	return has_groups_of(a, b) && has_groups_of(b, a);
+}
+
 uint64_t
 sec_acl_perms(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident)
 {
@@ -87,9 +124,7 @@ sec_acl_perms(struct daos_acl *acl, const struct sec_owner *owner, const struct 
 
 	if (acl == NULL || daos_acl_validate(acl) != 0 || ident->user == NULL)
 		return 0;
-	if (same(ident->user, owner->user) && daos_acl_get_ace_for_principal(acl, DAOS_ACL_OWNER, NULL, &ace) == 0)
-		return ace->dae_allow_perms;
-	if (daos_acl_get_ace_for_principal(acl, DAOS_ACL_USER, ident->user, &ace) == 0)
+	if (find_own_entry(acl, owner, ident, &ace))
 		return ace->dae_allow_perms;
 	if (group_perms(acl, owner, ident, &perms))
 		return perms;

@@ -25,6 +25,9 @@ struct sec_owner {
 /** ACL permissions (DAOS_ACL_PERM_*) of @ident by the list: the owner's entry, or the user's, or those of all
  *  its groups together, or everyone's; the first of these that there is decides. */
 uint64_t sec_acl_perms(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident);
+/** Could other groups than those of @ident give its user any permission? */
+bool sec_acl_depends_on_groups(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident);
+bool sec_same_groups(const struct sec_ident *a, const struct sec_ident *b);
 /** SEC_POOL_CAPA_* of a handle opened with @flags (DAOS_PC_*). Errors: NO_PERM may not connect, or
  * not to write. */
 int sec_pool_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident, uint64_t flags,

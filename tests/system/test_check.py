@@ -19,6 +19,11 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
+def write_database(path, db):
+    text = json.dumps(db, sort_keys=True, separators=(',', ':'), ensure_ascii=False).encode()
+    path.write_text(json.dumps({'crc32c': crc32c(text), 'db': db}, ensure_ascii=False))
+
+
 class edited:
     """The system database, to be changed while no server runs."""
 
@@ -34,8 +39,7 @@ class edited:
         return self.db
 
     def __exit__(self, *exc):
-        text = json.dumps(self.db, sort_keys=True, separators=(',', ':'), ensure_ascii=False).encode()
-        self.path.write_text(json.dumps({'crc32c': crc32c(text), 'db': self.db}, ensure_ascii=False))
+        write_database(self.path, self.db)
         for i in range(self.c.engines):
             self.c.start_server(i)
         self.c.wait_joined()
@@ -126,3 +130,22 @@ def test_containers_that_a_rank_still_has():
         assert set(reports) == {(DOWN, pool['uuid'])}, reports
         assert check(c) == {}
         assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['container_uuid'] == home
+
+
+def test_a_discard_whose_record_was_lost_succeeds_again():
+    """The next leader finds the report unresolved, and gets the same request."""
+    def discard_all():
+        for report in reports.values():
+            c.dmg('check', 'repair', report['seq'], report['act_choices'].index(DISCARD), check=True)
+    with Cluster(targets=1, disk='512MiB') as c:
+        c.up().pool('tank', '100MB')
+        c.dmg('check', 'enable', check=True)
+        with edited(c) as db:
+            db['pools'][0]['uuid'] = '11111111-2222-3333-4444-555555555555'
+        reports = check(c, '-p', 'POOL_NONEXIST_ON_MS:INTERACT,POOL_NONEXIST_ON_ENGINE:INTERACT')
+        assert {kind for kind, _ in reports} == {ON_MS, ON_ENGINE}
+        discard_all()
+        with edited(c) as db:
+            db['check']['reports'] = list(reports.values())
+        discard_all()
+        assert [report['action'] for report in c.dmg('-j', 'check', 'query').json['response']['reports']] == [DISCARD] * 2

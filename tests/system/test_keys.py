@@ -6,6 +6,7 @@ from cluster import Cluster, daemon_of, wait_until
 from defects import outcome, paused, write_synced
 from installed import Installed
 from life_cycle import under_load
+from test_check import write_database
 
 REVOKED = 'was removed from the system'
 NOT_SENT = 'nothing was sent to this server'
@@ -91,6 +92,47 @@ def test_a_changed_acl_applies_to_a_mount():
             file.read_bytes()
 
 
+class WithGroups(Site):
+    """The agent has a file of groups of its own."""
+
+    def set_groups(self, *names):
+        (self.dir / 'group').write_text(''.join(f'{name}:x:{5000 + i}:root\n' for i, name in enumerate(names)))
+
+    def start(self, name, *cmd, env=None):
+        if name == 'agent':
+            cmd = ('unshare', '--mount', 'sh', '-c', f'mount --bind {self.dir}/group /etc/group && exec "$@"', 'sh', *cmd)
+        return super().start(name, *cmd, env=env)
+
+
+@pytest.mark.parametrize('last', ['pool', 'cont'])
+def test_a_changed_acl_counts_the_present_groups(last):
+    with WithGroups(hosts=1, disk='2GiB') as c:
+        def allow(kind, *entries):
+            (c.dir / 'acl').write_text(''.join(f'A:G:{entry}\n' for entry in entries))
+            tool, names = (c.dmg, ['tank']) if kind == 'pool' else (c.daos, ['tank', 'home'])
+            tool(kind, 'overwrite-acl', *names, '--acl-file', c.dir / 'acl', check=True)
+        groups = ['first']
+        c.set_groups(*groups)
+        c.up().pool('tank', '1500MB')
+        c.cont()
+        allow('cont', 'first@:rwtTaA')
+        c.dmg('cont', 'set-owner', 'tank', 'home', '--user', 'ann@', check=True)  # an owner never loses all rights
+        top = c.mount('tank', 'home', *(['--disable-caching'] if last == 'pool' else []))
+        for kind, *entries in (('cont', 'b@:rwtTaA'), ('cont', 'c@:rwtTaA', 'b@:rt'), ('pool', 'd@:rw'), ('pool', 'e@:rw')):
+            groups.append(name := entries[0][0])
+            c.set_groups(*groups)
+            allow(kind, *entries)
+            if name == 'e':
+                assert os.statvfs(top).f_blocks > 0  # the first request goes to the service
+            (top / name).mkdir()
+            write_synced(top / name / 'file', b'text')
+        allow(last, 'others@:rwt')
+        with pytest.raises(OSError):
+            write_synced(top / 'b/file', b'refused')
+        c.set_groups(*groups, 'others')
+        c.wait_closed('tank', 'home')
+
+
 def test_closed_files_are_stored_before_an_acl_changes():
     with Site(hosts=1, disk='2GiB') as c:
         c.up().pool('tank', '1500MB')
@@ -164,6 +206,36 @@ def test_clients_refuse_a_removed_server_and_follow_new_ones():
             c.join(new)
             c.dmg('system', 'remove', f'--ranks={old}', check=True)
         assert agent_calls(3).rc == 0 and NOT_SENT in agent_calls(0).err
+
+
+def test_a_server_returns_when_all_hosts_that_it_knew_are_gone():
+    with Site(hosts=2, spares=2) as c:
+        c.up().dmg('key', 'close', check=True)
+        c.stop('server1')
+        for new, old in (2, 0), (3, 2):
+            c.join(new)
+            c.dmg('system', 'remove', f'--ranks={old}', check=True)
+            c.stop(f'server{old}')
+        c.start_again(1)
+        assert c.secrets(1) == c.secrets(3) and REVOKED in str(c.dmg_with(c.certs(2), 1, 'network', 'scan'))
+
+
+def test_a_full_list_drops_a_client_that_is_gone():
+    with Site(hosts=1) as c:
+        db = json.loads((c.up().state_of(0) / 'engine0/daos_system.json').read_text())['db']
+        trust, gone = db['trust'], f'{7:032x}'
+        for key in trust['keys'].values():
+            key['last_day'] = 100
+        trust['keys'] |= {f'{i:032x}': {'role': 'agent', 'host': 'job', 'last_day': 100} for i in range(8192)}
+        trust['keys'][gone]['last_day'] = 1
+        trust.update(day=100, closed=True)
+        c.stop('server0')
+        write_database(c.state_of(0) / 'engine0/daos_system.json', db)
+        c.start_again(0)
+        c.join_client(c.token('client'))
+        assert set(trust['keys']) - {key['id'] for key in c.dmg('-j', 'key', 'list').json['response']['keys']} == {gone}
+        with pytest.raises(AssertionError, match='have called recently'):
+            c.join_client(c.token('client'))
 
 
 def test_a_format_brings_a_removed_host_back():

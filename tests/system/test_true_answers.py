@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`dmg` tells the truth: in its guards, in the status, and about hosts that have lost their files or disks."""
-import base64, ctypes, json, os, secrets, shutil, signal, subprocess
+import base64, ctypes, json, os, secrets, shutil, signal, subprocess, uuid
 import pytest
 from cluster import Cluster, build, wait_until
 from installed import Installed
+from test_clients import FORKS, compile
 from test_membership import members, post
 from test_status import wait_healthy, wait_named
 
@@ -46,14 +47,36 @@ def test_a_probe_that_hangs_ends_although_its_parent_blocks_signals():
         assert probe.wait(60) == -signal.SIGALRM
 
 
-def test_a_system_answers_as_soon_as_it_is_formatted():
+def test_a_new_system_has_no_pools():
+    def assert_empty():
+        assert c.dmg('-j', 'pool', 'list', check=True).json['response']['pools'] == []
+        assert all('no such pool' in c.dmg('pool', verb, 'tank').err for verb in ('query', 'destroy', 'get-acl'))
+        c.run('daos_agent', '-o', c.dir / 'agent.yml', 'dump-attachinfo', check=True)
     with Cluster(engines=1, targets=1, disk='256MiB') as c:
         c.start_server(0)
         c.start_agent()
-        assert 'dmg storage format' in c.dmg('pool', 'list').err
+        assert_empty()
         c.dmg('storage', 'format', check=True)
-        c.dmg('pool', 'list', check=True)
+        assert_empty()
         c.daos('system', 'query', check=True)
+        for verb in 'stop', 'erase':
+            c.dmg('system', verb, check=True)
+        assert_empty()
+        post('clock', {'sys_uuid': str(uuid.uuid4())})  # as from a member, after this host has lost its files and disks
+        assert 'does not know the pools' in c.dmg('pool', 'list').err
+
+
+def test_a_service_that_refuses_connections_is_not_healthy():
+    with Installed(hosts=1, disk='300MiB', targets=1) as c:
+        c.up().pool('tank', '100MB')
+        c.cont()
+        wait_healthy(c)
+        program = compile(c, 'exclusive', FORKS.replace('DAOS_PC_RW', 'DAOS_PC_EX'))
+        with subprocess.Popen([program, 'tank', 'home'], env=c.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            assert holder.stdout.readline() == b'ready\n' and c.daos('cont', 'list', 'tank').rc == 1
+            assert '`dmg pool evict tank`' in str(c.dmg('-j', 'status').json['response']['problems'])
+            c.dmg('pool', 'evict', 'tank', check=True)
+            wait_healthy(c)
 
 
 def description_of(path):

@@ -39,7 +39,7 @@ static uint64_t ending_ns; /* since when this program ends; 0: it does not */
 /* It belongs to the process, so that no caller can leave it out of a request. */
 static pthread_mutex_t system_uuid_lock = PTHREAD_MUTEX_INITIALIZER;
 static char            system_uuid[37];
-static int (*server_check)(void *arg, const char *key_id, char *why);
+static int (*server_check)(void *arg, const char *key_id, json_t **ret_known, char *why);
 static void *server_check_arg;
 
 struct ctl_http {
@@ -154,7 +154,7 @@ check_files(const struct ctl_transport *t, char *errors, size_t errors_bytes)
 }
 
 void
-ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, char *why), void *arg)
+ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, json_t **ret_known, char *why), void *arg)
 {
 	server_check = check;
 	server_check_arg = arg;
@@ -197,6 +197,23 @@ is_own_server(const struct ctl_transport *t, const char *id)
 	return strcmp(own, id) == 0;
 }
 
+/** The check of a server that calls another one. */
+static bool
+accepts_peer(struct ctl_http *http, const char id[CTL_KEY_ID_BYTES])
+{
+	ctl_http_set_servers(http, NULL);
+	if (server_check(server_check_arg, id, &http->servers, http->distrust) == 0)
+		return true;
+	if (http->servers == NULL || id[0] == '\0')
+		return false;
+	if (strcmp(id, http->endorsed) != 0) {
+		memcpy(http->refused, id, CTL_KEY_ID_BYTES);
+		return false;
+	}
+	http->distrust[0] = '\0';
+	return true;
+}
+
 /** Runs before each request, also on a connection that is reused. */
 static int
 check_server(void *arg, char *peer_ip, char *own_ip, int peer_port, int own_port)
@@ -211,7 +228,7 @@ check_server(void *arg, char *peer_ip, char *own_ip, int peer_port, int own_port
 	    tls->internals != NULL)
 		ctl_pki_key_id(SSL_get0_peer_certificate(tls->internals), id);
 	if (server_check != NULL)
-		return server_check(server_check_arg, id, http->distrust) == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+		return accepts_peer(http, id) ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 	if (ctl_servers_have(http->servers, id) || (id[0] != '\0' && strcmp(id, http->endorsed) == 0) ||
 	    (strcmp(peer_ip, own_ip) == 0 && is_own_server(http->transport, id)))
 		return CURL_PREREQFUNC_OK;

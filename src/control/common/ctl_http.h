@@ -26,8 +26,11 @@ void ctl_http_close(struct ctl_http *http);
 void ctl_http_set_cache(struct ctl_http *http, const char *path);
 /** All later requests of this process name the system @uuid, and servers of another system refuse them. "" ends that. */
 void ctl_http_set_system_uuid(const char *uuid);
-/** This process then sends requests only to servers whose key @check accepts with 0. Call it while no other thread runs. */
-void ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, char *why), void *arg);
+/**
+ * This process then sends requests only to servers whose key @check accepts with 0. For a key that it does not know, @check gives a
+ * new list of pki/ctl_servers.h, and a server that is endorsed from there is accepted. Call it while no other thread runs.
+ */
+void ctl_http_set_server_check(int (*check)(void *arg, const char *key_id, json_t **ret_known, char *why), void *arg);
 /** An anonymous connection then sends requests only to the servers of @list (pki/ctl_servers.h), which is borrowed. */
 void ctl_http_set_servers(struct ctl_http *http, json_t *list);
 /** Returns a new {"id", "addr"} of the server whose key the last call has refused as unlisted, or NULL. */

@@ -191,6 +191,8 @@ int  server_engine_erase(struct server_engine *eng, char *error, size_t error_by
 void server_engine_binary(char *buf, size_t bytes);
 /** Say what makes the engine's storage slow, if anything does. Without the lock. */
 void server_storage_note(struct server_engine *eng);
+/** Has an engine without a superblock a disk with data of ours, or one that hangs? Without the lock. */
+bool server_engine_has_former_disk(struct server_engine *eng);
 int  method_storage_scan(struct server *srv, json_t *req, struct answer *a);
 int  method_storage_set_faulty(struct server *srv, json_t *req, struct answer *a);
 /** {"reformat", "replace", "engines"}. "engines" lists indexes in the configuration; without it, all are formatted. */

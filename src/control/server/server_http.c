@@ -101,14 +101,17 @@ refuse_key(struct server *srv, struct MHD_Connection *conn, int rc, const char *
 }
 
 static void
-note_key(struct server *srv, struct MHD_Connection *conn, const struct ctl_peer *peer)
+note_key(struct server *srv, struct MHD_Connection *conn, const struct ctl_peer *peer, int check_rc)
 {
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
 	char                            ip[INET6_ADDRSTRLEN] = "";
 
 	if (info != NULL)
 		ctl_ip_text((const struct sockaddr_storage *)info->client_addr, ip, sizeof(ip));
-	server_keys_note_use(srv, peer->key_id, ctl_peer_is_admin(peer) ? "admin" : peer->cn, ip);
+	if (check_rc == 0)
+		server_keys_note_use(srv, peer->key_id, ctl_peer_is_admin(peer) ? "admin" : peer->cn, ip);
+	else if (check_rc == -DER_BAD_CERT && strcmp(peer->cn, "server") == 0)
+		server_keys_note_stranger(srv, ip);
 }
 
 /** Decides on the headers alone. A reply from here ends the request and its connection. */
@@ -140,9 +143,9 @@ admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, 
 		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, text);
 	}
 	rc = server_keys_check(srv, peer.key_id, text);
+	note_key(srv, conn, &peer, rc);
 	if (rc != 0)
 		return refuse_key(srv, conn, rc, text);
-	note_key(srv, conn, &peer);
 	memcpy(r->key_id, peer.key_id, sizeof(r->key_id));
 	r->len_max = r->callers == CALLER_AGENT ? AGENT_BODY_MAX : BODY_MAX;
 	ctl_admission_authenticated(conn, r->callers == CALLER_AGENT ? AGENT_IDLE_S : IDLE_S);

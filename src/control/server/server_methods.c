@@ -397,10 +397,17 @@ server_method_callers(const char *name)
 	return method != NULL ? method->callers : 0;
 }
 
+/** Would an empty database give an untrue answer? A server or an agent that asks about a pool shows that there was one. */
 static bool
-is_about_pools(const char *name)
+lacks_the_pools(struct server *srv, const struct method *method)
 {
-	return strncmp(name, "pool/", strlen("pool/")) == 0 || strcmp(name, "attach-info") == 0;
+	bool of_pool = strncmp(method->name, "pool/", strlen("pool/")) == 0;
+
+	if ((!of_pool && strcmp(method->name, "attach-info") != 0) || !server_ms_is_blank(srv))
+		return false;
+	if (of_pool && method->callers != CALLER_ADMIN)
+		return true;
+	return server_own_system_has_traces(srv) && server_ms_is_blank(srv); /* the first engine may have joined meanwhile */
 }
 
 int
@@ -420,7 +427,7 @@ server_method_run(struct server *srv, const char *name, enum caller caller, json
 			    srv->cfg->name, sys);
 	else if (method->ms && !server_leads(srv))
 		server_ms_redirect(srv, a);
-	else if (method->ms && is_about_pools(name) && server_ms_is_blank(srv))
+	else if (method->ms && lacks_the_pools(srv, method))
 		answer_fail(a, -DER_UNREACH, SERVER_MS_BLANK); /* the caller then asks its other hosts */
 	else if (method->ms)
 		a->status = server_request_run(srv, method->run, method->resume, request, a);

@@ -150,12 +150,22 @@ static void
 a_former_owner_is_evicted(void)
 {
 	struct cont_set_owner_in in = {.cont = CONT, .user = "heir@", .group = "heirs@"};
+	struct cont_query_in     query = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(0)};
 	struct cont_hdl_find_in  find = {.cont = CONT, .cont_hdl = HDL(0)};
 
 	begin_with_two();
 	sw.from = 0;
 	assert_int_equal(sw_rc(SW_CONT(SET_OWNER, in)), 0);
 	assert_true(holder_nr(0) == 0 && holder_nr(1) == 0);
+
+	/* He may have joined the heirs, so his handles are only suspended, until he shows his groups. */
+	assert_int_equal(sw_rc(SW_CONT(QUERY, query)), -DER_NO_PERM);
+	assert_int_equal(close_hdl(1), 0);
+	assert_int_equal(sw_connect(1, POOL_CONNECT_RENEW, "heir@"), -DER_NO_PERM);
+	fetch_hdl(2, 0, NULL);
+	assert_int_equal(sw_connect(1, POOL_CONNECT_RENEW, NULL), 0);
+	assert_int_equal(holder_nr(0), 0);
+	sw.from = 0;
 	assert_int_equal(sw_rc(SW_CONT(HDL_FIND, find)), -DER_NO_HDL);
 }
 

@@ -53,12 +53,11 @@ only_later_keys_of_listed_sponsors_count(void **state)
 		json_decref(by[i]);
 }
 
-static void
-a_full_list_and_an_erase_forget_no_client(void **state)
+static const struct ms_db *
+full_list(void)
 {
 	json_t             *keys = json_object(), *doc = json_pack("{s:{s:o}}", "trust", "keys", keys);
 	const struct ms_db *db;
-	struct ms_db       *draft;
 	char                id[16];
 
 	for (int i = 0; i < MS_KEYS_MAX; i++) {
@@ -66,7 +65,47 @@ a_full_list_and_an_erase_forget_no_client(void **state)
 		json_object_set_new(keys, id, json_pack("{s:s}", "role", "agent"));
 	}
 	assert_int_equal(ms_db_decode(doc, &db, NULL), 0);
-	draft = ms_db_draft(db);
+	json_decref(doc);
+	return db;
+}
+
+static void
+a_full_list_drops_only_silent_clients(void **state)
+{
+	const struct ms_db *db = full_list();
+	struct ms_db       *draft = ms_db_draft(db);
+	json_t             *used = json_object();
+	uint32_t            date = 20000;
+
+	ms_trust_close(draft);
+	MS_EACH(key, db->trust.keys)
+		json_object_set_new(used, key->id, json_object());
+	json_object_del(used, "7");
+	for (int day = 1; day <= 41; day++) {
+		assert_true(ms_trust_lacks_call(draft, ms_trust_key(draft, "0"), date += 1000)); /* a jump counts as one day */
+		ms_trust_record_calls(draft, used, date);
+		assert_false(ms_trust_lacks_call(draft, ms_trust_key(draft, "0"), date));
+		if (day == 20)
+			json_object_del(used, "8");
+		assert_int_equal(ms_trust_make_room(draft), day == 4 || day == 41);
+		if (day == 4) {
+			ms_trust_add(draft, "new", "agent", "host");
+			json_object_set_new(used, "new", json_object());
+		}
+	}
+	assert_true(ms_trust_key(draft, "7") == NULL && ms_trust_key(draft, "8") == NULL);
+	json_decref(used);
+	ms_db_release(draft);
+	ms_db_release(db);
+}
+
+static void
+a_full_list_and_an_erase_forget_no_client(void **state)
+{
+	const struct ms_db *db = full_list();
+	struct ms_db       *draft = ms_db_draft(db);
+
+	assert_false(ms_trust_make_room(draft));
 	ms_trust_add(draft, "gone", "server", "host");
 	ms_trust_revoke(draft, "gone");
 	assert_false(draft->trust.closed);
@@ -80,7 +119,6 @@ a_full_list_and_an_erase_forget_no_client(void **state)
 	assert_non_null(ms_trust_key(draft, "0"));
 	ms_db_release(draft);
 	ms_db_release(db);
-	json_decref(doc);
 }
 
 int
@@ -88,6 +126,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_later_keys_of_listed_sponsors_count),
+		cmocka_unit_test(a_full_list_drops_only_silent_clients),
 		cmocka_unit_test(a_full_list_and_an_erase_forget_no_client),
 	};
 

@@ -41,6 +41,8 @@ json_t *check_parts(struct server *srv, const char *pool, const struct ms_ranks 
 const json_t *check_part_of(const json_t *parts, uint32_t rank, const char *uuid, bool *ret_answers);
 /** Scans the report's pool again: is the difference still there? Without the lock. */
 bool check_still_holds(struct server *srv, const struct ms_check_report *report);
+/** Is what a discard would remove known to be gone? A silent rank proves nothing. Without the lock. */
+bool check_is_discarded(struct server *srv, const struct ms_check_report *report);
 /** Without the lock; false: neither engines nor the pool's service tell enough. */
 bool check_pool(struct check *check, const struct ms_pool *rec);
 /** Pools that engines have, and the system database does not. */

@@ -190,6 +190,23 @@ mend_label(struct server *srv, const struct ms_check_report *report, bool by_ind
 	return rc;
 }
 
+/** The difference is not found. An earlier attempt may have removed it, and have lost its leader before it could record that. */
+static int
+finish_discard(struct server *srv, const struct ms_check_report *report, struct answer *a)
+{
+	struct ms_check_report rest = *report;
+
+	rest.class = CHECK_POOL_NONEXIST_ON_ENGINE; /* a destruction drops the pool's record last */
+	if (report->class == CHECK_POOL_LESS_SVC_WITHOUT_QUORUM && check_still_holds(srv, &rest))
+		return pool_forget(srv, report->pool, NULL, a);
+	if (check_is_discarded(srv, report))
+		return 0;
+	return answer_fail(
+		a, -DER_MISMATCH,
+		"the checker cannot confirm this difference, so nothing was removed in this attempt; when all ranks run, "
+		"`dmg check start` shows what is left");
+}
+
 int
 check_repair(struct server *srv, const struct ms_check_report *report, enum check_action action, struct answer *a)
 {
@@ -201,9 +218,7 @@ check_repair(struct server *srv, const struct ms_check_report *report, enum chec
 		return 0;
 	/* The report may be days old, and even a running check compares answers that it got at different times. */
 	if (action == CHECK_DISCARD && !check_still_holds(srv, report))
-		return answer_fail(a, -DER_MISMATCH,
-				   "the checker does not find this difference any more, so nothing was removed; run "
-				   "`dmg check start` again");
+		return finish_discard(srv, report, a);
 	switch (report->class) {
 	case CHECK_POOL_LESS_SVC_WITHOUT_QUORUM:
 		return run(srv, method_pool_destroy, json_pack("{s:s, s:b, s:b}", "id", uuid, "force", 1, "recursive", 1), a);

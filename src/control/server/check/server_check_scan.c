@@ -420,3 +420,66 @@ check_still_holds(struct server *srv, const struct ms_check_report *report)
 	json_decref(again.parts);
 	return again.is_found;
 }
+
+static bool
+no_rank_has(const struct ms_db *db, const json_t *parts, const char *uuid)
+{
+	bool answers;
+
+	MS_EACH(member, db->members)
+		if (check_part_of(parts, member->rank, uuid, &answers) != NULL || (!answers && member->state != MS_MEMBER_BARRED))
+			return false;
+	return true;
+}
+
+static bool
+lacks_cont(const json_t *part, const char *uuid)
+{
+	json_t *conts = json_object_get(part, "conts"), *cont;
+	size_t  i;
+
+	json_array_foreach(conts, i, cont)
+		if (!json_is_string(cont) || strcmp(json_string_value(cont), uuid) == 0)
+			return false;
+	return conts != NULL;
+}
+
+static bool
+is_excluded(struct server *srv, const json_t *parts, const struct ms_pool *rec, uint32_t rank)
+{
+	struct answer    a = {0};
+	struct pool_call c;
+	bool             is_out = false;
+
+	if (call_begin(srv, parts, rec, &c, &a) == 0 && c.svc.n > 0 && query(&c, true, &a) == 0) {
+		const Mgmt__PoolQueryResp *r = (const Mgmt__PoolQueryResp *)c.resp;
+
+		is_out = !is_in(r->enabled_ranks, r->n_enabled_ranks, rank);
+	}
+	pool_call_end(&c);
+	return is_out;
+}
+
+bool
+check_is_discarded(struct server *srv, const struct ms_check_report *report)
+{
+	json_t               *parts = check_parts(srv, report->pool, NULL);
+	const struct ms_db   *db = server_db_get(srv);
+	const struct ms_pool *rec = ms_db_pool(db, report->pool);
+	bool                  answers, is_gone = false;
+	const json_t         *part = check_part_of(parts, report->rank, report->pool, &answers);
+
+	if (report->class == CHECK_POOL_LESS_SVC_WITHOUT_QUORUM || report->class == CHECK_POOL_NONEXIST_ON_ENGINE)
+		is_gone = rec == NULL;
+	else if (report->class == CHECK_POOL_NONEXIST_ON_MS)
+		is_gone = no_rank_has(db, parts, report->pool);
+	else if (report->class == CHECK_ENGINE_NONEXIST_IN_MAP)
+		is_gone = answers && !has(part, "targets");
+	else if (report->class == CHECK_ENGINE_HAS_NO_STORAGE)
+		is_gone = rec != NULL && is_excluded(srv, parts, rec, report->rank);
+	else if (report->class == CHECK_CONT_NONEXIST_ON_PS)
+		is_gone = lacks_cont(part, report->cont);
+	ms_db_release(db);
+	json_decref(parts);
+	return is_gone;
+}

@@ -602,6 +602,24 @@ is_of_this_host(const struct server *srv, const uuid_t owner)
 	return false;
 }
 
+bool
+server_engine_has_former_disk(struct server_engine *eng)
+{
+	json_t          *devs, *dev;
+	bool             has = false;
+	struct bio_probe probe;
+	size_t           i;
+
+	pthread_mutex_lock(&eng->srv->lock);
+	devs = eng->state == ENGINE_AWAIT_FORMAT || uuid_is_null(eng->uuid) ? engine_devices(eng) : NULL;
+	pthread_mutex_unlock(&eng->srv->lock);
+	json_array_foreach(devs, i, dev)
+		has = has || !server_probe_disk(bio_probe_content, db_str(dev, "path"), &probe) ||
+		      (probe.content == BIO_CONTENT_OURS && uuid_compare(probe.owner, eng->uuid) != 0); /* else a format runs */
+	json_decref(devs);
+	return has;
+}
+
 static const char *
 probed_state(const struct server_engine *eng, const json_t *dev, const struct bio_probe *probe)
 {

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "control/common/ctl_addr.h"
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_new_file.h"
 #include "control/server/keys/keys_int.h"
@@ -12,10 +13,15 @@
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_lead.h"
 #include "drpc/drpc_modules.h"
+#include "platform/platform_time.h"
 
 #define LIST_NAME  "daos_system.keys.json"
 #define PATH_BYTES 4200
 #define RELOAD_S   5
+
+#define STRANGERS_MAX 16
+#define DAY_S         86400
+#define RECORD_NS     (600 * NSEC_PER_SEC)
 
 static const char *const roles[] = {"server", "admin", "agent"};
 
@@ -64,7 +70,7 @@ check_unlisted(struct server *srv, const char *id, char *why)
 	pthread_mutex_unlock(&srv->keys->lock);
 	return CTL_FAIL(why, -DER_BAD_CERT,
 			"the key of this certificate is unknown, and a host that could issue certificates has left the system. "
-			"If the key is yours, run `dmg key trust %s` on a storage host",
+			"A full list also drops silent clients. If the key is yours, run `dmg key trust %s` on a storage host",
 			id);
 }
 
@@ -90,18 +96,48 @@ server_keys_check(struct server *srv, const char *id, char *why)
 }
 
 void
-server_keys_note_use(struct server *srv, const char *id, const char *role, const char *host)
+server_keys_note_stranger(struct server *srv, const char *ip)
 {
 	struct server_keys *keys = srv->keys;
+	char                addr[CTL_ADDR_TEXT];
+
+	ctl_addr_text(ip, srv->cfg->port, addr, sizeof(addr));
+	pthread_mutex_lock(&keys->lock);
+	if (json_object_size(keys->strangers) < STRANGERS_MAX)
+		json_object_set_new(keys->strangers, addr, json_true());
+	keys->met_stranger = true;
+	pthread_cond_broadcast(&keys->wake);
+	pthread_mutex_unlock(&keys->lock);
+}
+
+uint32_t
+keys_date(void)
+{
+	return (uint32_t)(plat_system_ns() / NSEC_PER_SEC / DAY_S);
+}
+
+/** A new key is recorded at once. The first calls of a day wait for each other, because each change goes to all hosts. */
+void
+server_keys_note_use(struct server *srv, const char *id, const char *role, const char *host)
+{
+	struct server_keys  *keys = srv->keys;
+	const struct ms_key *key;
 
 	if (keys == NULL || !server_ms_in_office(srv))
 		return;
 	pthread_mutex_lock(&keys->lock);
-	if (json_object_get(keys->used, id) == NULL &&
-	    (keys->list == NULL || (ms_trust_key(keys->list, id) == NULL && keys->list->trust.keys.n < MS_KEYS_MAX))) {
-		json_object_set_new(keys->used, id, json_pack("{s:s, s:s}", "role", role, "host", host));
-		keys->wanted++;
-		pthread_cond_broadcast(&keys->wake);
+	key = keys->list != NULL ? ms_trust_key(keys->list, id) : NULL;
+	if (key == NULL || ms_trust_lacks_call(keys->list, key, keys_date())) {
+		bool is_urgent = key == NULL && json_object_get(keys->used, id) == NULL &&
+				 (keys->list == NULL || keys->list->trust.keys.n < MS_KEYS_MAX);
+
+		if (key != NULL || json_object_size(keys->used) < MS_KEYS_MAX)
+			json_object_set_new(keys->used, id, json_pack("{s:s, s:s}", "role", role, "host", host));
+		if (is_urgent || plat_now_ns() >= keys->record_ns) {
+			keys->record_ns = plat_now_ns() + RECORD_NS;
+			keys->wanted++;
+			pthread_cond_broadcast(&keys->wake);
+		}
 	}
 	pthread_mutex_unlock(&keys->lock);
 }
@@ -333,9 +369,18 @@ method_host_keys(struct server *srv, json_t *req, struct answer *a)
 /* ---- start and end ---- */
 
 static int
-check_called_server(void *srv, const char *id, char *why)
+check_called_server(void *arg, const char *id, json_t **ret_known, char *why)
 {
-	return server_keys_check(srv, id, why);
+	struct server *srv = arg;
+	int            rc = server_keys_check(srv, id, why);
+
+	if (rc == -DER_BAD_CERT && !server_ms_in_office(srv)) { /* no list is newer than the leader's */
+		const struct ms_db *list = keys_list_get(srv->keys);
+
+		*ret_known = server_keys_servers(list);
+		ms_db_release(list);
+	}
+	return rc;
 }
 
 const struct ms_db *
@@ -366,6 +411,7 @@ server_keys_open(struct server *srv)
 					  .lock = PTHREAD_MUTEX_INITIALIZER,
 					  .wake = PTHREAD_COND_INITIALIZER,
 					  .used = json_object(),
+					  .strangers = json_object(),
 					  .failures = json_object(),
 					  .wanted = 1};
 	ctl_pki_text_key_id(server_tls_pem()->ca, strlen(server_tls_pem()->ca), srv->keys->authority);
@@ -387,6 +433,7 @@ server_keys_close(struct server *srv)
 	ctl_http_set_server_check(NULL, NULL);
 	ms_db_release(srv->keys->list);
 	json_decref(srv->keys->used);
+	json_decref(srv->keys->strangers);
 	json_decref(srv->keys->failures);
 	free(srv->keys);
 	srv->keys = NULL;

@@ -16,7 +16,9 @@ struct server_keys {
 	pthread_mutex_t     lock; /**< protects what follows */
 	pthread_cond_t      wake;
 	const struct ms_db *list;         /**< the newest records that this host has seen, or NULL */
-	json_t             *used;         /**< {id: {"role", "host"}} of new keys that the leader has yet to record */
+	json_t             *used;         /**< {id: {"role", "host"}} of keys whose call the leader has yet to record */
+	uint64_t            record_ns;    /**< until then, only a new key starts a pass for that */
+	json_t             *strangers;    /**< {address: true} of servers that have called with an unknown key */
 	json_t             *failures;     /**< {address: error} of the hosts that have not confirmed the last offer */
 	uint64_t            wanted, done; /**< count the requests for a pass of the thread, and those that it has served */
 	bool                met_stranger; /**< a key was not in the list, which may therefore be out of date */
@@ -27,6 +29,8 @@ struct server_keys {
 /* ---- keys_host.c ---- */
 /** Returns the list for ms_db_release(), or NULL. */
 const struct ms_db *keys_list_get(struct server_keys *keys);
+/** Returns the system time in days. */
+uint32_t keys_date(void);
 /** Makes the leader's database the list of this host. */
 int keys_adopt_db(struct server *srv, char *why);
 struct na_secrets keys_secrets_get(struct server *srv);

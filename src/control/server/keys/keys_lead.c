@@ -76,9 +76,7 @@ record_news(struct ms_db *draft, void *arg, struct answer *a)
 	const char        *id;
 	json_t            *each;
 
-	json_object_foreach(news->used, id, each)
-		if (!draft->trust.closed)
-			ms_trust_add(draft, id, db_str(each, "role"), db_str(each, "host"));
+	ms_trust_record_calls(draft, news->used, keys_date());
 	ms_trust_add_holders(draft);
 	json_object_foreach(news->reports, id, each)
 		ms_trust_report(draft, &(struct ms_holder){.uuid = id,
@@ -348,19 +346,38 @@ lead(struct keeper *k)
 	return rc == -DER_AGAIN ? 0 : due_ns;
 }
 
-/** A host that was off may not know the present leader's key. The hosts that it does know have a newer list. */
+static bool
+ask_for_list(struct server *srv, const char *addr)
+{
+	struct answer a = {0};
+	int           rc = exchange(srv, addr, NULL, &a);
+
+	json_decref(a.response);
+	return rc == 0;
+}
+
+/**
+ * A host that was off may not know the present leader's key. The hosts that it does know have a newer list, but may all be gone.
+ * So it first calls the unknown callers back. Such a call is sent only if a known key leads to the caller's.
+ */
 static void
-ask_known_hosts(struct server *srv)
+ask_other_hosts(struct server *srv)
 {
 	const struct ms_db *list = keys_list_get(srv->keys);
 	size_t              nr = list->trust.holders.n, first = plat_random() % MAX_OF(nr, 1u);
+	json_t             *strangers, *unused;
+	const char         *addr;
+	bool                has_list = false;
 
-	for (size_t i = 0; i < nr && i < SERVER_REPLICAS_MAX; i++) {
-		struct answer a = {0};
-
-		(void)exchange(srv, list->trust.holders.v[(first + i) % nr].addr, NULL, &a);
-		json_decref(a.response);
-	}
+	pthread_mutex_lock(&srv->keys->lock);
+	strangers = srv->keys->strangers;
+	srv->keys->strangers = json_object();
+	pthread_mutex_unlock(&srv->keys->lock);
+	json_object_foreach(strangers, addr, unused)
+		has_list |= strcmp(addr, srv->addr) != 0 && ask_for_list(srv, addr);
+	for (size_t i = 0; i < nr && i < SERVER_REPLICAS_MAX && !has_list; i++)
+		(void)ask_for_list(srv, list->trust.holders.v[(first + i) % nr].addr);
+	json_decref(strangers);
 	ms_db_release(list);
 }
 
@@ -406,7 +423,7 @@ keeper_thread(void *arg)
 		if (server_ms_in_office(k.srv))
 			due_ns = lead(&k);
 		else if (asks)
-			ask_known_hosts(k.srv);
+			ask_other_hosts(k.srv);
 		if (asks)
 			may_ask_ns = plat_now_ns() + RETRY_NS;
 		pthread_mutex_lock(&keys->lock);

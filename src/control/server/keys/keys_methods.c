@@ -32,11 +32,11 @@ add_enrolled(struct ms_db *draft, void *arg, struct answer *a)
 	char                     id[CTL_KEY_ID_BYTES];
 
 	if (json_object_get(enrollment->certs, "server") == NULL && !ms_trust_make_room(draft))
-		return !draft->trust.closed ? 0
-					    : answer_fail(a, -DER_OVERFLOW,
-							  "the list of keys is full. Run `dmg key revoke` for a client of `dmg key "
-							  "list` that is gone, or "
-							  "copy /etc/daos from another client");
+		return !draft->trust.closed
+			       ? 0
+			       : answer_fail(a, -DER_OVERFLOW,
+					     "the list of keys is full of clients that have called recently. Copy "
+					     "/etc/daos from another client, or run `dmg key revoke` for one that is gone");
 	json_object_foreach(enrollment->certs, role, pem) {
 		ctl_pki_text_key_id(json_string_value(pem), json_string_length(pem), id);
 		ms_trust_add(draft, ms_db_printf(draft, "%s", id), role, enrollment->host);
@@ -203,10 +203,11 @@ close_list(struct ms_db *draft, void *req, struct answer *a)
 	if (unreported != NULL)
 		return answer_fail(a, -DER_BUSY, "rank %u has not joined with this release; upgrade and start its host first",
 				   unreported->rank);
-	if (!draft->trust.closed && draft->trust.keys.n >= MS_KEYS_MAX)
+	if (!draft->trust.closed && !ms_trust_has_room(draft))
 		return answer_fail(
 			a, -DER_OVERFLOW,
-			"the list is full, so it lacks clients; follow \"Replace all certificates\" in the manual instead");
+			"the list is full of clients that have called recently, so it lacks others; let clients share keys and "
+			"try again later, or follow \"Replace all certificates\" in the manual");
 	ms_trust_close(draft);
 	return 0;
 }

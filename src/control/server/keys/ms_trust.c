@@ -3,6 +3,12 @@
 
 #include <string.h>
 
+#include "control/server/sysdb/server_file.h"
+
+/** A client counts as gone after a silence of as many days as it was in use, within these bounds. */
+#define SILENT_DAYS_MIN 3u
+#define SILENT_DAYS_MAX 90u
+
 static bool
 same(const char *a, const char *b)
 {
@@ -77,6 +83,41 @@ ms_trust_is_in_force(const struct ms_db *db)
 	return db->trust.generation > 0 || db->trust.rotation != MS_ROTATION_NONE;
 }
 
+bool
+ms_trust_lacks_call(const struct ms_db *db, const struct ms_key *key, uint32_t date)
+{
+	return same(key->role, "agent") && (db->trust.date != date || key->last_day != db->trust.day);
+}
+
+/** Finds the client that is most surely gone. Only a closed list can spare a revoked one, because it refuses it anyway. */
+static const struct ms_key *
+find_dispensable(const struct ms_db *db)
+{
+	const struct ms_key *best = NULL;
+	double               best_ratio = 1;
+
+	MS_EACH(key, db->trust.keys) {
+		uint32_t limit = MIN_OF(MAX_OF(key->last_day - key->first_day, SILENT_DAYS_MIN), SILENT_DAYS_MAX);
+		double   ratio = ((double)db->trust.day - key->last_day) / limit;
+
+		if (!same(key->role, "agent"))
+			continue;
+		if (key->state == MS_KEY_REVOKED && db->trust.closed)
+			return key;
+		if (key->state != MS_KEY_REVOKED && ratio > best_ratio && ms_trust_member_with(db, key->id) == NULL) {
+			best = key;
+			best_ratio = ratio;
+		}
+	}
+	return best;
+}
+
+bool
+ms_trust_has_room(const struct ms_db *db)
+{
+	return db->trust.keys.n < MS_KEYS_MAX || find_dispensable(db) != NULL;
+}
+
 /* ---- edits ---- */
 
 static void
@@ -112,20 +153,45 @@ ms_trust_add(struct ms_db *draft, const char *id, const char *role, const char *
 {
 	if (id[0] == '\0' || ms_trust_key(draft, id) != NULL)
 		return;
-	MS_ADD(draft, trust.keys, .id = id, .role = role, .host = host);
-	draft->trust.learning |= !draft->trust.closed && draft->trust.keys.n >= MS_KEYS_MAX; /* further clients go unrecorded */
+	MS_ADD(draft, trust.keys, .id = id, .role = role, .host = host, .first_day = draft->trust.day,
+	       .last_day = draft->trust.day);
 }
 
 bool
 ms_trust_make_room(struct ms_db *draft)
 {
-	for (size_t i = draft->trust.keys.n; i-- > 0 && draft->trust.closed && draft->trust.keys.n >= MS_KEYS_MAX;) {
-		const struct ms_key *key = &draft->trust.keys.v[i];
+	const struct ms_key *gone;
 
-		if (same(key->role, "agent") && key->state == MS_KEY_REVOKED)
-			MS_REMOVE(draft, trust.keys, key);
+	if (draft->trust.keys.n < MS_KEYS_MAX)
+		return true;
+	gone = find_dispensable(draft);
+	if (gone != NULL)
+		MS_REMOVE(draft, trust.keys, gone);
+	draft->trust.learning |= gone == NULL && !draft->trust.closed; /* this client goes unrecorded */
+	return gone != NULL;
+}
+
+/** Downtime and a wrong clock count as one day, so they make no client look silent. */
+void
+ms_trust_record_calls(struct ms_db *draft, json_t *used, uint32_t date)
+{
+	const char *id;
+	json_t     *each;
+
+	if (json_object_size(used) == 0)
+		return;
+	draft->trust.day += draft->trust.date != date;
+	draft->trust.date = date;
+	MS_EACH(key, draft->trust.keys)
+		if (json_object_get(used, key->id) != NULL)
+			((struct ms_key *)ms_db_edit(draft, key))->last_day = draft->trust.day;
+	json_object_foreach(used, id, each) {
+		if (draft->trust.closed || ms_trust_key(draft, id) != NULL)
+			continue;
+		if (!ms_trust_make_room(draft))
+			break;
+		ms_trust_add(draft, id, db_str(each, "role"), db_str(each, "host"));
 	}
-	return draft->trust.keys.n < MS_KEYS_MAX;
 }
 
 void

@@ -18,6 +18,10 @@ const struct ms_holder *ms_trust_departed(const struct ms_db *db);
 const struct ms_member *ms_trust_unreported(const struct ms_db *db);
 /** Has a revocation or a rotation ever begun? Before that, the hosts need no list. */
 bool ms_trust_is_in_force(const struct ms_db *db);
+/** Is @key a client's, and is no call of it recorded for @date? */
+bool ms_trust_lacks_call(const struct ms_db *db, const struct ms_key *key, uint32_t date);
+/** Would ms_trust_make_room() succeed? */
+bool ms_trust_has_room(const struct ms_db *db);
 
 /* ---- edits ---- */
 
@@ -25,7 +29,9 @@ bool ms_trust_is_in_force(const struct ms_db *db);
 void ms_trust_bind(struct ms_db *draft, const char *authority);
 /** Adds a key unless it is known. It never undoes a revocation. */
 void ms_trust_add(struct ms_db *draft, const char *id, const char *role, const char *host);
-/** Is there room for a further client? A closed list forgets revoked clients for it, because it refuses them anyway. */
+/** Records that the keys @used, {id: {"role", "host"}}, have called on @date. An open list takes the new ones. */
+void ms_trust_record_calls(struct ms_db *draft, json_t *used, uint32_t date);
+/** Is there room for a further client? A full list drops a client that is gone for it. */
 bool ms_trust_make_room(struct ms_db *draft);
 /** Refuses unlisted keys from now on. */
 void ms_trust_close(struct ms_db *draft);

@@ -16,7 +16,9 @@ int server_keys_open(struct server *srv) MUST_CHECK;
 void server_keys_close(struct server *srv);
 /** Is the key of a valid certificate accepted? Errors: NO_PERM it is revoked | BAD_CERT it is not in the closed list */
 int server_keys_check(struct server *srv, const char *id, char *why) MUST_CHECK;
-/** An accepted key has called. The leader records it if it is new. */
+/** A server at @ip has called with an unknown key. It may be a newer member, so this host asks it for the list. */
+void server_keys_note_stranger(struct server *srv, const char *ip);
+/** An accepted key has called. The leader records it if it is new, and otherwise once a day. */
 void server_keys_note_use(struct server *srv, const char *id, const char *role, const char *host);
 /** Returns {"list", "secrets"} for another server, or NULL while nothing was revoked. */
 json_t *server_keys_offer(struct server *srv);

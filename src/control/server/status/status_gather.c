@@ -416,7 +416,8 @@ read_probes(struct status_facts *f, json_t *failures)
 		f->probes[f->probe_nr++] = (struct status_probe){.pool = db_str(doc, "pool"),
 								 .rank = (uint32_t)db_int(doc, "rank"),
 								 .status = (int)db_int(doc, "status"),
-								 .of_shard = is_set(doc, "of_shard")};
+								 .of_shard = is_set(doc, "of_shard"),
+								 .of_service = is_set(doc, "of_service")};
 	return true;
 }
 

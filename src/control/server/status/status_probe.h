@@ -12,7 +12,7 @@
 
 /**
  * Probes each target of each pool of @db on the ranks that have joined. A rank has six seconds to reply. Without the lock.
- * Returns a new object with a {"pool", "rank", "status", "of_shard"} for each pool and rank that failed. NULL: it could not run.
+ * Returns a new object with the fields of struct status_probe for each pool and rank that failed. NULL: it could not run.
  */
 json_t *status_probe_pools(struct server *srv, const struct ms_db *db);
 /** The child, in status_probe_client.c. It reads {"provider", "iface", "grant", "cred", "db"}, and prints the failures. */

@@ -29,13 +29,17 @@ note_failure(struct prober *p, const crt_rpc_t *rpc, int rc, bool replied)
 {
 	const struct pool_tgt_probe_in *in = rpc->cr_input;
 	char                            pool[UUID_STR_LEN], key[UUID_STR_LEN + 16];
+	bool                            of_service = rpc->cr_ep.ep_tag == 0 && in->cred.iov_len == 0;
+	const json_t                   *known;
 
 	uuid_unparse_lower(in->pool.b, pool);
 	snprintf(key, sizeof(key), "%s %u", pool, rpc->cr_ep.ep_rank);
-	if (json_object_get(p->failures, key) == NULL)
+	known = json_object_get(p->failures, key);
+	if (known == NULL || json_is_true(json_object_get(known, "of_service"))) /* a fault of the rank says more */
 		json_object_set_new(p->failures, key,
-				    json_pack("{s:s, s:I, s:i, s:b}", "pool", pool, "rank", (json_int_t)rpc->cr_ep.ep_rank,
-					      "status", rc, "of_shard", replied && rpc->cr_ep.ep_tag >= MS_OWN_TAG_NR));
+				    json_pack("{s:s, s:I, s:i, s:b, s:b}", "pool", pool, "rank", (json_int_t)rpc->cr_ep.ep_rank,
+					      "status", rc, "of_shard", replied && rpc->cr_ep.ep_tag >= MS_OWN_TAG_NR, "of_service",
+					      of_service));
 }
 
 static void
@@ -56,9 +60,9 @@ on_reply(const struct crt_cb_info *info)
 }
 
 static int
-send_probe(struct prober *p, const struct ms_pool *pool, uint32_t rank, uint32_t tag)
+send_probe(struct prober *p, const struct ms_pool *pool, uint32_t rank, uint32_t tag, d_iov_t cred)
 {
-	struct pool_tgt_probe_in in = {.cred = tag == 0 ? p->cred : (d_iov_t){0}};
+	struct pool_tgt_probe_in in = {.cred = cred};
 	crt_rpc_t               *rpc;
 	int                      rc;
 
@@ -83,10 +87,12 @@ probe_member(struct prober *p, const struct ms_member *member)
 		if (rc != 0 || pool->state != MS_POOL_READY || !ms_ranks_have(pool->ranks, member->rank))
 			continue;
 		if (is_first) /* its server checks credentials one at a time, so hundreds of pools would run out of time */
-			rc = send_probe(p, pool, member->rank, 0);
+			rc = send_probe(p, pool, member->rank, 0, p->cred);
 		is_first = false;
+		if (rc == 0)
+			rc = send_probe(p, pool, member->rank, 0, (d_iov_t){0});
 		for (uint32_t tag = MS_OWN_TAG_NR; tag < ms_member_tag_nr(member) && rc == 0; tag++)
-			rc = send_probe(p, pool, member->rank, tag);
+			rc = send_probe(p, pool, member->rank, tag, (d_iov_t){0});
 	}
 	return rc;
 }

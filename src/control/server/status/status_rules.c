@@ -635,10 +635,30 @@ check_shard(struct verdict *v, const struct status_pool *pool, const struct stat
 }
 
 static void
+check_service_probe(struct verdict *v, const struct status_pool *pool, const struct status_probe *probe,
+		    const struct status_engine *eng)
+{
+	if (probe->status == -DER_BUSY) {
+		add_problem(v, WARNING, "pool_held_exclusively", json_string(pool->label),
+			    "Pool %s refuses new connections, because a program has connected to it exclusively.", pool->label);
+		add_advice(v, "Wait for that program. If it hangs or its host is gone, run `dmg pool evict %s`.", pool->label);
+		return;
+	}
+	add_problem(v, CRITICAL, "probe_failed", json_sprintf("%s on rank %u", pool->label, eng->rank),
+		    "The service of pool %s cannot store a test connection on rank %u on %s (%s).", pool->label, eng->rank,
+		    eng->host->name, d_errdesc(probe->status));
+	add_advice(v, "Check the disks and the memory of the hosts that have its replicas, and see the log of that engine.");
+}
+
+static void
 check_probe(struct verdict *v, const struct status_pool *pool, const struct status_probe *probe, const struct status_engine *eng)
 {
 	bool is_closed = probe->status == -DER_NONEXIST || probe->status == -DER_AGAIN;
 
+	if (probe->of_service) {
+		check_service_probe(v, pool, probe, eng);
+		return;
+	}
 	if (is_closed && !ms_ranks_have(pool->enabled, eng->rank)) /* clients do not expect the pool there */
 		return;
 	add_problem(v, CRITICAL, "probe_failed", json_sprintf("%s on rank %u", pool->label, eng->rank),

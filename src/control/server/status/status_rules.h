@@ -81,6 +81,7 @@ struct status_probe {
 	uint32_t    rank;
 	int         status;
 	bool        of_shard; /**< a target has received it, and has replied with @status */
+	bool        of_service; /**< it has tested whether the pool's service stores a connection */
 };
 
 struct status_disk {

@@ -159,6 +159,8 @@ static const struct field key_fields[] = {
 	{"signature", AT(ms_key, signature), &text, UNLESS_ZERO},
 	{"left_with", AT(ms_key, left_with), &text, UNLESS_ZERO},
 	{"left_at", AT(ms_key, left_at), &text, UNLESS_ZERO},
+	{"first_day", AT(ms_key, first_day), &u32, UNLESS_ZERO},
+	{"last_day", AT(ms_key, last_day), &u32, UNLESS_ZERO},
 	{0},
 };
 static const struct field holder_fields[] = {
@@ -187,6 +189,8 @@ static const struct field trust_fields[] = {
 	{"generation", AT(ms_trust, generation), &u32},
 	{"clients_check", AT(ms_trust, clients_check), &boolean, UNLESS_ZERO},
 	{"version", AT(ms_trust, version), &u64, UNLESS_ZERO},
+	{"day", AT(ms_trust, day), &u32, UNLESS_ZERO},
+	{"date", AT(ms_trust, date), &u32, UNLESS_ZERO},
 	{"keys", AT(ms_trust, keys), MAP(RECORD(ms_key, key_fields))},
 	{"holders", AT(ms_trust, holders), MAP(RECORD(ms_holder, holder_fields))},
 	{"exposures", AT(ms_trust, exposures), LIST(RECORD(ms_exposure, exposure_fields))},

@@ -124,6 +124,8 @@ struct ms_key {
 	uint64_t    version; /**< with the next two, the endorsement of a server's key (pki/ctl_servers.h) */
 	const char *sponsor, *signature;
 	const char *left_with, *left_at; /**< if a removal has revoked it: the server key and the address of that host */
+
+	uint32_t first_day, last_day; /**< ms_trust.day when it was added, and when it last called as an agent */
 };
 /** The keys on the host of one member. */
 struct ms_holder {
@@ -153,6 +155,8 @@ struct ms_trust {
 
 	bool     clients_check; /**< a server's key was revoked, so clients get the list of servers */
 	uint64_t version;       /**< of that list */
+
+	uint32_t day, date; /**< a count of the days with calls, and the last of them in days since 1970 */
 
 	MS_LIST(struct ms_key) keys;
 	MS_LIST(struct ms_holder) holders;

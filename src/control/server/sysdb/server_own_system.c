@@ -83,10 +83,30 @@ server_own_system_leave(struct server *srv)
 	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
 		has_rank |= srv->engines[i].rank != NO_RANK;
 	pthread_mutex_lock(&srv->ms->lock);
+	srv->ms->met_member &= has_rank;
 	if (!has_rank && srv->ms->own_system != NULL)
 		remember(srv, json_object());
 	pthread_mutex_unlock(&srv->ms->lock);
 	pthread_mutex_unlock(&srv->lock);
+}
+
+bool
+server_own_system_has_traces(struct server *srv)
+{
+	const char *own;
+	bool        has;
+
+	pthread_mutex_lock(&srv->lock);
+	pthread_mutex_lock(&srv->ms->lock);
+	own = db_str(srv->ms->own_system, "uuid");
+	has = srv->ms->met_member || (own[0] != '\0' && strcmp(own, srv->db->now->uuid) != 0);
+	pthread_mutex_unlock(&srv->ms->lock);
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		has |= srv->engines[i].rank != NO_RANK || srv->engines[i].recovered;
+	pthread_mutex_unlock(&srv->lock);
+	for (uint32_t i = 0; i < srv->cfg->engines_count && !has; i++)
+		has = server_engine_has_former_disk(&srv->engines[i]);
+	return has;
 }
 
 json_t *
@@ -129,12 +149,30 @@ has_own_check(const char *method, const json_t *req)
 	return strncmp(method, "ms/", strlen("ms/")) == 0 || (strcmp(method, "system/join") == 0 && db_int(req, "rank") != NO_RANK);
 }
 
+/** Servers of an earlier release name no system, but their engines join with a rank. */
+static void
+note_caller(struct server *srv, const char *method, const json_t *req)
+{
+	const char *theirs = db_str(req, "sys_uuid");
+	bool        has_rank = strcmp(method, "system/join") == 0 && db_int(req, "rank") != NO_RANK;
+
+	/* The leader holds its lock while it waits for the messages of the other replicas. */
+	if ((theirs[0] == '\0' && !has_rank) || strncmp(method, "ms/", strlen("ms/")) == 0 || !server_ms_in_office(srv))
+		return;
+	pthread_mutex_lock(&srv->lock);
+	pthread_mutex_lock(&srv->ms->lock);
+	srv->ms->met_member |= srv->db->now->members.n == 0 && strcmp(theirs, srv->db->now->uuid) != 0;
+	pthread_mutex_unlock(&srv->ms->lock);
+	pthread_mutex_unlock(&srv->lock);
+}
+
 int
 server_own_system_check(struct server *srv, const char *method, bool is_ms, const json_t *req, struct answer *a)
 {
 	const char *theirs = db_str(req, "sys_uuid");
 	char        own[UUID_STR_LEN];
 
+	note_caller(srv, method, req);
 	if (theirs[0] == '\0' || has_own_check(method, req))
 		return 0;
 	if ((is_ms || strcmp(method, "status/roster") == 0) && server_leads(srv)) { /* the database answers, even an empty one */

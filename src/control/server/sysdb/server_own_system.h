@@ -12,6 +12,8 @@ void server_own_system_load(struct server *srv);
 void server_own_system_learn(struct server *srv, const char *uuid, const json_t *names);
 /** Forgets the system once no engine of this host has a rank. Without the lock. */
 void server_own_system_leave(struct server *srv);
+/** Do files, disks or callers show that there is a system, of which a blank database knows nothing? Without the lock. */
+bool server_own_system_has_traces(struct server *srv);
 /** Returns the known ["machine:port"] as a new array, or NULL. */
 json_t *server_own_system_names(struct server *srv);
 /** Returns the names that the leader gives to other hosts, as a new array. With the lock. */

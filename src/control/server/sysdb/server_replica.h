@@ -29,6 +29,7 @@ struct server_ms {
 	struct retired_raft *retired;
 	struct replica_set   known; /**< server_ms_hosts.h; read under either lock */
 	json_t              *own_system; /**< server_own_system.h; under `lock` */
+	bool                 met_member; /**< a member of some system has called the blank database; under `lock` */
 	struct server_peers *peers;
 	pthread_mutex_t      lock;
 	pthread_cond_t       end;
