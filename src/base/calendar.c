@@ -37,6 +37,13 @@ is_in_doubt(const struct calendar *cal, size_t i)
 	return age_at(cal, cal->run_nr) - age_at(cal, i) < hlc_span_from_ns(CALENDAR_DOUBT_NS);
 }
 
+/** Were the epochs already ahead at the upgrade? Nothing tells since when. */
+static bool
+inherits_lead(const struct calendar *cal)
+{
+	return cal->run_nr > 0 && cal->runs[0].lead_s >= STEP_S_MIN && cal->runs[0].step_s <= -STEP_S_MIN;
+}
+
 /* ---- readings ---- */
 
 /** The harm of merging run @i into its predecessor: above all changed file times, and then the relative error of ages. */
@@ -93,11 +100,23 @@ correct_runs(struct calendar *cal, bool is_exact)
 		if (error_s == 0)
 			continue;
 		cal->runs[i].step_s = bounded(cal->runs[i].step_s - error_s);
-		last->step_s += error_s;
+		if (i > 0 || error_s > 0) /* Otherwise, the fast clock from before the upgrade may be back. */
+			last->step_s += error_s;
 		for (struct calendar_run *run = &cal->runs[i]; run < last; run++)
 			run->lead_s = bounded(run->lead_s + error_s);
 		return;
 	}
+}
+
+/** The clock may have jumped at the upgrade, so the time since the pool's last known use is in doubt, as downtime is. */
+static int64_t
+first_step_s(const struct calendar_reading *reading)
+{
+	if (reading->former_epoch == 0)
+		return 0;
+	if (reading->lead_s >= STEP_S_MIN)
+		return -bounded(reading->lead_s);
+	return (int64_t)((reading->epoch - MIN_OF(reading->epoch, reading->former_epoch)) / SECOND);
 }
 
 static struct calendar_run
@@ -107,8 +126,10 @@ next_run(const struct calendar *cal, const struct calendar_reading *reading)
 	uint64_t            skipped = MIN_OF(reading->skipped, reading->epoch - cal->epoch);
 	struct calendar_run run = {.from = reading->epoch, .lead_s = bounded(reading->lead_s)};
 
-	if (cal->run_nr == 0)
+	if (cal->run_nr == 0) {
+		run.step_s = first_step_s(reading);
 		return run;
+	}
 	/* The jump happened at some time since the last reading. No epoch from before it may fall into the new run. */
 	run.from = MAX_OF(cal->epoch + skipped, reading->epoch - skipped);
 	run.skipped = cal->runs[cal->run_nr - 1].skipped + skipped;
@@ -189,7 +210,8 @@ calendar_lead_s(const struct calendar *cal, uint64_t epoch)
 	for (size_t i = cal->run_nr; i-- > 0;)
 		if (cal->runs[i].from <= epoch)
 			return cal->runs[i].lead_s;
-	return 0;
+	/* An epoch of an earlier release that is later than the upgrade must have had the lead. */
+	return inherits_lead(cal) && epoch > shifted(cal->runs[0].from, -cal->runs[0].lead_s) ? cal->runs[0].lead_s : 0;
 }
 
 uint64_t
@@ -224,8 +246,7 @@ calendar_epoch_of(const struct calendar *cal, uint64_t time, uint64_t *ret_epoch
 			return false;
 		}
 	}
-	/* If an earlier release has left a lead, nothing tells when that began. */
-	return found != NOTHING || cal->run_nr == 0 || cal->runs[0].lead_s < STEP_S_MIN;
+	return found != NOTHING || !inherits_lead(cal);
 }
 
 /* ---- elapsed time ---- */

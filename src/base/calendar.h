@@ -32,6 +32,8 @@ struct calendar_reading {
 	uint64_t elapsed_ns; /**< At least this much time has passed since the last reading. */
 	uint64_t skipped;    /**< The span of epochs since then that no stopwatch confirms. */
 	bool     is_exact;   /**< The same stopwatch has timed both readings. */
+
+	uint64_t former_epoch; /**< For the first reading: the last epoch that an earlier release is known to have used, or 0. */
 };
 
 /** Returns whether the runs have changed. */

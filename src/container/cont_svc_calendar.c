@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "container/cont_internal.h"
-#include "platform/platform.h"
+#include "platform/platform_time.h"
 
 #define KEY         "calendar"
 #define READ_NS     (5 * NSEC_PER_SEC)
@@ -24,6 +24,7 @@ struct cont_calendar {
 	uint64_t         mark, mark_ns; /**< an epoch and the stopwatch, from which both are compared */
 	uint64_t         read_ns;       /**< the stopwatch at the last reading of this term, or 0 */
 	uint64_t         store_ns;      /**< when it has to be stored next */
+	uint64_t         former_epoch;  /**< as in struct calendar_reading */
 	bool             is_storing;
 	struct ult_timer timer;
 };
@@ -72,6 +73,17 @@ measure_skip(struct cont_calendar *keeper, uint64_t epoch, uint64_t now_ns)
 	return D_PLANTED(D_PLANTED_JUMP_AGES) ? 0 : MIN_OF(skipped, epoch - keeper->cal.epoch);
 }
 
+/** The stopwatch of a machine that has stayed up also measures the time in which its engine did not run. */
+static uint64_t
+elapsed_since_last_term(const struct calendar *cal, const struct calendar_reading *reading)
+{
+	uint64_t steady_ns = plat_steady_since_ns(), ns = hlc_span_to_ns(reading->epoch - cal->epoch - reading->skipped);
+
+	if (steady_ns != 0 && steady_ns <= cal->time_ns && cal->time_ns <= reading->time_ns)
+		return MAX_OF(ns, reading->time_ns - cal->time_ns);
+	return ns;
+}
+
 static void
 report_lead(struct pool_svc *svc, int64_t lead_s)
 {
@@ -88,7 +100,7 @@ cont_calendar_now(struct pool_svc *svc)
 {
 	struct cont_calendar   *keeper = keeper_of(svc);
 	struct hlc             *hlc = dss_hlc(svc->ps_rsvc.rs_engine);
-	struct calendar_reading reading = {.is_exact = keeper->read_ns != 0};
+	struct calendar_reading reading = {.is_exact = keeper->read_ns != 0, .former_epoch = keeper->former_epoch};
 	uint64_t                now_ns, before_ns;
 
 	do { /* Neither a pause nor a step of the system time may come between the readings. */
@@ -99,14 +111,14 @@ cont_calendar_now(struct pool_svc *svc)
 	} while (reading.time_ns - before_ns > ALIGNED_NS);
 	reading.lead_s = lead_align(keeper, hlc, &reading);
 	reading.skipped = measure_skip(keeper, reading.epoch, now_ns);
-	reading.elapsed_ns =
-		reading.is_exact ? now_ns - keeper->read_ns : hlc_span_to_ns(reading.epoch - keeper->cal.epoch - reading.skipped);
+	reading.elapsed_ns = reading.is_exact ? now_ns - keeper->read_ns : elapsed_since_last_term(&keeper->cal, &reading);
 	keeper->read_ns = now_ns;
 	if (reading.lead_s - calendar_lead_s(&keeper->cal, HLC_MAX) >= (int64_t)(HLC_KEPT_LEAD_NS / NSEC_PER_SEC))
 		report_lead(svc, reading.lead_s);
 	if (calendar_add(&keeper->cal, &reading)) {
 		keeper->store_ns = 0;
-		if (calendar_has_leads(&keeper->cal)) { /* File times must not change after a crash. */
+		/* A crash must change no file time, and must not make a doubtful first clock look like the former one. */
+		if (calendar_has_leads(&keeper->cal) || keeper->former_epoch != 0) {
 			ult_timer_cancel(&keeper->timer);
 			ult_timer_arm(&keeper->timer, ALIGNED_NS);
 		}
@@ -191,17 +203,32 @@ on_timer(void *arg)
 		rsvc_put_leader(leader);
 }
 
-MAY_YIELD static int
-load(struct rdb_tx *tx, struct calendar *ret_cal)
+static int
+latest_use_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 {
+	uint64_t      *epoch = arg;
+	struct cont_df df;
+
+	if (value->iov_len != sizeof(df))
+		return 0;
+	memcpy(&df, value->iov_buf, sizeof(df));
+	*epoch = MAX_OF(*epoch, MAX_OF(df.ctime, MAX_OF(df.otime, df.mtime)));
+	return 0;
+}
+
+/** Only a pool of an earlier release has containers and no calendar. */
+MAY_YIELD static int
+load(struct rdb_tx *tx, struct cont_calendar *keeper)
+{
+	struct rdb_path conts = pool_path(CONT_KVS_CONTS);
 	d_iov_t key, value = {0};
 	int     rc;
 
 	d_iov_set(&key, KEY, strlen(KEY));
 	rc = rdb_tx_lookup(tx, &(struct rdb_path){0}, &key, &value);
 	if (rc != 0)
-		return rc == -DER_NONEXIST ? 0 : rc;
-	return calendar_decode(value.iov_buf, value.iov_len, ret_cal) ? 0 : -DER_DF_INVAL;
+		return rc == -DER_NONEXIST ? rdb_tx_iterate(tx, &conts, latest_use_cb, &keeper->former_epoch) : rc;
+	return calendar_decode(value.iov_buf, value.iov_len, &keeper->cal) ? 0 : -DER_DF_INVAL;
 }
 
 MAY_YIELD int
@@ -213,9 +240,9 @@ cont_calendar_open(struct pool_svc *svc)
 	int                   rc = keeper == NULL ? -DER_NOMEM : pool_tx_begin(svc, false, &tx);
 
 	if (rc == 0)
-		rc = pool_tx_end(svc, tx, false, load(tx, &keeper->cal));
+		rc = pool_tx_end(svc, tx, false, load(tx, keeper));
 	if (rc == 0)
-		rc = hlc_follow(hlc, keeper->cal.epoch);
+		rc = hlc_follow(hlc, MAX_OF(keeper->cal.epoch, keeper->former_epoch));
 	if (rc != 0) {
 		free(keeper);
 		return rc;

@@ -331,6 +331,13 @@ plat_system_ns(void)
 	return plat_time_by_origin(w.nodes[psim_node_self()].clock.origin_ns);
 }
 
+/** A simulated engine has no server that outlives it. */
+uint64_t
+plat_steady_since_ns(void)
+{
+	return 0;
+}
+
 uint64_t
 plat_random(void)
 {

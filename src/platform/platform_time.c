@@ -11,21 +11,38 @@
 
 #define FD_VARIABLE "DAOS_CLOCK_FD"
 
+struct origin {
+	_Atomic int64_t  ns;
+	_Atomic uint64_t steady_since_ns;
+};
+
 /* A process has one system time, as it has one wall clock. */
-static _Atomic int64_t  own_origin;
-static _Atomic int64_t *origin = &own_origin;
-static int              origin_fd = -1;
+static struct origin  own_origin;
+static struct origin *origin = &own_origin;
+static int            origin_fd = -1;
 
 uint64_t
 plat_system_ns(void)
 {
-	return plat_time_by_origin(*origin);
+	return plat_time_by_origin(origin->ns);
 }
 
 void
 plat_origin_set(int64_t origin_ns)
 {
-	*origin = origin_ns;
+	origin->ns = origin_ns;
+}
+
+uint64_t
+plat_steady_since_ns(void)
+{
+	return origin->steady_since_ns;
+}
+
+void
+plat_steady_since_set(uint64_t system_ns)
+{
+	origin->steady_since_ns = system_ns;
 }
 
 static bool

@@ -14,6 +14,10 @@
 uint64_t plat_system_ns(void);
 /** Sets the origin for this process, and for those that share it. */
 void plat_origin_set(int64_t origin_ns);
+/** Returns the system time since which it has followed this machine's stopwatch without a step, or 0 if that is unknown. */
+uint64_t plat_steady_since_ns(void);
+/** Before a step of the origin, set this to the time after the step. */
+void plat_steady_since_set(uint64_t system_ns);
 /** Moves the origin to memory that children can share. Call it before the origin is set. Errors: NOMEM */
 int plat_origin_share(void) MUST_CHECK;
 /** Between fork() and exec(): passes the shared origin to the new program. */

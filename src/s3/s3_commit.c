@@ -112,7 +112,7 @@ test_condition(struct commit *m, dfs_obj_t *dir, struct s3_object *obj)
 static int
 test_destruction(struct commit *m, const struct s3_object *obj)
 {
-	return refuse_unless_ok(m, s3_lock_guard(m->c->b, obj->meta, m->c->bypass_governance));
+	return refuse_unless_ok(m, s3_lock_guard(m->c->b, obj->meta, m->c->client_ms, m->c->bypass_governance));
 }
 
 /** Makes the commit depend on the versioning state. */

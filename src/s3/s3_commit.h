@@ -27,6 +27,8 @@ struct s3_change {
 	bool  noncurrent_only;   /**< a deletion of @version is refused if that is the current one */
 	bool  bypass_governance; /**< the change may remove a version that has governance retention */
 
+	int64_t client_ms; /**< s3_lock_client_ms(), or 0 */
+
 	/* The result. */
 	enum s3_code    refusal;
 	char            id[S3_VERSION_BYTES]; /**< of the version that was made or edited; "": the bucket has no versions */

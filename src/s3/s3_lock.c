@@ -8,6 +8,7 @@
 #include "client/client_time.h"
 #include "dfs/dfs_feature.h"
 #include "platform/platform.h"
+#include "s3/s3_text.h"
 
 #define MODE_HEADER "x-amz-object-lock-mode"
 #define DATE_HEADER "x-amz-object-lock-retain-until-date"
@@ -50,10 +51,19 @@ s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret
 }
 
 int64_t
-s3_lock_time_for(const struct s3_bucket *b, const json_t *meta)
+s3_lock_client_ms(const struct s3_req *r)
+{
+	bool   is_fresh = r->auth.kind == S3_AUTH_HEADER || r->auth.kind == S3_AUTH_OLD_HEADER;
+	time_t date;
+
+	return is_fresh && s3_time_parse_amz(r->auth.date, &date) ? ((int64_t)date + 1) * 1000 : 0;
+}
+
+int64_t
+s3_lock_time_for(const struct s3_bucket *b, const json_t *meta, int64_t client_ms)
 {
 	struct s3_retention retention = s3_retention_of(meta);
-	int64_t             now_ms = own_now_ms(), latest_ms;
+	int64_t             now_ms = MIN_OF(own_now_ms(), client_ms != 0 ? client_ms : INT64_MAX), latest_ms;
 
 	if (retention.mode == S3_RETAIN_NONE || retention.until_ms > now_ms)
 		return now_ms;
@@ -194,7 +204,8 @@ s3_lock_refusal(enum s3_protection protection)
 }
 
 enum s3_code
-s3_lock_guard(const struct s3_bucket *b, const json_t *meta, bool bypass)
+s3_lock_guard(const struct s3_bucket *b, const json_t *meta, int64_t client_ms, bool bypass)
 {
-	return s3_lock_is_enabled(b) ? s3_lock_refusal(s3_protection_of(meta, s3_lock_time_for(b, meta), bypass)) : S3_OK;
+	return s3_lock_is_enabled(b) ? s3_lock_refusal(s3_protection_of(meta, s3_lock_time_for(b, meta, client_ms), bypass))
+				     : S3_OK;
 }

@@ -19,8 +19,10 @@ bool    s3_lock_is_enabled(const struct s3_bucket *b);
 enum s3_code s3_lock_record(struct s3_bucket *b);
 /** Gives the earlier and the later of the gateway's clock and the pool's confirmed time. Returns an errno. */
 int s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret_latest_ms) MUST_CHECK;
-/** Returns the time by which the retention in @meta is judged. It ends only when both the gateway and the pool say so. */
-int64_t s3_lock_time_for(const struct s3_bucket *b, const json_t *meta);
+/** Returns a time that the client's clock had not passed when it signed the request, or 0 if the request does not tell. */
+int64_t s3_lock_client_ms(const struct s3_req *r);
+/** Returns the time by which the retention in @meta is judged. It ends only when the gateway, the pool and the client say so. */
+int64_t s3_lock_time_for(const struct s3_bucket *b, const json_t *meta, int64_t client_ms);
 
 /** Adds the retention and the legal hold that the request's headers ask for to the metadata of a new object. */
 enum s3_code s3_lock_read_headers(struct s3_req *r, json_t *meta) MUST_CHECK;
@@ -32,7 +34,7 @@ void s3_lock_report(struct s3_req *r, const json_t *meta);
 /** Does the request ask to bypass governance retention, and may its user do that for this version of @key? */
 bool s3_lock_is_bypassed(struct s3_req *r, const char *key, const char *version);
 /** May the version that has @meta be removed for good? OBJECT_LOCKED | OBJECT_GOVERNED | OBJECT_HELD */
-enum s3_code s3_lock_guard(const struct s3_bucket *b, const json_t *meta, bool bypass) MUST_CHECK;
+enum s3_code s3_lock_guard(const struct s3_bucket *b, const json_t *meta, int64_t client_ms, bool bypass) MUST_CHECK;
 /** The error for a change that @protection forbids, or S3_OK. */
 enum s3_code s3_lock_refusal(enum s3_protection protection);
 /** INVALID_REQUEST: the request's bucket has no object lock */

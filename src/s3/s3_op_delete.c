@@ -38,6 +38,7 @@ delete_key(struct s3_req *r, struct deletion *d)
 	int rc;
 
 	change.bypass_governance = s3_lock_is_bypassed(r, d->key, d->version);
+	change.client_ms = s3_lock_client_ms(r);
 	rc = s3_commit_delete(&change);
 	if (rc == ENOENT && d->etags == NULL)
 		return S3_OK;

@@ -179,6 +179,7 @@ struct lock_edit {
 	const char         *hold; /**< NULL: the retention is changed instead */
 	struct s3_retention retention;
 	bool                bypass;
+	int64_t                 client_ms;
 };
 
 /** Runs inside the transaction, so neither a deletion nor another change can come between the test and the update. */
@@ -190,8 +191,8 @@ edit_lock(void *arg, struct s3_object *obj)
 
 	if (e->hold != NULL)
 		return json_object_set_new(obj->meta, "legal_hold", json_string(e->hold)) == 0 ? S3_OK : S3_INTERNAL;
-	obstacle =
-		s3_retention_check_change(s3_retention_of(obj->meta), e->retention, s3_lock_time_for(e->b, obj->meta), e->bypass);
+	obstacle = s3_retention_check_change(s3_retention_of(obj->meta), e->retention,
+					     s3_lock_time_for(e->b, obj->meta, e->client_ms), e->bypass);
 	if (obstacle != S3_UNPROTECTED)
 		return s3_lock_refusal(obstacle);
 	return s3_retention_store(obj->meta, e->retention) ? S3_OK : S3_INTERNAL;
@@ -207,6 +208,7 @@ put_retention(struct s3_req *r)
 	enum s3_code                     code = s3_lock_require(r);
 	const char                      *mode, *date;
 
+	e.client_ms = s3_lock_client_ms(r);
 	if (code == S3_OK)
 		code = s3_body_document(r, shapes, &doc);
 	mode = s3_xml_text(doc, "Mode");

@@ -2,7 +2,7 @@
 """Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
 import datetime, os, time
 import pytest
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import write_synced
 from installed import Installed
 from test_history import synced_second, utc
@@ -137,9 +137,8 @@ def test_fast_clocks_end_no_retention_and_apply_no_rule():
         assert (mnt / 'kept').exists()
 
 
-@pytest.mark.known_defect('first-clock-ends-retentions')
 def test_a_calendar_that_begins_with_a_fast_clock_ends_no_retention():
-    """A new pool begins its calendar as an upgraded one does."""
+    """Only the client knows better."""
     with Local(targets=1) as c:
         c.set_clock('server0', 12 * 60)
         c.set_clock('web', 0)
@@ -150,9 +149,50 @@ def test_a_calendar_that_begins_with_a_fast_clock_ends_no_retention():
         version = s3.call('put_object', Bucket='vault', Key='key', Body=b'x', ObjectLockMode='COMPLIANCE',
                           ObjectLockRetainUntilDate=until)['VersionId']
         c.set_clock('web', 12 * 60)
-        result = code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version))
-        assert result in (None, 'AccessDenied')
-        expect_right(result, 'a retained version is deleted')
+        assert code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version)) == 'AccessDenied'
+
+
+def test_a_retention_ends_while_the_server_is_stopped():
+    with Local(targets=1) as c:
+        c.up().pool('tank', '200MB')
+        s3 = Gateway(c).boto('alice')
+        s3.call('create_bucket', Bucket='vault', ObjectLockEnabledForBucket=True)
+        wait_until('the server has stored its time', lambda: any(c.dir.rglob('daos_clock.json')))
+        until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=10)
+        version = s3.call('put_object', Bucket='vault', Key='key', Body=b'x', ObjectLockMode='COMPLIANCE',
+                          ObjectLockRetainUntilDate=until)['VersionId']
+        c.stop('server0')
+        wait_until('the date has come', lambda: time.time() > until.timestamp() + 1)
+        c.start_server(0)
+        wait_until('the pool serves', lambda: c.daos('cont', 'list', 'tank').rc == 0)
+        s3.call('delete_object', Bucket='vault', Key='key', VersionId=version)
+
+
+@pytest.mark.skipif('OLD' not in os.environ, reason='OLD names the programs of an earlier release')
+@pytest.mark.parametrize('before_s, after_s', [(3 * DAY, 0), (0, 3 * DAY)])
+def test_an_upgrade_with_a_fast_clock(before_s, after_s):
+    with Local(targets=1) as c:
+        path, c.env['PATH'] = c.env['PATH'], f'{os.environ["OLD"]}:{os.environ["PATH"]}'
+        c.set_clock('server0', before_s)
+        began = time.time()
+        c.up().pool('tank', '200MB')
+        c.cont()
+        write_synced((mnt := c.mount('tank', 'home', '--disable-caching')) / 'kept', b'text')
+        c.umount(mnt)
+        c.env['PATH'] = path
+        c.restart_with(0, after_s)
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        assert began - 2 < (mnt / 'kept').stat().st_mtime < time.time() + 2
+        c.set_clock('web', 0)
+        rules = [{'ID': name, 'Status': 'Enabled', 'Filter': {'Prefix': name}, 'Expiration': when}
+                 for name, when in (('kept', {'Days': 1}), ('expired', {'Date': datetime.datetime(2020, 1, 1)}))]
+        Gateway(c, '--lifecycle-interval', 1).boto('alice').call('put_bucket_lifecycle_configuration', Bucket='home',
+                                                                 LifecycleConfiguration={'Rules': rules})
+        c.set_clock('web', after_s)
+        for _ in range(3):  # One whole pass lies between the first and the last.
+            write_synced(mnt / 'expired', b'x')
+            wait_until('the rules are applied', lambda: not (mnt / 'expired').exists())
+        assert (mnt / 'kept').exists()
 
 
 def test_a_moment_is_complete_while_another_pool_changes():

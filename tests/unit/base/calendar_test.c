@@ -15,6 +15,7 @@
 
 static struct calendar cal;
 static struct hlc      hlc;
+static uint64_t        former_epoch;
 static int64_t         true_s, error_s; /* The former counts from the start of the epochs. */
 
 static uint64_t
@@ -44,6 +45,7 @@ pass(int64_t seconds, int64_t measured_s)
 
 	true_s += seconds;
 	reading.epoch = rounded(hlc_get(&hlc));
+	reading.former_epoch = former_epoch;
 	reading.time_ns = system_ns();
 	reading.lead_s = (int64_t)(reading.epoch / SECOND) - true_s - error_s;
 	reading.skipped = reading.epoch - cal.epoch - measured_s * SECOND;
@@ -63,7 +65,7 @@ run_with(int64_t new_error_s, int64_t seconds)
 static void
 begin(int64_t first_error_s)
 {
-	cal.epoch = cal.run_nr = 0;
+	cal.epoch = cal.run_nr = former_epoch = 0;
 	true_s = 2000 * DAY_S;
 	error_s = first_error_s;
 	hlc_init(&hlc, system_ns);
@@ -125,16 +127,39 @@ a_time_that_was_shown_twice_names_no_moment(void **state)
 }
 
 static void
-a_lead_from_an_earlier_release_is_translated_from_now_on(void **state)
+a_lead_from_an_earlier_release_is_translated(void **state)
 {
 	uint64_t now, epoch;
 
 	begin(7200);
+	former_epoch = (true_s + 7200 - 60) * SECOND;
 	now = run_with(0, 100);
+	assert_int_equal(calendar_time_of(&cal, former_epoch), (true_s - 160) * SECOND);
+	assert_int_equal(calendar_time_of(&cal, (true_s - 200) * SECOND), (true_s - 200) * SECOND);
 	assert_int_equal(calendar_time_of(&cal, now), true_s * SECOND);
 	assert_true(calendar_epoch_of(&cal, (true_s - 99) * SECOND, &epoch));
 	assert_int_equal(epoch, now - 99 * SECOND);
 	assert_false(calendar_epoch_of(&cal, (true_s - 101) * SECOND, &epoch));
+	run_with(7200, 100);
+	assert_int_equal(calendar_confirmed_ns(&cal), system_ns() - 7200 * NS);
+}
+
+static void
+a_wrong_clock_at_the_upgrade_is_doubted_and_corrected(void **state)
+{
+	for (int64_t wrong_s = -400 * DAY_S; wrong_s <= 400 * DAY_S; wrong_s += 800 * DAY_S) {
+		uint64_t meanwhile, epoch;
+
+		begin(0);
+		former_epoch = (true_s - 60) * SECOND;
+		meanwhile = run_with(wrong_s, 100) - SECOND;
+		assert_true(calendar_confirmed_ns(&cal) <= system_ns() - wrong_s * NS);
+		run_with(0, 100);
+		assert_int_equal(calendar_time_of(&cal, meanwhile), (true_s - 101) * SECOND);
+		assert_int_equal(calendar_time_of(&cal, former_epoch), former_epoch);
+		assert_true(calendar_epoch_of(&cal, former_epoch, &epoch));
+		assert_int_equal(epoch, former_epoch);
+	}
 }
 
 static void
@@ -172,7 +197,8 @@ main(void)
 		cmocka_unit_test(a_corrected_clock_gives_all_epochs_their_true_times),
 		cmocka_unit_test(downtime_is_confirmed_after_a_week),
 		cmocka_unit_test(a_time_that_was_shown_twice_names_no_moment),
-		cmocka_unit_test(a_lead_from_an_earlier_release_is_translated_from_now_on),
+		cmocka_unit_test(a_lead_from_an_earlier_release_is_translated),
+		cmocka_unit_test(a_wrong_clock_at_the_upgrade_is_doubted_and_corrected),
 		cmocka_unit_test(a_fast_clock_at_the_upgrade_makes_no_epoch_older),
 		cmocka_unit_test(many_restarts_make_no_epoch_older),
 	};

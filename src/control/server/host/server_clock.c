@@ -84,6 +84,7 @@ state_load(struct server_clock *clock)
 	    plat_clocks_agree(number_of(doc, "origin_ns"), plat_wall_origin_ns())) {
 		state->system_ns = plat_wall_origin_ns();
 		state->since_ns = MIN_OF(db_int(doc, "since_ns"), plat_boot_ns());
+		plat_steady_since_set(db_int(doc, "steady_ns"));
 	}
 	json_decref(doc);
 }
@@ -96,8 +97,9 @@ state_save(struct server_clock *clock)
 
 	if (plat_clocks_agree(clock->saved_system_ns, clock->state.system_ns) && plat_boot_ns() - clock->saved_ns < SAVE_NS)
 		return;
-	doc = json_pack("{s:s, s:I, s:I, s:I}", "boot_id", clock->boot_id, "origin_ns", (json_int_t)clock->state.system_ns,
-			"since_ns", (json_int_t)clock->state.since_ns, "time_ns", (json_int_t)plat_system_ns());
+	doc = json_pack("{s:s, s:I, s:I, s:I, s:I}", "boot_id", clock->boot_id, "origin_ns", (json_int_t)clock->state.system_ns,
+			"since_ns", (json_int_t)clock->state.since_ns, "time_ns", (json_int_t)plat_system_ns(), "steady_ns",
+			(json_int_t)plat_steady_since_ns());
 	if (doc != NULL)
 		(void)!server_file_replace(clock->path, doc);
 	json_decref(doc);
@@ -190,6 +192,8 @@ hold_vote(struct server *srv)
 	poll_peers(srv, &poll);
 	pthread_mutex_lock(&srv->lock);
 	clock_vote(&clock->state, &poll);
+	if (!plat_clocks_agree(before_ns, clock->state.system_ns))
+		plat_steady_since_set(plat_time_by_origin(clock->state.system_ns));
 	plat_origin_set(clock->state.system_ns);
 	for (uint32_t i = 0; before_ns == 0 && i < srv->cfg->engines_count; i++)
 		pthread_cond_broadcast(&srv->engines[i].cond);
