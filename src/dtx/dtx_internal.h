@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/alloc.h"
+#include "dtx/dtx_receipt.h"
 #include "dtx/dtx_rpc.h"
 #include "dtx/dtx_server.h"
 
@@ -46,6 +47,10 @@ struct dtx_peer {
 	daos_epoch_t       confirmed; /**< the highest epoch that the peer has confirmed as durable since this target's start */
 	daos_epoch_t       confirmed_stored; /**< the value of `confirmed` that was last given to the store */
 	bool               compared;         /**< the peer has told what this target had confirmed before its start */
+
+	struct dtx_receipts receipts;       /**< as this target sends them */
+	uint64_t            receipt_stored; /**< the value of receipts.held that was last given to the store */
+	bool                receipt_loaded;
 };
 
 /** Who may ask for the id of a committed change, besides members that have not committed it. */
@@ -127,6 +132,13 @@ struct dtx_rewind {
 	bool                  must_tell;      /**< others have not been told the bound under that map */
 	bool                  finding_stored;
 	bool                  announced; /**< the event was raised */
+
+	uint64_t            receipt_base;   /**< is added to the numbers of transactions */
+	uint64_t            opened_receipt; /**< no receipt from before the shard was opened is higher */
+	uint64_t            last_receipt;
+	uint64_t            clock_lead;    /**< of the last read's time over plat_boot_ns(), as an epoch */
+	struct ult_eventual keepers_heard; /**< under the map told_version */
+	uint64_t            keepers_until_ns;
 };
 
 /** The module's part of a pool's shard: ds_pool_child.spc_dtx. */
@@ -239,7 +251,21 @@ struct dtx_told *dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group 
 void dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told);
 void dtx_news_free(struct dtx_tgt *tgt);
 
+/* dtx_receipt.c. Except in dtx_receipt_store(), @peer may be NULL. */
+MAY_YIELD int dtx_receipts_open(struct dtx_tgt *tgt) MUST_CHECK;
+/** Makes all earlier receipts of this target void. */
+MAY_YIELD void dtx_receipts_renumber(struct dtx_tgt *tgt);
+/** Confirms to @peer, with the next message, all that is durable now. */
+void dtx_receipt_give(struct dtx_peer *peer);
+MAY_YIELD void dtx_receipt_load(struct dtx_peer *peer);
+MAY_YIELD void dtx_receipt_store(struct dtx_peer *peer);
+struct dtx_receipts dtx_receipts_for(const struct dtx_peer *peer);
+/** Errors: AGAIN this target has gone back in time */
+int dtx_receipts_take(struct dtx_peer *peer, struct dtx_receipts theirs);
+
 /* dtx_rewind.c */
+/** @peer knows of a confirmed write that this target lacks. */
+void dtx_rewind_proved(struct dtx_peer *peer);
 MAY_YIELD int dtx_rewind_open(struct dtx_tgt *tgt) MUST_CHECK;
 /** The pool service has sent its map. */
 void dtx_rewind_told(struct dtx_tgt *tgt);

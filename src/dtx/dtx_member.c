@@ -316,6 +316,26 @@ serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 	}
 }
 
+MAY_YIELD static int
+serve_with_receipts(struct dtx_tgt *tgt, crt_rpc_t *rpc)
+{
+	const struct dtx_call_in *in = rpc->cr_input;
+	struct dtx_call_out      *out = rpc->cr_output;
+	struct dtx_peer          *peer = dtx_peer_get(tgt, &(struct dtx_member){rpc->cr_ep.ep_rank, in->tgt});
+	int                       rc;
+
+	dtx_receipt_load(peer);
+	(void)dtx_receipts_take(peer, (struct dtx_receipts){in->given, in->held}); /* admit_call() knows what to refuse. */
+	if (in->op == DTX_FORGET)
+		dtx_rewind_store(peer);
+	rc = serve(tgt, rpc);
+	if (rc == 0 && (in->op == DTX_COMMIT || in->op == DTX_DROP || in->op == DTX_QUERY))
+		dtx_receipt_give(peer);
+	out->given = dtx_receipts_for(peer).given;
+	out->held = dtx_receipts_for(peer).held;
+	return rc;
+}
+
 MAY_YIELD void
 dtx_call_handler(crt_rpc_t *rpc)
 {
@@ -336,7 +356,7 @@ dtx_call_handler(crt_rpc_t *rpc)
 		ult_yield(); /* no client waits for news: a change that has become durable meanwhile is answered first */
 	if (rc == 0) {
 		child = ds_pool_child_lookup(in->pool.b);
-		rc = child == NULL || child->spc_dtx == NULL ? -DER_AGAIN : serve(child->spc_dtx, rpc);
+		rc = child == NULL || child->spc_dtx == NULL ? -DER_AGAIN : serve_with_receipts(child->spc_dtx, rpc);
 	}
 	if (rc == 0)
 		rc = vos_pool_sight(child->spc_vos);

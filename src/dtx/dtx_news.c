@@ -179,6 +179,8 @@ tell_commits(struct dtx_peer *peer)
 	free(refs);
 	if (rc == 0) /* the leader is a member, too */
 		rc = vos_dtx_mark_wait(peer->tgt->child->spc_vos, own);
+	if (rc == 0 && serves)
+		dtx_receipt_give(peer);
 	while (rc == 0 && nr-- > 0) {
 		tell = d_list_first(&peer->told, struct dtx_tell, link);
 		d_list_del(&tell->link);
@@ -261,6 +263,8 @@ told_queue(struct dtx_tgt *tgt, const struct dtx_group *group, bool and_self, co
 		tells[i].told = told;
 		d_list_add_tail(&tells[i].link, &peer->told);
 		peer->told_nr++;
+		if (group->leads) /* It has just checked the replies of its members. */
+			dtx_receipt_give(peer);
 		peer_tell(peer);
 	}
 	return told;

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Detects a target that has gone back in time: it was started from an older image of its disk, or the disk has lost flushed writes.
+ * Detects a target that has gone back in time: it was started from an older image of its disk, its virtual machine was resumed from
+ * a snapshot, or the disk has lost flushed writes.
  *
- * Each target is a witness for its peers. It remembers the highest epoch that each peer has confirmed as durable: a member confirms
- * by its reply to the leader, and a leader by announcing the commit. The witness stores that epoch together with the next batch of
- * commits, so no write waits for it.
+ * Each target is a witness for its peers. It keeps their receipts (dtx_receipt.c): a member gives one in its reply to the leader,
+ * and a leader when it announces the commit. The witness stores it together with the next batch of commits, so no write waits.
  *
- * A store always records a bound above all of its epochs (vos_pool_epoch_max()). After a crash, that bound is therefore still above
- * all that the target has confirmed. A starting target asks its witnesses, and compares their replies with the bound that it had
- * when it was opened. A higher reply proves that confirmed writes are missing.
+ * Release d558e95 has no receipts, so witnesses also remember the highest epoch that a peer has confirmed. A store always records a
+ * bound above all of its epochs (vos_pool_epoch_max()). A confirmed epoch above the bound at the opening proves a loss too.
  *
- * A witness may lose its own disk, and an image may lack only the commit of a write, which has no epoch of its own. So a second
- * after a replicated write, a target raises its bound and tells it to a few other nodes. It also tells them under each new map.
+ * A witness may lose its own disk. So a second after a replicated write, a target raises its bound, and tells it and its last
+ * receipt to a few other nodes, its keepers. It also tells them under each new map.
  *
  *     UNASKED ──▶ ASKING ──▶ ASKED ──▶ FOUND ──▶ TRUSTED
  *                    └───────────────────▲          ▲  from any state, when the pool map says that the target's data is lost
@@ -23,9 +22,8 @@
  *    enough, so the target is found even if the other members of a group are gone.
  *  - A target that was found serves no replicated object until the pool map records the loss. The finding survives a restart.
  *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.
- *
- * The bound advances in steps of 134 ms. An image is not detected if no witness has heard of an epoch beyond the image's bound.
- * A clock that is ahead of the wall clock can stand still for a second, and that widens the gap.
+ *  - A resumed target does not know that it should ask. It needs the replies of its members for each write and each read lease, and
+ *    those show its receipts. Under a new map that lacks a member, it first hears its keepers.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -40,6 +38,7 @@
 #define KEEPER_NR      3u                    /**< other nodes that are told the bound under each map */
 #define BOUND_STEP_NS  (150 * NSEC_PER_MSEC) /**< a bound is less than this ahead of the clock */
 #define RENEW_NS       (1 * NSEC_PER_SEC)    /**< the bound is raised and told so long after a write */
+#define CLOCK_JUMP_NS  (1 * NSEC_PER_SEC)
 #define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
 #define RETRY_NS       (1 * NSEC_PER_SEC)
 /** Takes the place of a peer in the store. A stored epoch other than 0 means that this target was found to have gone back. */
@@ -60,18 +59,27 @@ dtx_rewind_witness(struct dtx_peer *peer, daos_epoch_t epoch)
 		peer->confirmed = MAX_OF(peer->confirmed, epoch);
 }
 
-MAY_YIELD void
-dtx_rewind_store(struct dtx_peer *peer)
+MAY_YIELD static void
+store_epoch(struct dtx_peer *peer)
 {
 	daos_epoch_t epoch, before;
 
-	if (peer == NULL || peer->confirmed <= peer->confirmed_stored)
+	if (peer->confirmed <= peer->confirmed_stored)
 		return;
 	epoch = peer->confirmed;
 	before = peer->confirmed_stored;
 	peer->confirmed_stored = epoch;
 	if (vos_peer_set_epoch(peer->tgt->child->spc_vos, store_key(&peer->who), epoch) != 0)
 		peer->confirmed_stored = before; /* The next batch of commits tries again. */
+}
+
+MAY_YIELD void
+dtx_rewind_store(struct dtx_peer *peer)
+{
+	if (peer != NULL && peer->receipts.held != 0)
+		dtx_receipt_store(peer);
+	else if (peer != NULL)
+		store_epoch(peer);
 }
 
 MAY_YIELD int
@@ -87,7 +95,8 @@ dtx_answer_confirmed(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		return -DER_NOMEM;
 	if (in->refs.iov_len == sizeof(*ref)) {
 		dtx_rewind_witness(peer, ((const struct dtx_ref *)in->refs.iov_buf)->epoch);
-		dtx_rewind_store(peer);
+		store_epoch(peer);
+		dtx_receipt_store(peer);
 	}
 	rc = vos_peer_epoch(tgt->child->spc_vos, store_key(&peer->who), &stored);
 	if (rc != 0)
@@ -122,6 +131,22 @@ is_planted_off(void)
 	       D_PLANTED(D_PLANTED_ACK_EARLY) || D_PLANTED(D_PLANTED_PREPARE_EARLY);
 }
 
+void
+dtx_rewind_proved(struct dtx_peer *peer)
+{
+	struct dtx_tgt    *tgt = peer->tgt;
+	struct dtx_rewind *rw = &tgt->rewind;
+
+	/* Only a map can tell that the loss is known. The first round asks the peer again. */
+	if (rw->state == DTX_REWIND_UNASKED || rw->state == DTX_REWIND_FOUND || rw->told_lost || is_lost_by_map(tgt) ||
+	    is_planted_off())
+		return;
+	D_WARN("pool " DF_UUID ": target %u lacks a write that it has confirmed to rank %u", DP_UUID(tgt->child->spc_pool->sp_uuid),
+	       tgt->child->spc_tgt_idx, peer->who.rank);
+	rw->state = DTX_REWIND_FOUND;
+	rewind_wake(tgt);
+}
+
 static void
 judge_reply(struct dtx_peer *peer, daos_epoch_t confirmed)
 {
@@ -131,13 +156,8 @@ judge_reply(struct dtx_peer *peer, daos_epoch_t confirmed)
 	if (peer->compared || rw->state >= DTX_REWIND_FOUND)
 		return;
 	peer->compared = true;
-	if (confirmed <= rw->opened_bound || is_lost_by_map(peer->tgt) || is_planted_off())
-		return;
-	D_WARN("pool " DF_UUID ": target %u has confirmed epoch %#lx to rank %u, but its storage ends at epoch %#lx",
-	       DP_UUID(peer->tgt->child->spc_pool->sp_uuid), peer->tgt->child->spc_tgt_idx, (unsigned long)confirmed,
-	       peer->who.rank, (unsigned long)rw->opened_bound);
-	rw->state = DTX_REWIND_FOUND;
-	rewind_wake(peer->tgt);
+	if (confirmed > rw->opened_bound)
+		dtx_rewind_proved(peer);
 }
 
 MAY_YIELD static int
@@ -224,6 +244,20 @@ is_among(const uint32_t *nodes, uint32_t nr, uint32_t node)
 	return false;
 }
 
+MAY_YIELD static void
+tell_keeper(struct dtx_tgt *tgt, const struct dtx_member *who, daos_epoch_t bound)
+{
+	struct dtx_peer *peer = dtx_peer_get(tgt, who);
+
+	if (peer == NULL || dtx_rewind_check(tgt->child, who) != 0)
+		return;
+	/* The keeper shows its old receipt before it gets a new one. */
+	if (peer->receipts.given < tgt->rewind.last_receipt && dtx_call(tgt, who, DTX_CONFIRMED, NULL, 0, NULL) != 0)
+		return;
+	peer->receipts.given = tgt->rewind.last_receipt;
+	(void)!dtx_call(tgt, who, DTX_CONFIRMED, &(struct dtx_ref){.epoch = bound}, 1, NULL);
+}
+
 /** Tells @bound to the next targets in the map that have all their data, each on another node. */
 MAY_YIELD static void
 tell_keepers(struct dtx_tgt *tgt, const struct pool_map *map, daos_epoch_t bound)
@@ -241,8 +275,7 @@ tell_keepers(struct dtx_tgt *tgt, const struct pool_map *map, daos_epoch_t bound
 		if ((other->status & PO_ST_HAS_ALL) == 0 || is_among(nodes, node_nr, pool_map_node(map, other->rank)))
 			continue;
 		nodes[node_nr++] = pool_map_node(map, other->rank);
-		if (dtx_rewind_check(tgt->child, &who) == 0)
-			(void)!dtx_call(tgt, &who, DTX_CONFIRMED, &(struct dtx_ref){.epoch = bound}, 1, NULL);
+		tell_keeper(tgt, &who, bound);
 	}
 }
 
@@ -253,7 +286,8 @@ tell_bound(struct dtx_tgt *tgt)
 	struct pool_map *map = ds_pool_map_get(tgt->child->spc_pool);
 	daos_epoch_t     bound = vos_pool_epoch_max(vos);
 
-	if (bound != 0 && pool_map_node_nr(map) > 1 && vos_dtx_mark_wait(vos, vos_dtx_mark(vos)) == 0)
+	if ((bound != 0 || tgt->child->spc_pool->sp_degraded) && pool_map_node_nr(map) > 1 &&
+	    vos_dtx_mark_wait(vos, vos_dtx_mark(vos)) == 0)
 		tell_keepers(tgt, map, bound);
 	pool_map_decref(map);
 }
@@ -332,12 +366,13 @@ start_afresh(struct dtx_tgt *tgt)
 	daos_epoch_t now = hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine));
 	int          rc = vos_pool_epoch_reserve(tgt->child->spc_vos, now + hlc_span_from_ns(BOUND_STEP_NS));
 
+	dtx_receipts_renumber(tgt);
 	if (rc == 0)
 		rc = store_finding(tgt, false);
 	if (rc != 0)
 		return rc;
 	tgt->rewind.state = DTX_REWIND_TRUSTED;
-	tgt->rewind.told_lost = false;
+	tgt->rewind.told_lost = tgt->rewind.announced = false;
 	return 0;
 }
 
@@ -367,6 +402,8 @@ rewind_ult(void *arg)
 			rw->must_tell = false;
 			tell_bound(tgt);
 		}
+		if ((!rw->must_tell || rw->state == DTX_REWIND_FOUND) && !ult_eventual_is_set(&rw->keepers_heard))
+			ult_eventual_set(&rw->keepers_heard, 0);
 	}
 	rw->running = false;
 	ds_pool_child_put(tgt->child);
@@ -400,12 +437,14 @@ dtx_rewind_open(struct dtx_tgt *tgt)
 	if (vos_peer_epoch(tgt->child->spc_vos, FINDING_KEY, &found) == -DER_NOMEM)
 		return -DER_NOMEM;
 	*rw = (struct dtx_rewind){.opened_bound = vos_pool_epoch_max(tgt->child->spc_vos), .finding_stored = found != 0};
+	rw->clock_lead = hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine)) - hlc_span_from_ns(plat_boot_ns());
 	ult_eventual_init(&rw->first_round);
+	ult_eventual_init(&rw->keepers_heard);
 	if (found != 0)
 		rw->state = DTX_REWIND_FOUND;
 	else if (tgt->child->spc_pool->sp_creating)
 		rw->state = DTX_REWIND_TRUSTED;
-	return 0;
+	return dtx_receipts_open(tgt);
 }
 
 void
@@ -415,10 +454,45 @@ dtx_rewind_told(struct dtx_tgt *tgt)
 	uint32_t           version = tgt->child->spc_pool->sp_map_version;
 
 	rw->told_lost = rw->told_lost || is_lost_by_map(tgt);
-	rw->must_tell = rw->must_tell || version != rw->told_version;
+	if (version != rw->told_version) {
+		rw->must_tell = true;
+		rw->keepers_until_ns = plat_now_ns() + FIRST_ROUND_NS;
+		if (ult_eventual_is_set(&rw->keepers_heard))
+			ult_eventual_reset(&rw->keepers_heard);
+	}
 	rw->told_version = version;
 	if (rw->state != DTX_REWIND_TRUSTED || rw->told_lost || rw->must_tell)
 		rewind_wake(tgt);
+}
+
+void
+dtx_rewind_watch_clock(struct ds_pool_child *child, daos_epoch_t sent)
+{
+	struct dtx_tgt  *tgt = child->spc_dtx;
+	daos_epoch_t     now = hlc_get(dss_hlc(child->spc_pool->sp_engine));
+	uint64_t         lead = MAX_OF(sent, now) - hlc_span_from_ns(plat_boot_ns());
+	struct dtx_peer *peer;
+
+	if (UNLIKELY((int64_t)(lead - tgt->rewind.clock_lead) > (int64_t)hlc_span_from_ns(CLOCK_JUMP_NS))) {
+		d_list_for_each(peer, &tgt->peers, link)
+			peer->heard_ns = 0;
+		tgt->reports[POOL_USE_READ].sent_ns = 0;
+	}
+	tgt->rewind.clock_lead = lead;
+}
+
+/** The member that has left may have been the only one to hold this target's last receipt. */
+MAY_YIELD static void
+keepers_await(struct dtx_tgt *tgt)
+{
+	struct dtx_rewind *rw = &tgt->rewind;
+	uint64_t           now_ns;
+	int                value;
+
+	if (rw->told_version != tgt->child->spc_pool->sp_map_version)
+		dtx_rewind_told(tgt);
+	if (!ult_eventual_is_set(&rw->keepers_heard) && (now_ns = plat_now_ns()) < rw->keepers_until_ns)
+		(void)!ult_eventual_timedwait(&rw->keepers_heard, rw->keepers_until_ns - now_ns, &value);
 }
 
 MAY_YIELD int
@@ -429,6 +503,8 @@ dtx_rewind_check(struct ds_pool_child *child, const struct dtx_member *peer)
 	uint64_t           now_ns;
 	int                value, rc = 0;
 
+	if (tgt != NULL && peer == NULL && UNLIKELY(child->spc_pool->sp_degraded))
+		keepers_await(tgt);
 	if (tgt == NULL || tgt->rewind.state == DTX_REWIND_TRUSTED)
 		return 0;
 	rw = &tgt->rewind;

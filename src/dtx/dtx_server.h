@@ -203,7 +203,7 @@ MAY_YIELD bool dtx_pause(struct ds_pool_child *child, uint64_t ns);
  */
 MAY_YIELD int dtx_lease(struct ds_pool_child *child, daos_unit_oid_t oid, uint32_t version) MUST_CHECK;
 /**
- * May this target use its copies of replicated data? Only after a start does this wait, while the target asks its peers whether its
+ * May this target use its copies of replicated data? After a start or a failure, this waits while the target asks whether its
  * storage has gone back in time. @peer is the target that it is about to work with, or NULL. Errors: AGAIN
  */
 MAY_YIELD int dtx_rewind_check(struct ds_pool_child *child, const struct dtx_member *peer) MUST_CHECK;

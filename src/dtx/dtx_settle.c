@@ -34,6 +34,7 @@ dtx_call(struct dtx_tgt *tgt, const struct dtx_member *to, enum dtx_op op, const
 	uint32_t             version = pool->sp_map_version; /* the caller has decided by this map */
 	int                  rc = op == DTX_CONFIRMED || op == DTX_KNOWS || op == DTX_FORGET ? 0 : dtx_rewind_check(tgt->child, to);
 
+	dtx_receipt_load(peer);
 	if (rc == 0)
 		rc = crt_req_create(dss_self()->dx_ctx, &ep, DTX_OPC_CALL, &rpc);
 	if (rc != 0)
@@ -43,12 +44,16 @@ dtx_call(struct dtx_tgt *tgt, const struct dtx_member *to, enum dtx_op op, const
 	in->map_version = version;
 	in->op = op;
 	in->reads_near = 1;
+	in->given = dtx_receipts_for(peer).given;
+	in->held = dtx_receipts_for(peer).held;
 	in->tgt = tgt->child->spc_tgt_idx;
 	d_iov_set(&in->refs, (void *)refs, nr * sizeof(*refs));
 	rc = crt_req_set_timeout(rpc, CALL_TIMEOUT_S);
 	if (rc == 0)
 		rc = dss_rpc_send(rpc);
 	out = rpc->cr_output;
+	if (rc == 0 && dtx_receipts_take(peer, (struct dtx_receipts){out->given, out->held}) != 0 && op != DTX_KNOWS)
+		rc = -DER_AGAIN;
 	if (rc == 0)
 		rc = out->rc;
 	if (rc == 0)

@@ -15,6 +15,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "dtx/dtx_receipt.h"
 #include "dtx/dtx_server.h"
 #include "object/obj_split.h"
 #include "ult/ult_sched.h"
@@ -43,7 +44,8 @@ member_request(void *arg, const struct dtx_member *to, uint32_t map_version, dao
 	       obj_opc_in_bytes(CRT_OPC_IDX(call->rpc->cr_opc)));
 	hdr = (*ret_rpc)->cr_input;
 	hdr->flags = (hdr->flags & (OBJ_RF_QUIET | OBJ_RF_CSUM | OBJ_RF_AGGREGATE | OBJ_RF_LATE)) | OBJ_RF_MEMBER |
-		     (call->cells ? OBJ_RF_CELLS : 0);
+		     OBJ_RF_RECEIPTS | (call->cells ? OBJ_RF_CELLS : 0);
+	hdr->settled = dtx_write_receipts(call->hdl->sch_pool, to, false).held;
 	hdr->conds = 0;
 	hdr->map_version = map_version;
 	hdr->epoch = epoch;
@@ -58,8 +60,11 @@ member_answer(void *arg, crt_rpc_t *rpc, uint32_t *ret_csum)
 {
 	const struct obj_call *call = arg;
 	const struct obj_rhdr *hdr = rpc->cr_output;
+	struct dtx_member      from = {rpc->cr_ep.ep_rank, rpc->cr_ep.ep_tag - OBJ_TAG_OF_TGT(0)};
 
 	*ret_csum = hdr->csum;
+	if (hdr->rc == 0 && hdr->map_version == OBJ_REPLY_RECEIPTS)
+		return dtx_write_check(call->hdl->sch_pool, &from, (struct dtx_receipts){hdr->receipt_given, hdr->receipt_held});
 	if ((hdr->rc == -DER_UNREACH || hdr->rc == -DER_TIMEDOUT) && reads_from_client(call))
 		return -hdr->rc;
 	return hdr->rc;
@@ -306,6 +311,8 @@ obj_member_begin(struct obj_call *call)
 	rc = check_leader(call);
 	if (rc == 0)
 		rc = dtx_rewind_check(call->hdl->sch_pool, &call->leader);
+	if (rc == 0 && (call->in->flags & OBJ_RF_RECEIPTS))
+		rc = dtx_write_check(call->hdl->sch_pool, &call->leader, (struct dtx_receipts){.held = call->in->settled});
 	if (rc == 0 && call->in->map_version != call->hdl->sch_pool->spc_pool->sp_map_version) /* it has changed meanwhile */
 		rc = check_leader(call);
 	if (rc != 0)

@@ -62,6 +62,8 @@ crt_proc_obj_rhdr(struct crt_proc *p, struct obj_rhdr *h)
 
 	(void)(PROC_MEMBER(p, h->rc) || PROC_MEMBER(p, h->map_version) || PROC_MEMBER(p, h->epoch) ||
 	       PROC_MEMBER(p, h->csum));
+	if (h->map_version == OBJ_REPLY_RECEIPTS)
+		(void)(PROC_MEMBER(p, h->receipt_given) || PROC_MEMBER(p, h->receipt_held));
 	return rc;
 }
 

@@ -105,6 +105,8 @@ enum obj_req_flags {
 	/** Fetch: if the integer dkey is the shard's last, the reply's epoch is the shard's newest change. It shares a bit that
 	 *  fetches did not use, so an engine of an earlier release ignores it and replies with 0. */
 	OBJ_RF_NEWEST = OBJ_RF_USED,
+	/** With OBJ_RF_MEMBER: `settled` is the member's last receipt (dtx_receipt.h). Earlier releases ignore both in a write. */
+	OBJ_RF_RECEIPTS = OBJ_RF_SINGLES,
 	OBJ_RF_MASK = ((1 << 22) - 1) | OBJ_RF_CSUM,
 };
 
@@ -131,7 +133,11 @@ struct obj_rhdr {
 	uint64_t epoch;       /**< of the change */
 	uint32_t csum;        /**< OBJ_RF_MEMBER: CRC-32C of the values that were read from the client; 0: none were.
 			       *   OBJ_OPC_CELLS with OBJ_RF_CSUM: of the bytes. A client's read: obj_reply_is_leased() */
+
+	uint64_t receipt_given, receipt_held; /**< travel only with OBJ_REPLY_RECEIPTS */
 };
+/** The map version in a successful reply to OBJ_RF_RECEIPTS. */
+#define OBJ_REPLY_RECEIPTS UINT32_MAX
 
 /** The reply to a client's read has no checksum in its header. That field says whether the reader has got a read lease. */
 static inline bool

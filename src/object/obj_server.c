@@ -29,6 +29,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "dtx/dtx_receipt.h"
 #include "base/release.h"
 #include "base/uuid.h"
 #include "dtx/dtx_server.h"
@@ -532,6 +533,13 @@ result_of(struct obj_call *call, int rc)
 		call->out->map_version = call->hdl->sch_pool->spc_pool->sp_map_version;
 	if (rc == 0 && call->member)
 		dtx_answering(call->hdl->sch_pool, &call->leader, crt_req_life(call->rpc));
+	if (rc == 0 && call->member && (call->in->flags & OBJ_RF_RECEIPTS)) {
+		struct dtx_receipts receipts = dtx_write_receipts(call->hdl->sch_pool, &call->leader, true);
+
+		call->out->map_version = OBJ_REPLY_RECEIPTS;
+		call->out->receipt_given = receipts.given;
+		call->out->receipt_held = receipts.held;
+	}
 	return rc;
 }
 
@@ -572,6 +580,8 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 	D_ASSERT(call->access == OBJ_READS);
 	if ((call->joint || call->copies) && dtx_rewind_check(call->hdl->sch_pool, NULL) != 0)
 		return -DER_AGAIN;
+	if (call->joint && !call->copies)
+		dtx_rewind_watch_clock(call->hdl->sch_pool, crt_req_hlc(call->rpc));
 	do {
 		version = call->hdl->sch_pool->spc_pool->sp_map_version;
 		rc = UNLIKELY(call->assumes_unsplit) ? obj_split_check(call, call->epoch) : 0;

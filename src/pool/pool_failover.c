@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "rdb/rdb_campaign.h"
 
 #define CLAIM_PAUSE_NS (1 * NSEC_PER_SEC)
 
@@ -104,11 +105,15 @@ MAY_YIELD static int
 take_over(struct ds_pool *pool, struct mgmt_svc_claim *claim, d_rank_t voter)
 {
 	struct dss_ras        event = {.id = "pool_service_failover", .sev = DSS_RAS_WARNING, .pool = pool->sp_uuid};
-	struct mgmt_svc_grant grant;
+	struct mgmt_svc_grant grant = {.mirror = claim->rank};
+	struct rdb           *db;
 	int                   rc;
 
 	claim->leader_lost = !dss_has_left(pool->sp_engine, voter) && voter_is_lost(pool->sp_uuid, voter);
 	rc = ds_mgmt_pool_svc_claim(pool->sp_engine, pool->sp_uuid, claim, &grant);
+	db = rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid);
+	if (db != NULL && (rc == -DER_NONEXIST || (rc == -DER_NO_PERM && grant.mirror != claim->rank)))
+		rdb_mirror_concede(db);
 	if (rc == 0)
 		rc = pool_svc_seize(pool->sp_engine, pool->sp_uuid, grant.epoch);
 	if (rc == 0)

@@ -342,7 +342,7 @@ extern const struct ds_mgmt_drpc_method pool_recover_methods[];
 /* pool_replica.c */
 /** An empty replica here, for a service that is about to take it. 0, too, if there is one. Errors: AGAIN | NONEXIST the pool has
  *  nothing here */
-MAY_YIELD int pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes) MUST_CHECK;
+MAY_YIELD int pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes, d_rank_t leader) MUST_CHECK;
 /** The service told who its replicas are: if one is here and not among them, see whether it is to be destroyed. */
 void pool_replica_told(struct ds_pool *pool, const d_rank_list_t *ranks);
 /** The engine has started: the same for all that are stored here. */

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "rdb/rdb_fork.h"
 #include "rdb/rdb_vacate.h"
 
 #define TOLD_PAUSE_NS  (2 * NSEC_PER_SEC)
@@ -70,7 +71,7 @@ make_off_faulty_disk(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 }
 
 MAY_YIELD int
-pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
+pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes, d_rank_t leader)
 {
 	struct rdb     *db = rsvc_rdb(eng, RSVC_CLASS_POOL, uuid);
 	struct ds_pool *pool;
@@ -81,7 +82,9 @@ pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 		return -DER_AGAIN;
 	if (db == NULL && dss_tgt_is_faulty(eng, uuid, BIO_TGT_SYS))
 		return make_off_faulty_disk(eng, uuid, bytes);
-	if (db != NULL && rdb_status(db).fenced) { /* the leader that asks holds all that counts */
+	if (db != NULL && rdb_status(db).fenced) {
+		if (rdb_keep_lost_changes(db, leader) != 0 || !rdb_status(db).fenced)
+			return -DER_AGAIN;
 		D_NOTE("pool " DF_UUID ": the fenced replica of its service gives way to a new one", DP_UUID(uuid));
 		if (rsvc_stop(eng, RSVC_CLASS_POOL, uuid, true) != 0)
 			return -DER_AGAIN;
@@ -152,12 +155,13 @@ ask_if_copy(struct ds_pool *pool, d_rank_t leader, bool *ret_counts)
 	return rc;
 }
 
-/** Is this engine's replica one of the service's? */
+/** Is this engine's replica one of the service's? If not, it may be destroyed now. */
 MAY_YIELD static int
 ask(struct ds_pool *pool, bool *ret_counts)
 {
 	struct pool_query_in   in = {.map_version = pool->sp_map_version};
 	struct pool_query_out *out;
+	struct rdb            *db;
 	d_rank_list_t         *ranks;
 	crt_rpc_t             *rpc;
 	int                    rc = ds_pool_svc_ranks(pool, &ranks);
@@ -173,6 +177,9 @@ ask(struct ds_pool *pool, bool *ret_counts)
 	*ret_counts = out->svc_ranks == NULL || d_rank_list_find(out->svc_ranks, crt_rank_self(dss_crt(pool->sp_engine))) >= 0;
 	if (!*ret_counts)
 		rc = ask_if_copy(pool, out->leader, ret_counts);
+	db = rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid);
+	if (rc == 0 && !*ret_counts && db != NULL)
+		rc = rdb_keep_lost_changes(db, out->leader);
 	crt_req_decref(rpc);
 	return rc;
 }

@@ -24,6 +24,7 @@
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_metrics.h"
+#include "rdb/rdb_scrub.h"
 #include "umem/umem.h"
 #include "vos/vos_mend.h"
 #include "vos/vos_probe.h"
@@ -364,12 +365,34 @@ pass_end(struct pool_scrub *s)
 }
 
 MAY_YIELD static int
+service_scrub_on_sys(void *arg)
+{
+	struct ds_pool *pool = arg;
+
+	return rdb_scrub(pool->sp_engine, pool->sp_uuid);
+}
+
+/** The engine's first target in service also scrubs its replica of the pool service. */
+MAY_YIELD static int
+service_scrub(struct pool_scrub *s)
+{
+	struct ds_pool *pool = s->child->spc_pool;
+
+	for (uint32_t tgt = 0; tgt < s->child->spc_tgt_idx; tgt++)
+		if ((pool->sp_tgt_status[tgt] & PO_ST_SERVES) != 0)
+			return 0;
+	return dss_ult_execute(pool->sp_engine, DSS_TAG_SYS, service_scrub_on_sys, pool);
+}
+
+MAY_YIELD static int
 read_some(struct pool_scrub *s)
 {
 	struct vos_pool *vos = s->child->spc_vos;
 	uint64_t         before = s->at.checked_nr;
 	int              rc = s->meta.ended || s->meta.checked_bytes > 0 ? 0 : vos_pool_scrub_disks(vos);
 
+	if (rc == 0 && !s->meta.ended && s->meta.checked_bytes == 0)
+		rc = service_scrub(s);
 	if (rc == 0 && !s->meta.ended)
 		rc = vos_pool_scrub_meta(vos, &s->meta, (uint64_t)STEP_BLK_NR * BIO_BLOCK_BYTES);
 	if (rc != 0 || !s->meta.ended) /* A mark without a block would say that the pass has ended. */

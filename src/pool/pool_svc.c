@@ -387,7 +387,7 @@ pool_svc_create_handler(crt_rpc_t *rpc)
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		rc = -DER_NO_PERM;
 	else if (in->svc_ranks == NULL || in->svc_ranks->rl_nr == 0)
-		rc = pool_replica_make(dss_engine(), in->pool.b, in->bytes);
+		rc = pool_replica_make(dss_engine(), in->pool.b, in->bytes, rpc->cr_ep.ep_rank);
 	else
 		rc = create_first(in);
 	if (rc != 0)

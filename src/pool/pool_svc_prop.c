@@ -220,6 +220,17 @@ query_shortfall(struct pool_svc *svc, struct pool_query_out *out)
 	return rc;
 }
 
+/** What a pool survives is computed from these ranks, and a replica that is still being filled is part of no quorum. */
+static void
+keep_voters(struct pool_svc *svc, d_rank_list_t *ranks)
+{
+	struct rdb_replica replicas[RDB_REPLICA_NR_MAX];
+
+	for (uint32_t i = 0, nr = rdb_replicas(svc->ps_rsvc.rs_rdb, replicas); i < nr; i++)
+		if (!replicas[i].votes)
+			(void)d_rank_list_del(ranks, replicas[i].rank);
+}
+
 MAY_YIELD int
 pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -240,6 +251,8 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);
+	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)) && uuid_is_null(in->hdl.b))
+		keep_voters(svc, out->svc_ranks);
 	return rc == 0 && (in->bits & DPI_SPACE) ? query_targets(svc, out) : rc;
 }
 

@@ -68,7 +68,7 @@ enum {
 	RAFT_PRE = 4,         /**< vote and its result: only a question */
 	RAFT_BY_HANDOVER = 8, /**< vote: the leader itself wants another one */
 	RAFT_UNSURE = 16,     /**< result of a question: raft.is_unsure */
-	RAFT_AHEAD = 32,      /**< result of a question: the log here is newer */
+	RAFT_AHEAD = 32,      /**< result of a question: the log here is newer, and this server can take over */
 };
 
 /**
@@ -79,6 +79,7 @@ enum {
  *     append result   last that is stored -            last that is alike   the newest seen
  *       refused       where to look next  its term     the entry refused    the newest seen
  *     vote            last that is stored its term
+ *     vote result     last committed      its term
  *     snapshot        last it stands for  its term     index of conf        leader's time
  */
 struct raft_msg {
@@ -119,6 +120,7 @@ struct raft_opts {
 	uint32_t msg_entries_max;  /**< in a message; at least 1 */
 	uint64_t msg_bytes_max;    /**< in a message of more than one entry */
 	uint64_t flight_bytes_max; /**< sent to a server and not stored there yet; one message always may be */
+	uint64_t wall_offset_ns;   /**< turns the time of inputs into time since 1970; 0: unknown */
 };
 
 /** What was stored. */
@@ -127,6 +129,12 @@ struct raft_saved {
 	uint64_t                start_index;                            /**< of the first entry in the log; 1 without a snapshot */
 	uint64_t                snap_index, snap_term, snap_conf_index; /**< 0: no snapshot */
 	const struct raft_conf *snap_conf;
+	uint64_t                commit; /**< an earlier raft_known_commit(), or 0 */
+};
+
+/** Names an entry. */
+struct raft_point {
+	uint64_t index, term;
 };
 
 enum raft_state { RAFT_FOLLOWER, RAFT_PRE_CANDIDATE, RAFT_CANDIDATE, RAFT_LEADER };
@@ -187,7 +195,12 @@ struct raft {
 	/* after a restart, which may be from an older image of the log: raft_vote.c */
 	bool     is_unsure;    /**< no leader has brought it up to date since */
 	uint64_t hesitates_ns; /**< since when it could have stood, but for that doubt; 0: it does not */
-	bool     knows_newer;  /**< another server has said RAFT_AHEAD */
+	uint64_t newer_ns;     /**< when another server last said RAFT_AHEAD; 0: none has */
+	uint64_t saved_commit;
+	bool     concedes; /**< raft_concede() */
+	bool     diverges; /**< this term's leader lacks entries that are committed here: raft_follow.c */
+
+	struct raft_point proven; /**< the newest entry that another server knows to be committed */
 
 	/* as a follower */
 	uint64_t         alike;       /**< entries up to it are the leader's */
@@ -248,6 +261,8 @@ void raft_compacted(struct raft *r, uint64_t now_ns, uint64_t snap_index, uint64
 void raft_campaign(struct raft *r, uint64_t now_ns);
 /** The process that led when a leader was heard last has ended, for certain: what was promised it is void. */
 void raft_leader_ended(struct raft *r);
+/** This mirror will not be allowed to take over, so its voter need not wait for that. */
+void raft_concede(struct raft *r);
 /** Have another server lead: @to, or, for 0, any voter. Each is asked until it does or an election's time is over.
  *  Errors: NOTLEADER | BUSY it is doing so | NONEXIST no such voter. */
 int  raft_handover(struct raft *r, uint64_t now_ns, uint64_t to) MUST_CHECK;
@@ -274,8 +289,16 @@ const struct raft_act *raft_next_act(struct raft *r);
 
 /* Questions */
 
+/** 0: not known, or index 0. */
+uint64_t raft_log_term(const struct raft_log *log, uint64_t index);
 /** The term of the last entry in the log; 0 if the replica is empty. */
 uint64_t raft_last_term(const struct raft *r);
+/** The last stored entry that is known to be committed, also from before a restart. */
+struct raft_point raft_known_commit(const struct raft *r);
+/** Does this voter leave the election to a server that has a newer log, and that answers? */
+bool raft_gives_way(const struct raft *r, uint64_t now_ns);
+/** Would a majority elect this voter, although it lacks a committed entry? It then does not stand. */
+bool raft_is_outdated(const struct raft *r);
 /** Committed, and stored here. */
 uint64_t raft_apply_index(const struct raft *r);
 /** Leads, and what it inherited is committed: then all committed entries up to raft_apply_index() are known to be. */

@@ -108,6 +108,7 @@ raft_term_set(struct raft *r, uint64_t term)
 	r->alike = r->commit;
 	r->ack_stamp = 0;
 	r->heir = 0;
+	r->diverges = false;
 	raft_hesitate_end(r);
 }
 
@@ -162,6 +163,7 @@ raft_forget(struct raft *r, uint64_t index)
 
 	raft_log_truncate(&r->log, index);
 	r->alike = MIN_OF(r->alike, index - 1);
+	r->saved_commit = MIN_OF(r->saved_commit, index - 1);
 	if (index > r->conf_index)
 		return;
 	r->conf = r->conf_old;
@@ -203,6 +205,7 @@ raft_init(struct raft *r, uint64_t id, const struct raft_opts *opts, const struc
 	r->opts = *opts;
 	r->term = saved->term;
 	r->vote = saved->vote;
+	r->saved_commit = saved->commit;
 	raft_log_init(&r->log, saved->start_index, saved->snap_index, saved->snap_term);
 	if (saved->snap_index != 0) {
 		r->conf = *saved->snap_conf;
@@ -397,6 +400,14 @@ uint64_t
 raft_last_term(const struct raft *r)
 {
 	return raft_log_term(&r->log, r->log.last);
+}
+
+struct raft_point
+raft_known_commit(const struct raft *r)
+{
+	uint64_t index = MIN_OF(MAX_OF(r->commit, r->saved_commit), r->stored);
+
+	return (struct raft_point){index, raft_log_term(&r->log, index)};
 }
 
 uint64_t

@@ -7,6 +7,9 @@
  *     stored here ───────────────┤ being written ...                               (anywhere)
  *
  * An entry is acknowledged when it is both alike and stored. `alike` begins anew with each term; a term has one leader.
+ *
+ * Older images can elect a leader that lacks committed entries, while all who know of them are silent. A follower that returns with
+ * such entries *diverges*. It refuses all entries, so its log stays as it is until the caller lets a snapshot replace it.
  */
 #include <daos_errno.h>
 #include "raft/raft_internal.h"
@@ -39,8 +42,8 @@ raft_acknowledge(struct raft *r)
 {
 	struct raft_msg *m = raft_send(r, r->leader, RAFT_APPEND_RESULT);
 
-	m->index = MIN_OF(r->stored, r->alike);
-	m->extra = r->alike;
+	m->extra = r->diverges ? 0 : r->alike;
+	m->index = MIN_OF(r->stored, m->extra);
 	m->stamp = r->ack_stamp;
 	if (D_PLANTED(RAFT_BUG_EARLY_ACK))
 		m->index = r->alike;
@@ -53,7 +56,7 @@ refuse(struct raft *r, const struct raft_msg *m)
 	struct raft_msg *reply = raft_send(r, m->from, RAFT_APPEND_RESULT);
 
 	reply->flags = RAFT_REFUSED;
-	reply->index = MAX_OF(raft_log_seek(&r->log, m->index, m->log_term), r->commit);
+	reply->index = r->diverges ? 0 : MAX_OF(raft_log_seek(&r->log, m->index, m->log_term), r->commit);
 	reply->log_term = raft_log_term(&r->log, reply->index);
 	reply->extra = m->index;
 	reply->stamp = r->ack_stamp;
@@ -64,6 +67,28 @@ static void
 tell_term(struct raft *r, const struct raft_msg *m)
 {
 	raft_send(r, m->from, RAFT_APPEND_RESULT)->flags = RAFT_REFUSED;
+}
+
+/** Does a log whose entry @index has @term lack an entry that is committed here? Terms only rise along a log. */
+static bool
+contradicts(const struct raft *r, uint64_t index, uint64_t term)
+{
+	struct raft_point known = raft_known_commit(r);
+	uint64_t          own = raft_log_term(&r->log, index);
+
+	if (index <= 1 || term == 0) /* All logs begin with the same entry. */
+		return false;
+	if (index > known.index)
+		return term < known.term;
+	return own != 0 ? own != term : term > r->log.snap_term;
+}
+
+static void
+note_divergence(struct raft *r, const struct raft_msg *m)
+{
+	r->diverges |= contradicts(r, m->index, m->log_term);
+	for (uint32_t i = 0; i < m->entry_nr && m->index + i < raft_known_commit(r).index; i++)
+		r->diverges |= m->entries[i].term <= m->term && contradicts(r, m->index + 1 + i, m->entries[i].term);
 }
 
 /** Entries of @m from the first one on that isn't in the log; their number if there is none. */
@@ -102,8 +127,8 @@ check_entries(const struct raft *r, const struct raft_msg *m)
 }
 
 /** Entries that were never committed give way to the leader's. */
-static int
-make_way(struct raft *r, uint64_t index)
+int
+raft_make_way(struct raft *r, uint64_t index)
 {
 	D_ASSERT(index > r->commit || D_PLANTED(RAFT_BUG_COMMIT_BACK));
 	if (index > r->log.last)
@@ -127,7 +152,7 @@ take_entries(struct raft *r, const struct raft_msg *m)
 		return 0;
 	rc = raft_log_reserve(&r->log, nr);
 	if (rc == 0)
-		rc = make_way(r, m->index + 1 + from);
+		rc = raft_make_way(r, m->index + 1 + from);
 	if (rc == 0)
 		raft_store(r, m->entries + from, nr);
 	return rc;
@@ -150,7 +175,8 @@ raft_on_append(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 		raft_acknowledge(r); /* the log is about to go; the leader hears that we follow */
 		return 0;
 	}
-	if (m->index > r->log.last || (m->index > r->commit && raft_log_term(&r->log, m->index) != m->log_term)) {
+	note_divergence(r, m);
+	if (r->diverges || m->index > r->log.last || (m->index > r->commit && raft_log_term(&r->log, m->index) != m->log_term)) {
 		refuse(r, m);
 		return 0;
 	}
@@ -186,7 +212,8 @@ raft_on_snapshot(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 	rc = follow(r, now_ns, m);
 	if (rc != 0)
 		return rc;
-	if (r->installing == 0 && (m->index <= r->commit || raft_log_term(&r->log, m->index) == m->log_term)) {
+	note_divergence(r, m);
+	if (r->installing == 0 && !r->diverges && (m->index <= r->commit || raft_log_term(&r->log, m->index) == m->log_term)) {
 		/* All it stands for is here, and maybe more that we have acknowledged: keep it. */
 		r->alike = MAX_OF(r->alike, m->index);
 		r->told_commit = MAX_OF(r->told_commit, m->index);
@@ -216,6 +243,10 @@ raft_installed(struct raft *r, uint64_t now_ns, bool ok)
 		r->epoch++;
 		r->stored = r->commit = index;
 		r->alike = index;
+		if (r->diverges)
+			r->told_commit = index;
+		r->saved_commit = 0;
+		r->diverges = false;
 		r->conf = r->installing_conf;
 		r->conf_index = r->installing_conf_index;
 		r->conf_old_index = 0;

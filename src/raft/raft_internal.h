@@ -28,8 +28,6 @@ int      raft_log_reserve(struct raft_log *log, uint64_t nr) MUST_CHECK; /**< NO
 void     raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes); /**< there is room */
 void     raft_log_truncate(struct raft_log *log, uint64_t index);
 void     raft_log_drop(struct raft_log *log, uint64_t first);
-/** 0: not known, or index 0. */
-uint64_t raft_log_term(const struct raft_log *log, uint64_t index);
 /** Entries from @index on can be sent, with the term of the one before. */
 bool     raft_log_reaches(const struct raft_log *log, uint64_t index);
 /** The last entry up to @index whose term is at most @term; 0: not known. */
@@ -68,6 +66,7 @@ void raft_on_handover(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 /* raft_follow.c */
 int  raft_on_append(struct raft *r, uint64_t now_ns, const struct raft_msg *m) MUST_CHECK;
 int  raft_on_snapshot(struct raft *r, uint64_t now_ns, const struct raft_msg *m) MUST_CHECK;
+int  raft_make_way(struct raft *r, uint64_t index) MUST_CHECK;
 void raft_acknowledge(struct raft *r);
 void raft_follow_commit(struct raft *r);
 

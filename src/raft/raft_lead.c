@@ -323,6 +323,18 @@ refused(struct raft *r, uint32_t i, const struct raft_msg *m)
 		(void)send_append(r, i, p->next - 1);
 }
 
+/**
+ * A follower answers what this leader has not sent, so the leader was resumed from a snapshot of its machine. Its new entries may
+ * have the names of others that it has forgotten.
+ */
+static int
+lead_disown(struct raft *r, uint64_t now_ns)
+{
+	raft_lead_end(r, now_ns);
+	r->is_unsure = true;
+	return raft_make_way(r, MAX_OF(r->commit + 1, r->lead_index));
+}
+
 int
 raft_on_append_result(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 {
@@ -330,8 +342,15 @@ raft_on_append_result(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 
 	if (r->state != RAFT_LEADER || m->term < r->term || i < 0)
 		return 0;
-	if (m->index > r->log.last || m->extra > r->log.last || m->stamp > r->stamp)
+	if (m->stamp > INT64_MAX) /* No clock has shown that. */
 		return -DER_PROTO;
+	if (m->stamp > r->stamp || (m->extra > r->log.last && r->peers[i].match >= r->lead_index))
+		return lead_disown(r, now_ns);
+	if (m->index > r->log.last || m->extra > r->log.last) {
+		if (r->peers[i].probing) /* The next heartbeat shows the follower that it diverges. */
+			r->peers[i].next = r->log.last + 1;
+		return -DER_PROTO;
+	}
 	r->peers[i].stamp = MAX_OF(r->peers[i].stamp, m->stamp);
 	if (m->flags & RAFT_REFUSED)
 		refused(r, i, m);

@@ -10,3 +10,5 @@ void rdb_campaign(struct rdb *db);
 void rdb_rank_left(struct rdb *db);
 /** Has this only voter found after its restart that its mirror has a newer log? It then waits for the mirror to take over. */
 bool rdb_gives_way_to_mirror(struct rdb *db);
+/** The arbiter will not let this mirror take over. */
+void rdb_mirror_concede(struct rdb *db);

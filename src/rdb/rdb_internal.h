@@ -22,6 +22,9 @@ struct rdb_module {
 	bool           use_leases;
 
 	struct vos_pool_size move_space; /**< rdb_allow_moves(); zero before it */
+
+	uuid_t  *damaged; /**< databases whose stored replica is corrupt, and does not open */
+	uint32_t damaged_nr;
 };
 
 /** A member whose engine answers that it has nothing stored, or has it on a faulty device. */
@@ -88,6 +91,14 @@ struct rdb {
 	/* whether the mirror keeps up; see rdb_mirror_watch() */
 	uint64_t watched_commit, watched_ns;
 
+	/* rdb_fork.c */
+	uint64_t kept_index;    /**< the state at this entry was saved to a file */
+	uint64_t outdated_term; /**< in which the event was raised */
+
+	/* rdb_scrub.c */
+	struct ult_mutex scrub_lock; /**< keeps the store open */
+	uint64_t         said_repaired_nr;
+
 	/* steps up and down */
 	uint64_t           want_term, up_term; /**< of leadership; 0: down */
 	struct ult_eventual role_wake;
@@ -143,6 +154,18 @@ void rdb_mirror_watch(struct rdb *db);
 /** May a message of @term go to raft? Errors: STALE its sender's epoch is over | NOTREPLICA this replica is fenced */
 int  rdb_epoch_admit(struct rdb *db, uint64_t term) MUST_CHECK;
 
+/* rdb_fork.c */
+MAY_YIELD void rdb_commit_save(struct rdb *db);
+void           rdb_outdated_watch(struct rdb *db);
+/** Is this key of the root store the database's own? */
+bool           rdb_is_fork_key(const d_iov_t *key);
+/** For a new leader, before its owner steps up. Errors: those of a transaction */
+MAY_YIELD int  rdb_forks_record(struct rdb *db, uint64_t term) MUST_CHECK;
+/** Before the leader's state @root replaces this replica's. Errors: IO | NOMEM lost changes could not be saved */
+MAY_YIELD int  rdb_fork_admit(struct rdb *db, struct rdb_kvs *root) MUST_CHECK;
+/** Serves RDB_OPC_HAS. Errors: NOTLEADER | NONEXIST */
+int            rdb_fork_answer(struct rdb *db, struct raft_point entry) MUST_CHECK;
+
 /* rdb_io.c */
 MAY_YIELD int  rdb_load(struct rdb *db, const struct raft_opts *opts) MUST_CHECK;
 /** Carry out what the last input to raft left to do, then apply what is committed. @snap: what a message brought, borrowed. */
@@ -171,3 +194,4 @@ void rdb_msg_abort_all(struct rdb *db);
 /* rdb_module.c */
 struct rdb *rdb_lookup(struct engine *eng, const uuid_t uuid);
 bool        rdb_can_move(struct engine *eng, const uuid_t uuid);
+bool        rdb_is_damaged(struct engine *eng, const uuid_t uuid);

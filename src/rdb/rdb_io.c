@@ -52,6 +52,7 @@ rdb_load(struct rdb *db, const struct raft_opts *opts)
 	rdb_store_vote(db->store, &saved.term, &saved.vote);
 	db->term = saved.term;
 	db->vote = saved.vote;
+	saved.commit = rdb_store_commit(db->store);
 	saved.snap_index = meta.index;
 	saved.snap_term = meta.term;
 	saved.snap_conf_index = meta.conf_index;
@@ -300,7 +301,7 @@ snap_take(struct rdb *db)
 }
 
 /** What the leader sent replaces all we have, when it is stored. */
-static void
+MAY_YIELD static void
 install(struct rdb *db, const d_iov_t *snap)
 {
 	struct rdb_snap_put *put = calloc(1, sizeof(*put));
@@ -319,6 +320,8 @@ install(struct rdb *db, const d_iov_t *snap)
 	}
 	if (rc == -DER_PROTO)
 		rdb_fail(db, -DER_DF_INVAL, "its leader's snapshot can't be read");
+	if (rc == 0)
+		rc = rdb_fork_admit(db, put->root);
 	if (rc == 0 && db->snap_put != NULL)
 		db->snap_next = put;
 	else if (rc == 0)

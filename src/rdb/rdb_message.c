@@ -330,6 +330,8 @@ ev_received(struct rdb *db, struct rdb_event *ev)
 		rc = raft_receive(&db->raft, plat_now_ns(), &r->msg.m);
 		if (rc == 0 && db->raft.leader == r->msg.m.from)
 			db->leader_life = r->life;
+		if (db->raft.diverges && db->raft.installing == 0) /* The leader may have no snapshot, so it gets a new replica. */
+			rdb_fence(db);
 		(void)rdb_act(db, &r->msg.snap);
 	}
 	ult_eventual_set(&r->done, rc);
@@ -366,6 +368,8 @@ msg_handler(crt_rpc_t *rpc)
 		out->rc = -DER_BAD_TARGET;
 	} else if ((db == NULL || db->stopping) && dss_tgt_is_faulty(dss_engine(), in->db.b, BIO_TGT_SYS)) {
 		out->rc = db == NULL && rdb_can_move(dss_engine(), in->db.b) ? -DER_NOTREPLICA : -DER_NVME_IO;
+	} else if (db == NULL && rdb_is_damaged(dss_engine(), in->db.b)) {
+		out->rc = -DER_NOTREPLICA;
 	} else if (db == NULL) {
 		/* Who is told that there is none may do without us for good, so look at the device, too. */
 		out->rc = rdb_store_exists(&dss_self()->dx_store, in->db.b) ? -DER_SHUTDOWN : -DER_NOTREPLICA;
@@ -375,6 +379,8 @@ msg_handler(crt_rpc_t *rpc)
 		D_WARN("rdb " DF_UUID ": message from rank %u claims to be from rank %u, and is ignored", DP_UUID(db->uuid),
 		       rpc->cr_ep.ep_rank, RDB_RANK_OF_ID(in->from));
 		out->rc = -DER_NO_PERM;
+	} else if (rpc->cr_opc == RDB_OPC_HAS) {
+		out->rc = rdb_fork_answer(db, (struct raft_point){in->index, in->log_term});
 	} else {
 		rdb_get(db);
 		out->rc = receive(db, in, CRT_OPC_IDX(rpc->cr_opc) + 1, crt_req_life(rpc));
@@ -385,9 +391,9 @@ msg_handler(crt_rpc_t *rpc)
 }
 
 static const struct crt_proto_rpc rdb_rpcs[] = {
-    {&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0},
-    {&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0},
-    {&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0},
+	{&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0},
+	{&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0}, {&rdb_msg_format, msg_handler, 0},
+	{&rdb_msg_format, msg_handler, 0},
 };
 
 const struct crt_proto rdb_proto = {

@@ -54,6 +54,49 @@ rdb_lookup(struct engine *eng, const uuid_t uuid)
 	return NULL;
 }
 
+/* ---- replicas that are corrupt beyond repair ---- */
+
+static uint32_t
+damaged_find(const struct rdb_module *mod, const uuid_t uuid)
+{
+	uint32_t i = 0;
+
+	while (i < mod->damaged_nr && uuid_compare(mod->damaged[i], uuid) != 0)
+		i++;
+	return i;
+}
+
+bool
+rdb_is_damaged(struct engine *eng, const uuid_t uuid)
+{
+	return damaged_find(module_of(eng), uuid) < module_of(eng)->damaged_nr;
+}
+
+/** The replica counts as lost. It stays on its disk until a leader has removed it, and asks for a new one. */
+static void
+damaged_add(struct rdb_module *mod, const uuid_t uuid)
+{
+	struct dss_ras event = {.id = "corruption_detected", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = uuid};
+	uuid_t *more = rdb_is_damaged(mod->engine, uuid) ? NULL : realloc(mod->damaged, (mod->damaged_nr + 1) * sizeof(*more));
+
+	if (more == NULL)
+		return;
+	mod->damaged = more;
+	uuid_copy(more[mod->damaged_nr++], uuid);
+	dss_ras(mod->engine, &event,
+		"the replica of the pool service on rank %u is corrupt; other replicas, if any, will replace it",
+		crt_rank_self(dss_crt(mod->engine)));
+}
+
+static void
+damaged_forget(struct rdb_module *mod, const uuid_t uuid)
+{
+	uint32_t i = damaged_find(mod, uuid);
+
+	if (i < mod->damaged_nr)
+		memmove(mod->damaged[i], mod->damaged[--mod->damaged_nr], sizeof(uuid_t));
+}
+
 /* ---- create and start ---- */
 
 static int
@@ -80,6 +123,7 @@ db_new(struct engine *eng, const uuid_t uuid, const struct rdb_cbs *cbs, void *a
 	d_list_init(&db->asks);
 	d_list_init(&db->appends);
 	d_list_init(&db->sends);
+	ult_mutex_init(&db->scrub_lock);
 	ult_eventual_init(&db->wake);
 	ult_eventual_init(&db->append_wake);
 	ult_eventual_init(&db->role_wake);
@@ -91,9 +135,11 @@ db_new(struct engine *eng, const uuid_t uuid, const struct rdb_cbs *cbs, void *a
 MAY_YIELD static void
 db_end(struct rdb *db)
 {
+	ult_mutex_lock(&db->scrub_lock);
 	if (db->store != NULL)
 		rdb_store_close(db->store);
 	db->store = NULL;
+	ult_mutex_unlock(&db->scrub_lock);
 	d_list_del(&db->link);
 	rdb_put(db);
 }
@@ -131,6 +177,7 @@ rdb_create(struct engine *eng, const uuid_t uuid, uint64_t bytes, const d_rank_l
 		return rc;
 	rc = rdb_store_create(vs, uuid, bytes, conf, conf_len, &db->store);
 	if (rc == 0) {
+		damaged_forget(db->mod, uuid);
 		rc = rdb_raft_start(db, true);
 		if (rc != 0) {
 			rdb_store_close(db->store);
@@ -159,6 +206,12 @@ rdb_start(struct engine *eng, const uuid_t uuid, const struct rdb_cbs *cbs, void
 	rc = rdb_store_open(&dss_self()->dx_store, uuid, &db->store);
 	if (rc == 0)
 		rc = rdb_raft_start(db, false);
+	if (rc == -DER_CSUM)
+		rc = -DER_DF_INVAL;
+	if (rc == -DER_DF_INVAL)
+		damaged_add(db->mod, uuid);
+	else if (rc == 0)
+		damaged_forget(db->mod, uuid);
 	if (rc != 0) {
 		db_end(db);
 		return rc;
@@ -303,6 +356,7 @@ mod_fini(struct engine *eng)
 		rdb_stop(db);
 	}
 	dss_module_set_data(eng, CRT_MOD_RDB, NULL);
+	free(mod->damaged);
 	free(mod);
 }
 

@@ -24,6 +24,7 @@
 #include "base/fault.h"
 #include "base/invariants.h"
 #include "base/log.h"
+#include "platform/platform_time.h"
 #include "platform/platform.h"
 #include "rdb/rdb_campaign.h"
 #include "rdb/rdb_internal.h"
@@ -53,13 +54,14 @@ rdb_event_push(struct rdb *db, struct rdb_event *ev, void (*fn)(struct rdb *db, 
 	rdb_wake(&db->wake);
 }
 
-static void
+MAY_YIELD static void
 ev_close(struct rdb *db, struct rdb_event *ev)
 {
 	db->closing = true;
 	ult_timer_cancel(&db->tick_timer);
 	rdb_msg_abort_all(db);
 	rdb_asks_end(db, -DER_NOTLEADER);
+	rdb_commit_save(db);
 }
 
 /** Once; needs no memory. */
@@ -190,7 +192,9 @@ run_tick(struct rdb *db)
 		(void)rdb_act(db, NULL);
 		rdb_members_promote(db);
 	}
+	rdb_commit_save(db);
 	note_state(db);
+	rdb_outdated_watch(db);
 	rdb_mirror_watch(db);
 	tick_arm(db);
 }
@@ -254,8 +258,10 @@ MAY_YIELD static void
 step_up(struct rdb *db)
 {
 	uint64_t term = db->want_term;
-	int      rc = db->cbs->step_up == NULL ? 0 : db->cbs->step_up(db, term, db->cb_arg);
+	int      rc = rdb_forks_record(db, term);
 
+	if (rc == 0 && db->cbs->step_up != NULL)
+		rc = db->cbs->step_up(db, term, db->cb_arg);
 	if (rc == 0) {
 		db->up_term = term;
 		db->up_failed = false;
@@ -409,6 +415,7 @@ load(struct rdb *db)
 	struct raft_opts opts = {.election_ns = election_ns, .msg_entries_max = MSG_ENTRIES_MAX};
 
 	db->tick_ms = MAX_OF(db->mod->election_ms / TICKS_PER_ELECTION, 1u);
+	opts.wall_offset_ns = plat_system_ns() - plat_now_ns();
 	opts.msg_bytes_max = MSG_BYTES_MAX;
 	opts.flight_bytes_max = FLIGHT_BYTES_MAX;
 	opts.heartbeat_ns = db->tick_ms * NSEC_PER_MSEC * 3 / 4; /* due at each tick */

@@ -44,6 +44,7 @@ rdb_status(struct rdb *db)
 		status.voter_nr += r->conf.servers[i].role == RAFT_VOTER;
 		status.votes |= r->conf.servers[i].role == RAFT_VOTER && r->conf.servers[i].id == r->id;
 	}
+	status.votes &= !raft_is_outdated(r);
 	return status;
 }
 
@@ -111,7 +112,13 @@ rdb_mirror_watch(struct rdb *db)
 bool
 rdb_gives_way_to_mirror(struct rdb *db)
 {
-	return db->raft.knows_newer && rank_in_role(db, RAFT_MIRROR) != CRT_NO_RANK;
+	return raft_gives_way(&db->raft, plat_now_ns()) && rank_in_role(db, RAFT_MIRROR) != CRT_NO_RANK;
+}
+
+void
+rdb_mirror_concede(struct rdb *db)
+{
+	raft_concede(&db->raft);
 }
 
 /* ---- forced changes of the configuration ---- */

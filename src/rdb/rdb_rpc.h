@@ -13,6 +13,8 @@
 #include "cart/crt.h"
 
 #define RDB_PROTO_VERSION 2
+/** To the leader: does its history have the committed entry `index` of `log_term`? */
+#define RDB_OPC_HAS CRT_OPC(CRT_MOD_RDB, RDB_PROTO_VERSION, 6)
 
 #define RDB_MSG_IN(F)                                                                              \
 	F(uuid, db) F(uint64_t, from) F(uint64_t, term) F(uint64_t, index) F(uint64_t, log_term)   \

@@ -33,7 +33,8 @@
 
 struct store_root_df {
 	uint64_t      magic;
-	uint32_t      version, reserved;
+	uint32_t      version;
+	uint32_t      commit; /**< the low bits of a committed index; 0: unknown. Earlier releases leave it as it is */
 	unsigned char uuid[16];
 	uint64_t      term, vote;
 	uint64_t      start_index, entry_nr;
@@ -468,6 +469,30 @@ rdb_store_set_vote(struct rdb_store *store, uint64_t term, uint64_t vote)
 	return tx_end(store, rc);
 }
 
+uint64_t
+rdb_store_commit(struct rdb_store *store)
+{
+	uint64_t last = store->root->start_index + store->root->entry_nr - 1;
+	uint32_t behind = (uint32_t)last - store->root->commit;
+
+	return store->root->commit != 0 && behind < store->root->entry_nr ? last - behind : 0;
+}
+
+MAY_YIELD int
+rdb_store_set_commit(struct rdb_store *store, uint64_t index)
+{
+	uint64_t seq;
+	int      rc;
+
+	if (store->root->commit == (uint32_t)index)
+		return 0;
+	tx_begin(store);
+	rc = add_root(store);
+	if (rc == 0)
+		store->root->commit = (uint32_t)index;
+	return tx_end_async(store, rc, &seq);
+}
+
 /* ---- the log ---- */
 
 uint64_t
@@ -492,6 +517,12 @@ uint64_t
 rdb_store_id(struct rdb_store *store)
 {
 	return umem_format_id(store->heap);
+}
+
+struct umem *
+rdb_store_heap(struct rdb_store *store)
+{
+	return store->heap;
 }
 
 uint64_t

@@ -30,6 +30,10 @@ MAY_YIELD int  rdb_store_list(const struct vos_store *vs, int (*cb)(const uuid_t
 void rdb_store_vote(struct rdb_store *store, uint64_t *ret_term, uint64_t *ret_vote);
 MAY_YIELD int rdb_store_set_vote(struct rdb_store *store, uint64_t term, uint64_t vote) MUST_CHECK; /**< durable on return */
 
+/** An entry of the log that is committed, or 0. Setting it does not wait for the device. */
+uint64_t      rdb_store_commit(struct rdb_store *store);
+MAY_YIELD int rdb_store_set_commit(struct rdb_store *store, uint64_t index) MUST_CHECK;
+
 uint64_t rdb_store_start_index(struct rdb_store *store);
 uint64_t rdb_store_entry_nr(struct rdb_store *store);
 /** The entry at @index; its bytes are valid until the caller yields. NONEXIST: a snapshot took its place. */
@@ -51,3 +55,5 @@ uint64_t rdb_store_id(struct rdb_store *store);
 /** Bytes of entries in the log, and of the heap. */
 uint64_t rdb_store_log_bytes(struct rdb_store *store);
 uint64_t rdb_store_heap_bytes(struct rdb_store *store);
+/** For scrubbing. */
+struct umem *rdb_store_heap(struct rdb_store *store);

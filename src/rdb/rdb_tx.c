@@ -469,7 +469,7 @@ rdb_tx_iterate(struct rdb_tx *tx, const struct rdb_path *kvs,
 			rc = next_entry(tx, kvs, &after, &key, &value);
 		if (rc <= 0)
 			return rc;
-		rc = cb(&key, &value, arg);
+		rc = kvs->nr == 0 && rdb_is_fork_key(&key) ? 0 : cb(&key, &value, arg);
 		if (rc != 0)
 			return rc > 0 ? 0 : rc;
 	}

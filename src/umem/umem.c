@@ -8,6 +8,7 @@
 #include "umem/umem_ckpt.h"
 #include "umem/umem_int.h"
 #include "umem/umem_log.h"
+#include "umem/umem_probe.h"
 
 #define NOMEM_TRY_MAX  600U /* a minute, then it is a failure like others */
 #define NOMEM_PAUSE_NS (100 * NSEC_PER_MSEC)
@@ -118,6 +119,12 @@ uint64_t
 umem_format_id(const struct umem *u)
 {
 	return u->log == NULL ? 0 : u->log->hdr->format_id;
+}
+
+uint64_t
+umem_durable_seq(const struct umem *u)
+{
+	return u->log == NULL ? u->last_seq : u->log->durable_seq;
 }
 
 uint64_t

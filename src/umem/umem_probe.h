@@ -9,3 +9,5 @@ MAY_YIELD int umem_open_damaged(const struct umem_attr *attr, const unsigned cha
 MAY_YIELD int umem_probe(struct umem *u) MUST_CHECK;
 /** @fn runs each time that umem_stat.repaired_nr grows, until the heap is closed. It must neither yield nor use the heap. */
 void umem_set_repair_fn(struct umem *u, void (*fn)(void *arg), void *arg);
+/** The last transaction that a crash cannot take back. The numbers continue when the heap is opened again. */
+uint64_t umem_durable_seq(const struct umem *u);

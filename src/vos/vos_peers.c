@@ -4,6 +4,7 @@
 #include "vos/vos_peers.h"
 
 #include "base/log.h"
+#include "umem/umem_probe.h"
 #include "vos/vos_headroom.h"
 
 static const struct vos_btree_class peer_class = {sizeof(struct vos_peer_df), 8, 30, vos_btree_cmp_u64, true};
@@ -63,6 +64,12 @@ vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch)
 	if (rc == 0)
 		ent->epoch = epoch;
 	return vos_tx_end_settled(pool, NULL, rc, &seq);
+}
+
+uint64_t
+vos_pool_durable_seq(const struct vos_pool *pool)
+{
+	return umem_durable_seq(pool->umem);
 }
 
 static bool

@@ -7,7 +7,6 @@ from cluster import Cluster, expect_right, wait_until
 from defects import outcome
 from test_damaged_shards import SHARD_MB, value_in_its_own_page
 from test_loss import power_off, wait_for_pool
-from test_old_disk import ThreeReplicas
 from test_scrub import turn_bits_of_small_values
 
 
@@ -30,16 +29,6 @@ def test_lost_pages_on_two_hosts_cost_no_value():
 
 
 # ---- hosts that return ----
-
-@pytest.mark.known_defect('old-image-is-believed')
-def test_a_host_that_returns_tells_that_an_old_image_has_lost_a_change():
-    with ThreeReplicas(engines=3, targets=1, disk='256MiB') as c:
-        c.lose_a_change('engine2', 'disk2')
-        c.attributes()
-        c.start_server(0)
-        c.wait_joined()
-        expect_right('blue' in c.attributes() or 'back in time' in c.dmg('system', 'events').out, 'a change is lost without a word')
-
 
 def content(name):
     return f'the file {name:10}'.encode() * 500

@@ -102,6 +102,23 @@ def test_an_old_system_disk_does_not_elect_a_leader_that_lacks_a_change():
         assert 'blue' in c.attributes()
 
 
+def saved_after_a_loss(c, pattern):
+    """Waits for the event, and returns the content of the files in which a host has saved the lost changes."""
+    wait_until('the loss is reported', lambda: 'went back in time' in c.dmg('system', 'events').out, 120)
+    return b''.join(path.read_bytes() for path in c.dir.glob(pattern))
+
+
+def test_a_host_that_returns_saves_the_change_that_an_old_image_has_lost():
+    with ThreeReplicas(engines=3, targets=1, disk='256MiB') as c:
+        c.lose_a_change('engine2', 'disk2')
+        assert 'blue' not in c.attributes()
+        c.start_server(0)
+        assert b'blue' in saved_after_a_loss(c, 'engine0/daos_system.lost-*.json')
+        c.stop('server1')
+        wait_until('the host counts for a quorum', lambda: c.dmg('system', 'set-attr', 'shape:round').rc == 0, 120)
+        assert 'blue' not in c.attributes()
+
+
 @pytest.mark.parametrize('hosts, names', [(1, ['engine0']), (2, ['engine0', 'disk0'])])
 def test_the_only_replica_of_the_database_continues_with_a_newer_copy(hosts, names):
     with Installed(hosts=hosts, disk='256MiB', targets=1) as c:
@@ -115,16 +132,54 @@ def test_the_only_replica_of_the_database_continues_with_a_newer_copy(hosts, nam
         c.cont()
 
 
+def lose_a_container(c, *ranks):
+    """Leaves all ranks stopped. The disks of @ranks are from before the container's creation."""
+    c.dmg('system', 'stop', check=True)
+    go_back = take_image(c, *(f'disk{rank}' for rank in ranks))
+    c.dmg('system', 'start', check=True)
+    c.daos('cont', 'create', 'tank', 'home', check=True)
+    c.daos('pool', 'set-attr', 'tank', 'name:a later change', check=True)  # It tells the replicas of the earlier commits.
+    for rank in set(range(c.engines)) - set(ranks):
+        wait_until('the replica has it', lambda: c.run('grep', '-q', 'a later change', c.dir / f'disk{rank}').rc == 0)
+    c.dmg('system', 'stop', check=True)
+    go_back()
+
+
 def test_the_mirror_takes_over_from_an_old_image_of_the_only_voter():
     with System(engines=2, targets=1, disk='256MiB') as c:
         c.begin(db_host=1)
-        voter = c.pool('tank', '200MB')['svc_reps'][0]
-        c.dmg('system', 'stop', check=True)
-        go_back = take_image(c, f'disk{voter}')
-        c.dmg('system', 'start', check=True)
-        c.cont()
-        c.dmg('system', 'stop', check=True)
-        go_back()
+        lose_a_container(c, *c.pool('tank', '200MB')['svc_reps'])
         c.dmg('system', 'start', check=True)
         wait_until('the service answers', c.query, 90)
         assert c.containers() == ['home']
+
+
+def test_a_copy_keeps_an_old_image_of_the_only_voter_from_leading():
+    with System(engines=3, targets=1, disk='256MiB') as c:
+        c.begin(db_host=0)
+        pool = c.pool('tank', '300MB', '--properties=svc_rf:0')
+        [voter] = pool['svc_reps']
+        lose_a_container(c, voter)
+        for rank in *pool['svc_copies'], voter:
+            c.dmg('system', 'start', f'--ranks={rank}', check=True)
+        wait_until('an event gives the remedy', lambda: 'run `dmg pool recover-service`' in c.dmg('system', 'events').out)
+        assert c.recover().rc == 0
+        assert c.containers() == ['home']
+
+
+@pytest.mark.parametrize('meanwhile', ['nothing', 'compaction', 'removal'])
+def test_a_replica_that_returns_saves_the_container_that_old_images_have_lost(meanwhile):
+    with System(engines=4 if meanwhile == 'removal' else 3, targets=1, disk='256MiB') as c:
+        c.env.update(RDB_ELECTION_TIMEOUT='1000', RDB_COMPACT_THRESHOLD='256' if meanwhile == 'nothing' else '4')
+        c.begin(db_host=0)
+        assert 0 in c.pool('tank', '300MB')['svc_reps']
+        lose_a_container(c, *range(1, c.engines))
+        c.dmg('system', 'start', f'--ranks=1-{c.engines - 1}', check=True)
+        for _ in range(1 if meanwhile == 'nothing' else 12):
+            assert c.containers() == []
+        if meanwhile == 'removal':
+            c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
+            wait_until('the replica is removed', lambda: 0 not in c.query().get('svc_reps', [0]))
+        c.dmg('system', 'start', '--ranks=0', check=True)
+        assert b'home' in saved_after_a_loss(c, 'engine0/lost-*')
+        assert c.containers() == []

@@ -170,8 +170,6 @@ def old_image(life, host, dice):
     with pause_engine(life, host, dice):
         system.run('cp', '--sparse=always', system.disk_of(host), image, check=True)
     yield
-    if life.avoids('old-image-is-believed'):
-        time.sleep(3)
     system.power_off(host)
     os.replace(image, system.disk_of(host))
     system.start_server(host)

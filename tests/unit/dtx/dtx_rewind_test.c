@@ -225,6 +225,110 @@ run_image_lacks_only_a_commit(void)
 	repair_target();
 }
 
+/** The image's bound is above the epoch of the lost write, and nothing follows that write. */
+static void
+run_image_lacks_the_last_moment(void)
+{
+	for (uint32_t leader = 0; leader <= 1; leader++) {
+		struct dw_change change = {.oid = write_led_by(leader), .csum = 1};
+
+		change.id = dw_id(++write_nr);
+		dw.tgts[0].vos.reserved = hlc_get(dss_hlc(dw_self()->eng)) + hlc_span_from_ns(134 * NSEC_PER_MSEC);
+		image = dw.tgts[0].vos;
+		assert_int_equal(dw_change(&change), 0);
+		if (leader == 0) /* Only the announcement tells a member that its leader has stored the write. */
+			ult_sleep_ns(20 * NSEC_PER_MSEC);
+		dw.report_rc = -DER_TIMEDOUT;
+		dw_down(0);
+		dw.tgts[0].vos = image;
+		dw_up(0);
+		dw_be(0);
+		assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+		repair_target();
+	}
+}
+
+/** Target 0 loses a write from its store and from its memory, and keeps running. Other work then advances its store. */
+static daos_unit_oid_t
+resume_from_snapshot(uint32_t leader)
+{
+	struct dtx_tgt     *tgt = dw.tgts[0].child.spc_dtx;
+	daos_unit_oid_t     oid = write_led_by(leader);
+	struct dtx_receipts receipts[3];
+	uint64_t            last_receipt;
+
+	ult_sleep_ns(NSEC_PER_SEC);
+	image = dw.tgts[0].vos;
+	last_receipt = tgt->rewind.last_receipt;
+	for (uint32_t rank = 1; rank < 3; rank++)
+		receipts[rank] = dtx_peer_get(tgt, &(struct dtx_member){rank})->receipts;
+	(void)write_led_by(leader);
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	dw.tgts[0].vos = image;
+	dw.tgts[0].vos.flush_nr += 1000;
+	tgt->rewind.last_receipt = last_receipt;
+	for (uint32_t rank = 1; rank < 3; rank++)
+		dtx_peer_get(tgt, &(struct dtx_member){rank})->receipts = receipts[rank];
+	dw.report_rc = -DER_TIMEDOUT;
+	dw_be(0);
+	return oid;
+}
+
+static void
+run_resumed_target_gets_no_lease(void)
+{
+	for (uint32_t leader = 0; leader <= 1; leader++) {
+		daos_unit_oid_t oid = resume_from_snapshot(leader);
+
+		restart_target(1);
+		assert_int_equal(dtx_lease(&dw_self()->child, oid, pool_map_version(dw.map)), -DER_AGAIN);
+		repair_target();
+	}
+	assert_int_equal(dw.event_nr, 2);
+}
+
+static void
+run_resumed_target_completes_no_write(void)
+{
+	for (uint32_t leader = 0; leader <= 1; leader++) {
+		daos_unit_oid_t   oid = resume_from_snapshot(leader);
+		struct dw_started s;
+
+		dw_be(leader);
+		dw_start(&s, (struct dw_change){.id = dw_id(++write_nr), .oid = oid, .csum = 1});
+		ult_sleep_ns(NSEC_PER_SEC);
+		assert_false(s.change.answered);
+		repair_target();
+		ult_join(s.ult);
+	}
+}
+
+static void
+run_resumed_target_has_lost_its_witness(void)
+{
+	(void)resume_from_snapshot(0);
+	dw_down(1);
+	dw_map_set(1, PO_COMP_ST_DOWN);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	repair_target();
+}
+
+/** The target's clocks have gone back too, so its lease seems valid. */
+static void
+run_clock_of_a_reader_ends_the_lease(void)
+{
+	daos_unit_oid_t       oid = resume_from_snapshot(0);
+	struct ds_pool_child *child = &dw_self()->child;
+	daos_epoch_t          now = hlc_get(dss_hlc(dw_self()->eng));
+
+	dtx_peer_get(child->spc_dtx, &(struct dtx_member){1})->heard_ns = plat_boot_ns();
+	dtx_rewind_watch_clock(child, now);
+	assert_int_equal(dtx_lease(child, oid, 1), 0);
+	dtx_rewind_watch_clock(child, now + hlc_span_from_ns(6 * NSEC_PER_SEC));
+	assert_int_equal(dtx_lease(child, oid, 1), -DER_AGAIN);
+	repair_target();
+}
+
 /** The pool map knows of that loss already. */
 static void
 run_replaced_disk(void)
@@ -278,7 +382,7 @@ run_silent_peer_delays_little(void)
 static void
 run_each_peer_is_asked_once(void)
 {
-	const uint32_t tell_nr = 4; /* After a write, both members tell their bounds to both other nodes. */
+	const uint32_t tell_nr = 6; /* After a write, both members tell both other nodes, and first ask the third one. */
 	uint32_t       asked_nr;
 
 	for (uint32_t i = 1; i <= 10; i++) {
@@ -324,6 +428,11 @@ main(void)
 		WORLD_TEST(run_witness_was_replaced),
 		WORLD_TEST(run_witness_dies_at_once),
 		WORLD_TEST(run_image_lacks_only_a_commit),
+		WORLD_TEST(run_image_lacks_the_last_moment),
+		WORLD_TEST(run_resumed_target_gets_no_lease),
+		WORLD_TEST(run_resumed_target_completes_no_write),
+		WORLD_TEST(run_resumed_target_has_lost_its_witness),
+		WORLD_TEST(run_clock_of_a_reader_ends_the_lease),
 		WORLD_TEST(run_replaced_disk),
 		WORLD_TEST(run_crashes_are_not_reported),
 		WORLD_TEST(run_silent_peer_delays_little),

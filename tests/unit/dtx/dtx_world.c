@@ -6,6 +6,7 @@
 #include "jumptime.h"
 #include "engine/engine_stall.h"
 #include "placement/pl_class.h"
+#include "pool/pool_suppliers.h"
 
 #define MAP_NS   (2 * NSEC_PER_MSEC) /**< until the service has told its map */
 #define QUIET_NS (30 * NSEC_PER_SEC) /**< after that nothing is under way any more */
@@ -170,6 +171,12 @@ ds_pool_child_put(struct ds_pool_child *child)
 {
 	assert_true(child->spc_ref > 0);
 	child->spc_ref--;
+}
+
+bool
+pool_suppliers_have(struct ds_pool_child *child, struct pool_supplier supplier)
+{
+	return false;
 }
 
 bool
@@ -460,6 +467,7 @@ request_make(void *arg, const struct dtx_member *to, uint32_t map_version, daos_
 	in->change = *(const struct dw_change *)arg;
 	in->change.epoch = epoch;
 	in->map_version = map_version;
+	in->held = dtx_write_receipts(&dw_self()->child, to, false).held;
 	return 0;
 }
 
@@ -470,7 +478,7 @@ request_answer(void *arg, crt_rpc_t *rpc, uint32_t *ret_csum)
 
 	(void)arg;
 	*ret_csum = out->csum;
-	return out->rc;
+	return out->rc != 0 ? out->rc : dtx_write_check(&dw_self()->child, &(struct dtx_member){rpc->cr_ep.ep_rank}, out->receipts);
 }
 
 static void
@@ -587,11 +595,14 @@ dw_store_handler(crt_rpc_t *rpc)
 	if (out->rc == 0)
 		out->rc = dtx_rewind_check(&tgt->child, &leader);
 	if (out->rc == 0)
+		out->rc = dtx_write_check(&tgt->child, &leader, (struct dtx_receipts){.held = in->held});
+	if (out->rc == 0)
 		out->rc = check_leader(tgt, in, leader.rank);
 	if (out->rc == 0)
 		out->rc = member_store(tgt, &in->change);
 	if (out->rc == 0)
 		dtx_answering(&tgt->child, &leader, crt_req_life(rpc));
+	out->receipts = dtx_write_receipts(&tgt->child, &leader, out->rc == 0);
 	(void)crt_reply_send(rpc);
 	ds_pool_child_put(&tgt->child);
 }

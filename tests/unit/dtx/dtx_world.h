@@ -45,8 +45,10 @@ struct vos_pool {
 	daos_epoch_t  reserved; /**< vos_pool_epoch_reserve() */
 	daos_epoch_t  kept_max; /**< the highest epoch that was ever durable */
 	daos_epoch_t  whole_to; /**< vos_pool_whole_to() */
+	uint64_t      flush_nr;
 	struct dw_peers {
 		daos_epoch_t epochs[DW_TGTS_MAX + 1]; /**< by rank; the last is for any other key */
+		uint64_t     receipts[DW_TGTS_MAX + 1];
 	} peers, peers_kept;                          /**< vos_peer_epoch(), at present and after a power failure */
 	uint32_t full_nr;                             /**< so many changes more find no space, */
 	uint32_t commit_full_nr;                      /**< and so many commits */
@@ -181,10 +183,13 @@ MAY_YIELD void dw_store_handler(crt_rpc_t *rpc);
 struct dw_store_in {
 	struct dw_change change;
 	uint32_t         map_version;
+	uint64_t         held;
 };
 struct dw_store_out {
 	int32_t  rc;
 	uint32_t csum;
+
+	struct dtx_receipts receipts;
 };
 /** Lets all targets run for a second. Before that, they do not know how far the others have read. */
 void dw_warm_up(void);

@@ -270,6 +270,7 @@ dss_rpc_send(crt_rpc_t *rpc)
 	}
 UNUSED_PROC(uuid)
 UNUSED_PROC(uint32_t)
+UNUSED_PROC(uint64_t)
 UNUSED_PROC(int32_t)
 UNUSED_PROC(iov)
 

@@ -50,6 +50,7 @@ dw_store_flush(struct dw_tgt *tgt)
 			tgt->vos.kept_max = MAX_OF(tgt->vos.kept_max, rec->epoch);
 	}
 	tgt->vos.peers_kept = tgt->vos.peers;
+	tgt->vos.flush_nr++;
 }
 
 void
@@ -202,17 +203,31 @@ vos_pool_epoch_max(const struct vos_pool *pool)
 	return MAX_OF(pool->reserved, pool->kept_max);
 }
 
+uint64_t
+vos_pool_durable_seq(const struct vos_pool *pool)
+{
+	return pool->flush_nr;
+}
+
+static uint64_t *
+peer_slot(struct vos_pool *pool, uint64_t key)
+{
+	bool is_receipt = key != UINT64_MAX && (key >> 31 & 1);
+
+	return &(is_receipt ? pool->peers.receipts : pool->peers.epochs)[MIN_OF(key >> 32, (uint64_t)DW_TGTS_MAX)];
+}
+
 MAY_YIELD int
 vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch)
 {
-	*ret_epoch = pool->peers.epochs[MIN_OF(peer >> 32, (uint64_t)DW_TGTS_MAX)];
+	*ret_epoch = *peer_slot(pool, peer);
 	return 0;
 }
 
 MAY_YIELD int
 vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch)
 {
-	pool->peers.epochs[MIN_OF(peer >> 32, (uint64_t)DW_TGTS_MAX)] = epoch;
+	*peer_slot(pool, peer) = epoch;
 	return 0;
 }
 

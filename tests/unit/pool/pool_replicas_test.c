@@ -145,9 +145,9 @@ make_ult(void *arg)
 	struct fixture *f = arg;
 	uuid_t          none = {1};
 
-	assert_int_equal(pool_replica_make(dss_engine(), none, POOL_SVC_BYTES), -DER_NONEXIST);
-	assert_int_equal(pool_replica_make(dss_engine(), f->pool, POOL_SVC_BYTES), 0);
-	assert_int_equal(pool_replica_make(dss_engine(), f->pool, POOL_SVC_BYTES), 0);
+	assert_int_equal(pool_replica_make(dss_engine(), none, POOL_SVC_BYTES, 0), -DER_NONEXIST);
+	assert_int_equal(pool_replica_make(dss_engine(), f->pool, POOL_SVC_BYTES, 0), 0);
+	assert_int_equal(pool_replica_make(dss_engine(), f->pool, POOL_SVC_BYTES, 0), 0);
 	return 0;
 }
 

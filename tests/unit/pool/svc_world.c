@@ -770,7 +770,7 @@ pool_svc_finish_recovery(struct pool_svc *svc)
 }
 
 MAY_YIELD int
-pool_replica_make(struct engine *e, const uuid_t uuid, uint64_t bytes)
+pool_replica_make(struct engine *e, const uuid_t uuid, uint64_t bytes, d_rank_t leader)
 {
 	return -DER_NOSYS;
 }

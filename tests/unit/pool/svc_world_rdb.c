@@ -314,6 +314,13 @@ rdb_get_replicas(struct rdb *rdb, d_rank_list_t **ret_ranks)
 	return d_rank_list_dup(&list, ret_ranks);
 }
 
+uint32_t
+rdb_replicas(struct rdb *rdb, struct rdb_replica *ret_v)
+{
+	ret_v[0] = (struct rdb_replica){.votes = true};
+	return 1;
+}
+
 /* This database is never full. */
 void
 rdb_tx_set_level(struct rdb_tx *tx, enum rdb_level level)

@@ -616,10 +616,63 @@ test_newer_log_is_not_awaited_for_ever(void **state)
 {
 	restart_with_two_old_logs();
 	pass(E_NS / 2);
-	assert_true(nodes[2].raft.knows_newer);
+	assert_true(raft_gives_way(&nodes[2].raft, now_ns));
 	nodes[1].deaf = true;
 	pass(4 * E_NS);
 	assert_true(raft_leads(&nodes[2].raft));
+}
+
+/** The only voter commits entry 4, and server 2 stores it. */
+static void
+begin_with_copy(enum raft_role role)
+{
+	struct raft_conf conf = {.nr = 2, .servers = {{1, RAFT_VOTER}, {2, role}}};
+
+	begin_led(1, 1);
+	assert_int_equal(change(1, &conf), 0);
+	settle();
+	assert_int_equal(propose(1, 1), 0);
+	settle();
+	assert_int_equal(nodes[1].raft.commit, 4);
+}
+
+static void
+test_copy_proves_a_lost_entry(void **state)
+{
+	begin_with_copy(RAFT_COPY);
+	pass(E_NS);
+	restart_with(1, 3);
+	pass(E_NS);
+	nodes[2].deaf = true;
+	pass(20 * E_NS);
+	assert_true(raft_is_outdated(&nodes[1].raft));
+}
+
+static void
+test_newer_mirror_is_awaited_until_it_concedes(void **state)
+{
+	begin_with_copy(RAFT_MIRROR);
+	restart_with(1, 3);
+	pass(20 * E_NS);
+	assert_true(raft_gives_way(&nodes[1].raft, now_ns));
+	raft_concede(&nodes[2].raft);
+	pass(5 * E_NS);
+	assert_true(raft_leads(&nodes[1].raft));
+}
+
+static void
+test_resumed_leader_steps_down(void **state)
+{
+	static struct raft snapshot;
+
+	begin_led(3, 0);
+	snapshot = nodes[1].raft;
+	assert_int_equal(propose(1, 1), 0);
+	settle();
+	nodes[1].raft = snapshot;
+	pass(4 * E_NS);
+	assert_true(raft_leads(&nodes[2].raft));
+	assert_int_equal(nodes[1].raft.commit, 4);
 }
 
 /* ---- snapshots ---- */
@@ -902,6 +955,9 @@ main(void)
 		cmocka_unit_test_teardown(test_older_image, end),
 		cmocka_unit_test_teardown(test_older_image_elects_no_old_log, end),
 		cmocka_unit_test_teardown(test_newer_log_is_not_awaited_for_ever, end),
+		cmocka_unit_test_teardown(test_copy_proves_a_lost_entry, end),
+		cmocka_unit_test_teardown(test_newer_mirror_is_awaited_until_it_concedes, end),
+		cmocka_unit_test_teardown(test_resumed_leader_steps_down, end),
 		cmocka_unit_test_teardown(test_snapshot_of_what_is_here, end),
 		cmocka_unit_test_teardown(test_handover_lost, end),
 		cmocka_unit_test_teardown(test_leader_ended, end),

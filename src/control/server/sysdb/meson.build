@@ -8,6 +8,7 @@ server_sources += files(
   'server_description.c',
   'server_events.c',
   'server_file.c',
+  'server_fork.c',
   'server_found.c',
   'server_lead.c',
   'server_locate.c',

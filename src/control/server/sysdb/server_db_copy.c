@@ -10,9 +10,11 @@
 #include "control/common/ctl_dir.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_description.h"
+#include "control/server/sysdb/server_fork.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_log.h"
 #include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/sysdb/server_replica.h"
 #include "control/server/sysdb/server_rewind.h"
 #include "platform/platform.h"
 
@@ -43,6 +45,8 @@ server_db_is_newer(const json_t *a, const json_t *b)
 		return a != NULL;
 	if (db_int(a, "recovered_at") != db_int(b, "recovered_at"))
 		return db_int(a, "recovered_at") > db_int(b, "recovered_at");
+	if (server_fork_wins(a, b) || server_fork_wins(b, a))
+		return server_fork_wins(a, b);
 	if (db_int(a, "map_version") != db_int(b, "map_version"))
 		return db_int(a, "map_version") > db_int(b, "map_version");
 	return db_int(a, "serial") > db_int(b, "serial");
@@ -120,8 +124,10 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 {
 	json_t            *sent = json_object_get(req, "db"), *own;
 	struct replica_set set;
-	int                rc = 0;
+	int                rc = server_fork_learn(srv, sent);
 
+	if (rc != 0)
+		return answer_fail(a, rc, "db-copy: %s cannot save the changes that this database has lost", srv->addr);
 	server_ms_hosts(srv, &set);
 	pthread_mutex_lock(&copy_file_lock);
 	own = server_db_read_local(srv);
@@ -132,6 +138,8 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 		a->response = json_pack("{s:s, s:I, s:o, s:b, s:o*}", "uuid", db_str(own, "uuid"), "recovered_at",
 					(json_int_t)db_int(own, "recovered_at"), "replicas", replica_set_names(&set), "leads",
 					server_leads(srv), SERVER_DB_REPLICA_SET, replica_set_encode(&set));
+	if (sent != NULL)
+		json_object_set_new(a->response, "serial", json_integer((json_int_t)server_fork_serial(srv)));
 	if (sent == NULL && !server_ms_is_here(srv))
 		json_object_set_new(a->response, "copy", read_doc(srv->cfg, SERVER_DB_COPY_NAME));
 	if (sent != NULL && !supersedes(own, sent) && !server_describe(srv, sent))
@@ -262,6 +270,7 @@ server_db_copy_check(struct server *srv)
 		if (server_db_is_doc(copy) && server_rewind_lacks(newest != NULL ? newest : doc, copy))
 			newest = copy;
 	}
+	srv->ms->learned = read_doc(srv->cfg, SERVER_DB_COPY_NAME);
 	rc = superseded ? -DER_STALE : server_rewind_check(srv, newest);
 	json_decref(answers);
 	json_decref(doc);
@@ -292,6 +301,7 @@ send_copy(struct server *srv, struct ctl_http *http, json_t *doc, const char *ad
 
 	if (answer != NULL && report_if_superseded(srv, doc, addr, answer))
 		kill(getpid(), SIGTERM);
+	server_fork_compare(srv, db_int(answer, "serial"));
 	json_decref(answer);
 	return stored;
 }
@@ -304,6 +314,8 @@ send_copies(struct server *srv, struct ctl_http *http, json_t *doc, json_t *host
 	json_t     *serves;
 	void       *next;
 
+	if (server_fork_learn(srv, doc) != 0)
+		return;
 	json_object_foreach_safe(hosts, next, addr, serves)
 	{
 		if (!server_ms_in_office(srv))

@@ -9,6 +9,8 @@
 #include "control/server/keys/server_keys.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_fork.h"
+#include "control/server/sysdb/server_message.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica.h"
@@ -66,6 +68,7 @@ take_doc(struct server *srv, json_t *doc)
 	server_changes_drop(srv);
 	ms_db_release(srv->check_draft);
 	srv->check_draft = NULL;
+	srv->ms->led_since_ms = 0;
 	if (json_array_size(json_object_get(doc, "members")) > 0)
 		server_own_system_learn(srv, db_str(doc, "uuid"), NULL);
 	return server_db_take(srv->db, doc, stop_own_members, srv);
@@ -124,6 +127,8 @@ server_lead_put(void *arg, json_t *doc)
 	struct server *srv = arg;
 	struct server_raft *raft = server_raft_of(srv);
 
+	if (server_fork_mark(srv, doc) != 0)
+		return -DER_NOMEM;
 	return raft != NULL ? server_raft_put(raft, __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE), doc) : -DER_NOTLEADER;
 }
 
@@ -185,7 +190,7 @@ method_ms_message(struct server *srv, json_t *req, struct answer *a)
 {
 	struct server_raft *raft = server_raft_of(srv);
 
-	if (is_of_outdated_candidate(srv, req))
+	if (is_of_outdated_candidate(srv, req) || server_fork_learn(srv, server_message_snapshot(req)) != 0)
 		return 0;
 	return raft != NULL ? server_raft_receive(raft, req) : answer_fail(a, -DER_CANCELED, "%s is still starting", srv->addr);
 }

@@ -61,7 +61,7 @@ server_log_compact(struct server_log *log, const struct server_snap *snap)
 {
 	json_t *old = log->snap.doc;
 
-	D_ASSERT(snap->doc != NULL && snap->index >= log->snap.index);
+	D_ASSERT(snap->doc != NULL && (snap->index >= log->snap.index || log->nr == 0));
 	if (log->nr > 0)
 		entries_drop(log, 0, MIN_OF(snap->index - log->snap.index, (uint64_t)log->nr));
 	log->snap = *snap;
@@ -146,7 +146,7 @@ server_log_json(const struct server_log *log, const struct server_snap *snap, bo
 {
 	json_t *doc = server_log_newest(log);
 
-	D_ASSERT(snap->index >= log->snap.index);
+	D_ASSERT(alone || snap->index >= log->snap.index);
 	if (json_array_size(log->replicas) == 1 && json_object_get(doc, SERVER_DB_REPLICA_SET) == NULL)
 		return json_incref(doc);
 	doc = json_copy(snap->doc);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_fork.h"
 
 static const struct {
 	const char *key;
@@ -43,12 +44,19 @@ db_in(const json_t *obj)
 	return db != NULL ? db : json_object_get(obj, "db");
 }
 
+json_t *
+server_message_snapshot(const json_t *doc)
+{
+	return db_in(doc);
+}
+
 /** The result can stand for @db in server_rewind_lacks(). */
 static json_t *
 age_of(const json_t *db)
 {
-	return json_pack("{s:s, s:I, s:I}", "uuid", db_str(db, "uuid"), "recovered_at", (json_int_t)db_int(db, "recovered_at"),
-			 "serial", (json_int_t)db_int(db, "serial"));
+	return json_pack("{s:s, s:I, s:I, s:O*}", "uuid", db_str(db, "uuid"), "recovered_at",
+			 (json_int_t)db_int(db, "recovered_at"), "serial", (json_int_t)db_int(db, "serial"), SERVER_DB_LEADERS,
+			 json_object_get(db, SERVER_DB_LEADERS));
 }
 
 json_t *

@@ -21,3 +21,5 @@ struct server_message {
  * Errors: PROTO
  */
 int server_message_decode(const json_t *doc, const char *group, struct server_message *ret_m) MUST_CHECK;
+/** Returns the document of an encoded snapshot, or NULL for another message. Borrowed. */
+json_t *server_message_snapshot(const json_t *doc);

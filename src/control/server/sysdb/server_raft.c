@@ -11,6 +11,7 @@
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_message.h"
 #include "control/server/sysdb/server_raft_int.h"
+#include "platform/platform_time.h"
 #include "platform/platform.h"
 
 #define ELECTION_NS  (500 * NSEC_PER_MSEC)
@@ -433,6 +434,7 @@ load(struct server_raft *r)
 		.term = r->log.term, .vote = r->log.vote, .start_index = r->log.snap.index + 1, .snap_conf = &conf};
 	int               rc;
 
+	opts.wall_offset_ns = plat_system_ns() - plat_now_ns();
 	r->log.id = r->id;
 	saved.snap_index = r->log.snap.index;
 	saved.snap_term = r->log.snap.term;

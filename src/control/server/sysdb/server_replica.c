@@ -502,6 +502,7 @@ server_ms_close(struct server *srv)
 		server_log_free(&ms->log);
 		json_decref(ms->alone);
 		json_decref(ms->committed);
+		json_decref(ms->learned);
 		json_decref(ms->own_system);
 		pthread_cond_destroy(&ms->end);
 		pthread_mutex_destroy(&ms->lock);

@@ -7,11 +7,14 @@
 #include "control/server/host/server_hung.h"
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_description.h"
+#include "control/server/sysdb/server_fork.h"
 #include "control/server/sysdb/server_replica.h"
 
 bool
 server_rewind_lacks(const json_t *doc, const json_t *copy)
 {
+	if (server_fork_wins(doc, copy))
+		return false;
 	return doc != NULL && copy != NULL && strcmp(db_str(doc, "uuid"), db_str(copy, "uuid")) == 0 &&
 	       db_int(doc, "recovered_at") == db_int(copy, "recovered_at") && db_int(doc, "serial") < db_int(copy, "serial");
 }
@@ -100,9 +103,14 @@ server_rewind_check(struct server *srv, json_t *of_others)
 	int               file = server_log_read(&log, srv->ms->path, errors, sizeof(errors)), rc = 0;
 	json_t           *newest = file == 0 || file == -DER_UNINIT ? json_incref(server_log_newest(&log)) : NULL;
 
-	keep_newer(&newest, of_others);
+	if (newest != NULL) {
+		json_decref(srv->ms->learned);
+		srv->ms->learned = json_incref(log.snap.doc);
+	}
 	for (uint32_t i = 0; newest != NULL && i < srv->cfg->engines_count; i++)
-		read_disks(&srv->cfg->engines[i], &newest);
+		read_disks(&srv->cfg->engines[i], &srv->ms->learned);
+	keep_newer(&newest, of_others);
+	keep_newer(&newest, srv->ms->learned);
 	if (newest != NULL && newest != server_log_newest(&log))
 		rc = use_copy(srv, &log, file == -DER_UNINIT, newest);
 	json_decref(newest);

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A database *forks* when it continues without committed entries: older images have elected a leader while all other replicas were
+ * silent, or a copy has seized an epoch. The term jumps at such a place (raft/raft_vote.c). Leaders list the jumps in the state,
+ * where they outlast the log. A returning replica can so tell that it has lost changes, and saves them before it is replaced.
+ */
+#define D_LOGFAC LOG_FAC_RDB
+#include "rdb/rdb_fork.h"
+
+#include <daos_errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+#include "base/file.h"
+#include "base/log.h"
+#include "platform/platform.h"
+#include "rdb/rdb_internal.h"
+#include "rdb/rdb_rpc.h"
+
+/** In the root store: a struct raft_point for the first entry after each jump, in their order. */
+#define JUMPS_KEY "rdb.jumps"
+static const d_iov_t jumps_key = {.iov_buf = JUMPS_KEY, .iov_buf_len = sizeof(JUMPS_KEY) - 1, .iov_len = sizeof(JUMPS_KEY) - 1};
+
+MAY_YIELD void
+rdb_commit_save(struct rdb *db)
+{
+	/* After a failure, the next tick tries again. */
+	if (db->started && db->err == 0 && db->raft.installing == 0)
+		(void)!rdb_store_set_commit(db->store, raft_known_commit(&db->raft).index);
+}
+
+void
+rdb_outdated_watch(struct rdb *db)
+{
+	struct dss_ras event = {.id = "pool_service_rewound", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = db->uuid};
+
+	if (db->outdated_term == db->raft.term || !raft_is_outdated(&db->raft) || raft_gives_way(&db->raft, plat_now_ns()))
+		return;
+	db->outdated_term = db->raft.term;
+	dss_ras(db->engine, &event,
+		"the pool service elects no leader, because a voter has gone back in time and lacks changes. "
+		"Start all ranks of the pool. If that does not help, run `dmg pool recover-service`");
+}
+
+/* ---- the record ---- */
+
+bool
+rdb_is_fork_key(const d_iov_t *key)
+{
+	return rdb_key_cmp(RDB_KVS_BYTES, key->iov_buf, key->iov_len, jumps_key.iov_buf, jumps_key.iov_len) == 0;
+}
+
+static size_t
+jump_nr(const struct rdb_node *node)
+{
+	return node == NULL ? 0 : node->val_len / sizeof(struct raft_point);
+}
+
+static struct raft_point
+jump_at(struct rdb_node *node, size_t i)
+{
+	struct raft_point jump;
+
+	memcpy(&jump, (char *)rdb_node_val(node) + i * sizeof(jump), sizeof(jump));
+	return jump;
+}
+
+static bool
+state_lacks(struct rdb_kvs *root, struct raft_point entry)
+{
+	struct rdb_node *node = rdb_kvs_find(root, &jumps_key);
+
+	for (size_t i = 0; i < jump_nr(node); i++)
+		if (jump_at(node, i).term > entry.term && jump_at(node, i).index <= entry.index)
+			return true;
+	return false;
+}
+
+MAY_YIELD static int
+jumps_store(struct rdb *db, uint64_t term, struct raft_point *jumps, size_t nr)
+{
+	struct rdb_tx *tx;
+	d_iov_t        value;
+	int            rc = rdb_tx_begin(db, term, &tx);
+
+	if (rc != 0)
+		return rc;
+	d_iov_set(&value, jumps, nr * sizeof(*jumps));
+	rdb_tx_set_level(tx, RDB_VITAL);
+	rc = rdb_tx_update(tx, &(struct rdb_path){0}, &jumps_key, &value);
+	if (rc == 0)
+		rc = rdb_tx_commit(tx);
+	rdb_tx_end(tx);
+	return rc == -DER_NOSPACE || rc == -DER_REC2BIG ? 0 : rc; /* Only a service that is up can free space. */
+}
+
+/** It reads the whole log, because an earlier leader may have ended before its record. */
+MAY_YIELD int
+rdb_forks_record(struct rdb *db, uint64_t term)
+{
+	const struct raft_log *log = &db->raft.log;
+	struct rdb_node       *node = rdb_kvs_find(db->root, &jumps_key);
+	size_t                 old_nr = jump_nr(node), nr = old_nr;
+	struct raft_point     *jumps = malloc((old_nr + log->last - log->first + 2) * sizeof(*jumps));
+	int                    rc;
+
+	if (jumps == NULL)
+		return -DER_NOMEM;
+	for (size_t i = 0; i < old_nr; i++)
+		jumps[i] = jump_at(node, i);
+	for (uint64_t index = log->first; index <= db->applied; index++) {
+		uint64_t before = raft_log_term(log, index - 1), at = raft_log_term(log, index);
+
+		if (before != 0 && at > before + 1 && (nr == 0 || at > jumps[nr - 1].term))
+			jumps[nr++] = (struct raft_point){index, at};
+	}
+	rc = nr > old_nr ? jumps_store(db, term, jumps, nr) : 0;
+	free(jumps);
+	return rc;
+}
+
+int
+rdb_fork_answer(struct rdb *db, struct raft_point entry)
+{
+	uint64_t term = raft_log_term(&db->raft.log, entry.index);
+
+	if (!rdb_is_leader(db, NULL) || entry.term > db->raft.term)
+		return -DER_NOTLEADER;
+	return entry.index > db->raft.log.last || (term != 0 ? term != entry.term : state_lacks(db->root, entry)) ? -DER_NONEXIST
+														  : 0;
+}
+
+/* ---- keeping ---- */
+
+struct kept {
+	char   path[PATH_MAX];
+	void  *data;
+	size_t len;
+};
+
+/** After a restart, the applied state is older than @index. */
+static int
+state_encode(struct rdb *db, uint64_t index, struct kept *kept)
+{
+	struct rdb_kvs *root = NULL;
+	uint64_t        bytes = db->state_bytes;
+	int             rc = rdb_snap_encode(db->root, &kept->data, &kept->len);
+
+	if (rc != 0)
+		return rc;
+	rc = rdb_snap_decode(kept->data, kept->len, &root);
+	free(kept->data);
+	for (uint64_t i = db->applied + 1; rc == 0 && i <= index; i++) {
+		struct raft_entry entry;
+
+		rc = rdb_store_entry(db->store, i, &entry);
+		if (rc == 0 && entry.type == RAFT_COMMAND && rdb_entry_apply(root, entry.data, entry.len, &bytes) == -DER_NOMEM)
+			rc = -DER_NOMEM;
+	}
+	if (rc == 0)
+		rc = rdb_snap_encode(root, &kept->data, &kept->len);
+	rdb_kvs_free(root);
+	return rc;
+}
+
+static int
+write_blocking(void *arg)
+{
+	struct kept *kept = arg;
+	int          fd = open(kept->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	bool         ok = fd >= 0 && write(fd, kept->data, kept->len) == (ssize_t)kept->len && fsync(fd) == 0;
+
+	if (fd >= 0 && close(fd) == 0 && ok && d_file_sync_name(kept->path) == 0)
+		return 0;
+	D_ERROR("%s cannot be written, so a replica with lost changes is not replaced. Check the free space there", kept->path);
+	return -DER_IO;
+}
+
+MAY_YIELD static int
+keep_state(struct rdb *db)
+{
+	struct dss_ras    event = {.id = "pool_service_lost_changes", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = db->uuid};
+	struct raft_point known = raft_known_commit(&db->raft);
+	const char       *dir = dss_storage_path(db->engine);
+	struct kept       kept = {.path = "no file, because the engine has no folder"};
+	char              uuid[37];
+	int               rc;
+
+	if (db->kept_index == known.index)
+		return 0;
+	rc = state_encode(db, known.index, &kept);
+	if (rc != 0)
+		return rc;
+	if (dir != NULL && dir[0] != '\0') {
+		uuid_unparse_lower(db->uuid, uuid);
+		snprintf(kept.path, sizeof(kept.path), "%s/lost-%s-%lu-%lu", dir, uuid, (unsigned long)known.term,
+			 (unsigned long)known.index);
+		rc = ult_offload(write_blocking, &kept);
+	}
+	free(kept.data);
+	if (rc != 0)
+		return rc;
+	db->kept_index = known.index;
+	dss_ras(db->engine, &event,
+		"the pool service went back in time. Check containers, snapshots and ACLs. Its lost state is in %s", kept.path);
+	return 0;
+}
+
+MAY_YIELD int
+rdb_fork_admit(struct rdb *db, struct rdb_kvs *root)
+{
+	return db->raft.diverges || state_lacks(root, raft_known_commit(&db->raft)) ? keep_state(db) : 0;
+}
+
+MAY_YIELD static int
+ask_leader(struct rdb *db, d_rank_t leader)
+{
+	crt_endpoint_t     ep = {.ep_rank = leader, .ep_tag = DSS_TAG_SYS};
+	struct raft_point  known = raft_known_commit(&db->raft);
+	struct rdb_msg_in *in;
+	crt_rpc_t         *rpc;
+	int                rc = crt_req_create(dss_self()->dx_ctx, &ep, RDB_OPC_HAS, &rpc);
+
+	if (rc != 0)
+		return rc;
+	in = rpc->cr_input;
+	*in = (struct rdb_msg_in){.from = db->raft.id, .index = known.index, .log_term = known.term};
+	uuid_copy(in->db.b, db->uuid);
+	rc = crt_req_set_timeout(rpc, db->mod->request_s);
+	if (rc == 0)
+		rc = dss_rpc_send(rpc);
+	if (rc == 0)
+		rc = ((struct rdb_msg_out *)rpc->cr_output)->rc;
+	crt_req_decref(rpc);
+	return rc == -DER_UNREG ? 0 : rc; /* A leader of an earlier release has no record. */
+}
+
+MAY_YIELD int
+rdb_keep_lost_changes(struct rdb *db, d_rank_t leader)
+{
+	int rc;
+
+	rdb_get(db);
+	rc = db->raft.diverges ? -DER_NONEXIST : ask_leader(db, leader);
+	if (rc == -DER_NONEXIST && !db->stopping)
+		rc = keep_state(db);
+	if (db->stopping)
+		rc = -DER_AGAIN;
+	rdb_put(db);
+	return rc;
+}
