@@ -84,6 +84,30 @@ typedef int (*dfs_damage_cb_t)(const struct dfs_damage *damage, void *arg);
  */
 int dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void *arg);
 
+/**
+ * Find a file of the snapshot @epoch that cannot be read because of an accepted loss. A copy of its objects would have zeros.
+ * @param examined  [in, out] 0 at first. A success sets it to the epoch of the newest loss that exceeded the container's
+ *                  redundancy, if there is one. The tree is walked only for a newer loss.
+ * Returns 0 if there is none, or no file system. ENODATA: @path has the first one, cut to @path_bytes | another errno
+ */
+int dfs_find_lost_file(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uint64_t *examined, char *path, size_t path_bytes);
+
+enum daos_health {
+	DAOS_HEALTH_HEALTHY,
+	DAOS_HEALTH_UNCLEAN, /**< DAOS_PROP_CO_STATUS says so */
+	DAOS_HEALTH_DAMAGED, /**< the present state has lost blocks, or files that an accepted loss has left unreadable */
+	DAOS_HEALTH_UNKNOWN, /**< a target does not reply soon, the user may not read, or too much would have to be read */
+};
+#define DAOS_HEALTH_QUICK 2000u
+
+/**
+ * DAOS_PROP_CO_STATUS follows only from the pool map. This function also asks each target for lost blocks. After an accepted loss
+ * that exceeded the container's redundancy, it examines up to @name_nr_max names, such as DAOS_HEALTH_QUICK.
+ */
+enum daos_health daos_cont_examine(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max);
+/** Returns the status that tools show: "HEALTHY", "UNCLEAN" or "UNKNOWN". */
+const char *daos_health_str(enum daos_health health);
+
 /** What a check has found and has not repaired. */
 struct dfs_findings {
 	uint64_t df_orphan_nr;   /**< objects that no name leads to */

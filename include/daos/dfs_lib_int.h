@@ -16,6 +16,13 @@ extern "C" {
 int
 dfs_recreate_sb(daos_handle_t coh, dfs_attr_t *attr);
 
+/**
+ * Call this before dfs_recreate_sb(). It compares a chunk size with the data of the files that have none of their own.
+ * @param size  [in, out] 0: that of the present superblock, or else the default
+ * ERANGE: files might be read wrongly with @size. Their longest chunk has @longest bytes.
+ */
+int dfs_check_chunk_size(daos_handle_t poh, daos_handle_t coh, daos_size_t *size, daos_size_t *longest);
+
 /** Write the entry of the root directory anew if it is missing or damaged; owned by the caller. EEXIST: it is sound. */
 int
 dfs_relink_root(daos_handle_t coh);

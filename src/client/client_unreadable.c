@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos_cont_list_unreadable(). The targets name the akeys that have damaged blocks, and a read decides whether that matters. */
-#include <daos_damage.h>
+#include "client/client_unreadable.h"
+
 #include <stdlib.h>
 
 #include "base/errno_map.h"
@@ -96,7 +97,7 @@ suspect_try(const struct daos_change *suspect, void *arg)
 }
 
 int
-daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg)
+client_list_unreadable(daos_handle_t coh, uint64_t wait_ns, daos_obj_id_cb_t cb, void *arg)
 {
 	struct client *cl = client_current();
 	daos_handle_t  list;
@@ -109,7 +110,13 @@ daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg)
 	rc = dc_obj_list_open(cl, coh, &list);
 	if (rc != 0)
 		return rc;
-	rc = dc_obj_list_damage(cl, list, suspect_try, &(struct listing){.coh = coh, .cb = cb, .arg = arg});
+	rc = dc_obj_list_damage(cl, list, wait_ns, suspect_try, &(struct listing){.coh = coh, .cb = cb, .arg = arg});
 	oit_hdl_drop(cl, list, DAOS_HTYPE_OBJ);
 	return rc;
+}
+
+int
+daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg)
+{
+	return client_list_unreadable(coh, 0, cb, arg);
 }

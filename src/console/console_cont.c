@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <daos_damage.h>
 #include <daos_errno.h>
 #include <daos_security.h>
 
@@ -163,7 +164,7 @@ con_add_choices(json_t *prop, const struct prop_desc *desc)
 
 /** One property into "properties", or "acl". */
 static void
-add_prop(json_t *doc, const struct daos_prop_entry *entry)
+add_prop(json_t *doc, const struct con_place *p, const struct daos_prop_entry *entry)
 {
 	const struct prop_desc *desc = prop_desc_by_type(entry->dpe_type);
 	char                    text[4096];
@@ -174,13 +175,16 @@ add_prop(json_t *doc, const struct daos_prop_entry *entry)
 		json_t *prop = json_pack("{s:s, s:s, s:s, s:b}", "name", desc->name, "description", desc->title, "value", text,
 					 "fixed", (desc->flags & (PROP_SERVICE | PROP_CREATE | PROP_OWNED)) != 0);
 
+		if (entry->dpe_type == DAOS_PROP_CO_STATUS)
+			json_object_set_new(prop, "value",
+					    json_string(daos_health_str(daos_cont_examine(p->poh, p->coh, DAOS_HEALTH_QUICK))));
 		con_add_choices(prop, desc);
 		json_array_append_new(json_object_get(doc, "properties"), prop);
 	}
 }
 
 static int
-describe(struct con_req *r, daos_handle_t coh, bool with_acl)
+describe(struct con_req *r, const struct con_place *p, bool with_acl)
 {
 	uint32_t                nr;
 	const struct prop_desc *table = prop_table(PROP_CONT, &nr);
@@ -195,14 +199,14 @@ describe(struct con_req *r, daos_handle_t coh, bool with_acl)
 	for (uint32_t i = 0; i < nr; i++)
 		if (with_acl || table[i].kind != PROP_KIND_ACL)
 			props->dpp_entries[props->dpp_nr++].dpe_type = table[i].type;
-	rc = daos_cont_query(coh, &info, props, NULL);
+	rc = daos_cont_query(p->coh, &info, props, NULL);
 	if (rc == 0) {
 		uuid_unparse_lower(info.ci_uuid, uuid);
 		r->out = json_pack("{s:s, s:i, s:b, s:[], s:n}", "uuid", uuid, "snapshots", (int)info.ci_nsnapshots, "posix",
 				   prop_list_num(props, DAOS_PROP_CO_LAYOUT_TYPE, 0) == DAOS_PROP_CO_LAYOUT_POSIX, "properties",
 				   "acl");
 		for (uint32_t i = 0; i < props->dpp_nr; i++)
-			add_prop(r->out, &props->dpp_entries[i]);
+			add_prop(r->out, p, &props->dpp_entries[i]);
 	}
 	daos_prop_free(props);
 	return rc == 0 ? 0 : con_fail_der(r, con_arg(r, "cont"), rc);
@@ -215,9 +219,9 @@ con_run_cont_get(struct con_req *r)
 	int              rc = con_open_cont(r, con_arg(r, "pool"), con_arg(r, "cont"), DAOS_COO_RO | DAOS_COO_RO_MDSTATS, &p);
 
 	if (rc == 0)
-		rc = describe(r, p.coh, true);
+		rc = describe(r, &p, true);
 	if (rc == -DER_NO_PERM && p.cont_open) /* a user may be allowed to read the files, but not the access list */
-		rc = describe(r, p.coh, false);
+		rc = describe(r, &p, false);
 	con_close(&p);
 	return rc;
 }

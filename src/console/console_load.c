@@ -12,6 +12,7 @@
 
 #include "console/console_open.h"
 #include "console/console_ops.h"
+#include "dfs/dfs_loss.h"
 #include "console/console_path.h"
 #include "cli/cli_text.h"
 #include "dc/dc.h"
@@ -160,6 +161,8 @@ con_run_download(struct con_req *r)
 		err = dfs_lookup(d->place.dfs, path, O_RDONLY, &d->file, &mode, &st);
 		if (err == 0 && !S_ISREG(mode))
 			err = EISDIR;
+		if (err == 0)
+			err = dfs_loss_check_end(d->file);
 		rc = err == 0 ? 0 : con_fail_errno(r, path, err);
 	}
 	d->session = con_session_ref(r->con, r->session);

@@ -14,14 +14,13 @@
 #include <unistd.h>
 
 #include "client/client_array.h"
+#include "dfs/dfs_chunks.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_tree.h"
 #include "platform/platform.h"
 
 #define OIDS_AT_ONCE   256
 #define LOST_FOUND     "lost+found"
-#define CHUNKS_LOOKED  64
-#define CHUNK_MULTIPLE 4096
 
 struct check {
 	dfs_t         *dfs;
@@ -279,85 +278,6 @@ handle_loop(struct check *c, daos_obj_id_t oid)
 
 /* ---- what is lost ---- */
 
-/** Where the last byte of a chunk ends. */
-static int
-chunk_end(daos_handle_t oh, uint64_t dkey_nr, uint64_t *ret_end)
-{
-	d_iov_t     dkey, akey;
-	daos_recx_t recx = {0};
-	int         rc;
-
-	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
-	d_iov_set(&akey, "0", 1);
-	rc = daos_obj_query_key(oh, DAOS_TX_NONE, DAOS_GET_RECX | DAOS_GET_MAX, &dkey, &akey, &recx, NULL);
-	*ret_end = rc == 0 ? recx.rx_idx + recx.rx_nr : 0;
-	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
-}
-
-/** Some chunks of a lost file, and where each of them ends. */
-struct chunk_sample {
-	uint32_t nr;
-	uint64_t keys[2 * CHUNKS_LOOKED], ends[2 * CHUNKS_LOOKED];
-};
-
-/** Adds chunks of object @oid, but not its path hint or the spread mark of a head. */
-static int
-chunk_sample_add(struct check *c, daos_obj_id_t oid, struct chunk_sample *sample)
-{
-	daos_key_desc_t kds[CHUNKS_LOOKED];
-	uint64_t        keys[CHUNKS_LOOKED];
-	daos_anchor_t   anchor = DAOS_ANCHOR_INIT;
-	uint32_t        nr = CHUNKS_LOOKED;
-	daos_handle_t   oh;
-	d_iov_t         iov;
-	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	int             rc = daos_der2errno(daos_obj_open(c->dfs->coh, oid, DAOS_OO_RO, &oh, NULL));
-
-	if (rc != 0)
-		return rc;
-	d_iov_set(&iov, keys, sizeof(keys));
-	rc = daos_der2errno(daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL));
-	for (uint32_t i = 0; i < nr && rc == 0; i++) {
-		if (keys[i] == ARRAY_DKEY_ATTR || (client_array_is_head(oid) && keys[i] == ARRAY_DKEY_MARK))
-			continue;
-		sample->keys[sample->nr] = keys[i];
-		rc = chunk_end(oh, keys[i], &sample->ends[sample->nr++]);
-	}
-	daos_obj_close(oh, NULL);
-	return rc;
-}
-
-/**
- * Only the entry knew the chunk size. Chunks that end at the same place, but for the last, are full; else the default is
- * taken, or more where a chunk has more.
- */
-static int
-guess_chunk_size(struct check *c, daos_obj_id_t oid, daos_size_t *ret_bytes)
-{
-	struct chunk_sample sample = {0};
-	uint64_t            full = 0, last = 0, last_key = 0;
-	bool                same = true;
-	int                 rc = chunk_sample_add(c, oid, &sample);
-
-	if (rc == 0 && client_array_is_head(oid))
-		rc = chunk_sample_add(c, client_array_tail_of(oid), &sample);
-	for (uint32_t i = 0; i < sample.nr; i++)
-		last_key = MAX_OF(last_key, sample.keys[i]);
-	for (uint32_t i = 0; i < sample.nr; i++) {
-		if (sample.keys[i] == last_key) {
-			last = sample.ends[i];
-			continue;
-		}
-		same = same && (full == 0 || full == sample.ends[i]);
-		full = MAX_OF(full, sample.ends[i]);
-	}
-	if (full > 0 && same && full >= last && full % CHUNK_MULTIPLE == 0)
-		*ret_bytes = full;
-	else
-		*ret_bytes = MAX_OF(c->dfs->attr.da_chunk_size, MAX_OF(full, last));
-	return rc;
-}
-
 /** An entry for an object that has none. */
 static int
 entry_make(struct check *c, daos_obj_id_t oid, struct dfs_entry *entry)
@@ -369,7 +289,7 @@ entry_make(struct check *c, daos_obj_id_t oid, struct dfs_entry *entry)
 	if (!daos_is_array(oid))
 		return 0;
 	entry->mode = S_IFREG | 0600;
-	return guess_chunk_size(c, oid, &entry->chunk_size);
+	return dfs_chunk_size_guess(c->dfs, oid, &entry->chunk_size);
 }
 
 static int

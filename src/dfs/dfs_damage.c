@@ -22,6 +22,7 @@ struct damage_walk {
 	size_t         *path_len; /**< [depth] the length of the path of each ancestor, and of that directory */
 	uint32_t        depth_room;
 	uint64_t        report_nr;
+	uint64_t        left_nr;    /**< names that it may still examine */
 	daos_obj_id_t  *unreadable; /**< [unreadable_nr] sorted: the objects with lost blocks */
 	size_t          unreadable_nr;
 };
@@ -296,6 +297,8 @@ examine_item(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	dfs_obj_t          *file;
 	int                 rc;
 
+	if (walk->left_nr-- == 0)
+		return E2BIG;
 	if (item->entry == NULL)
 		return report_damage(arg, item->name, damage_of((daos_obj_id_t){0}, DFS_DAMAGE_ENTRY, DAOS_DAMAGE_NONE));
 	if (!S_ISREG(item->entry->mode))
@@ -303,6 +306,8 @@ examine_item(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	rc = examine_file(walk, dfs, item->name, item->entry);
 	if (rc != 0 || walk->report_nr != report_nr || client_cont_losses(dfs->coh).accepted == NULL)
 		return rc;
+	if (item->entry->chunk_size == 0 && dfs->attr.da_chunk_size == 0) /* The lost superblock was reported. */
+		return 0;
 	rc = dfs_obj_from_entry(dfs, item->dir->oid, item->name, O_RDONLY, (struct dfs_entry[]){*item->entry}, &file);
 	if (rc != 0)
 		return rc;
@@ -479,31 +484,44 @@ mount_for_walk(daos_handle_t poh, daos_handle_t coh, const struct damage_walk *w
 	return rc != 0 ? rc : dfs_mount_without_super(poh, coh, &roots, ret_dfs);
 }
 
+static int
+walk_run(daos_handle_t poh, daos_handle_t coh, struct damage_walk *walk)
+{
+	static const struct dfs_tree_reader reader = {.list = list_intact_names, .find = find_intact_entry};
+	dfs_t                              *dfs;
+	int                                 rc = mount_for_walk(poh, coh, walk, &dfs);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, walk);
+	(void)dfs_umount(dfs);
+	free(walk->path);
+	free(walk->path_len);
+	return rc;
+}
+
+int
+dfs_damage_walk(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max, dfs_damage_cb_t cb, void *arg)
+{
+	return walk_run(poh, coh, &(struct damage_walk){.cb = cb, .arg = arg, .left_nr = name_nr_max});
+}
+
 int
 dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void *arg)
 {
-	static const struct dfs_tree_reader reader = {.list = list_intact_names, .find = find_intact_entry};
-	struct damage_walk                  walk = {.cb = cb, .arg = arg};
-	daos_pool_info_t                    info = {0};
-	dfs_t                              *dfs;
-	int                                 rc;
+	struct damage_walk walk = {.cb = cb, .arg = arg, .left_nr = UINT64_MAX};
+	int                rc;
 
 	if (cb == NULL)
 		return EINVAL;
-	rc = daos_der2errno(daos_pool_query(poh, NULL, &info, NULL, NULL)); /* fetches the newest pool map */
+	rc = daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL); /* fetches the newest pool map */
 	if (rc == 0)
-		rc = mount_for_walk(poh, coh, &walk, &dfs);
-	if (rc != 0)
-		return rc;
-	rc = daos_cont_list_unreadable(coh, unreadable_add, &walk);
+		rc = daos_cont_list_unreadable(coh, unreadable_add, &walk);
 	rc = rc == -DER_TRUNC ? EMSGSIZE : daos_der2errno(rc);
 	if (walk.unreadable_nr > 0)
 		qsort(walk.unreadable, walk.unreadable_nr, sizeof(*walk.unreadable), oid_cmp);
 	if (rc == 0 || rc == EMSGSIZE)
-		rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, &walk) ?: rc;
-	(void)dfs_umount(dfs);
+		rc = walk_run(poh, coh, &walk) ?: rc;
 	free(walk.unreadable);
-	free(walk.path);
-	free(walk.path_len);
 	return rc;
 }

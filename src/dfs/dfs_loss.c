@@ -257,8 +257,8 @@ dir_examine(struct victim *v)
 
 /* ---- all losses ---- */
 
-static int
-lost_layout_find(const struct accepted_loss *loss, daos_obj_id_t oid, struct pl_layout **ret_layout)
+int
+dfs_loss_layout(const struct accepted_loss *loss, daos_obj_id_t oid, struct pl_layout **ret_layout)
 {
 	struct pl_layout *layout;
 	int               rc = pl_obj_layout(loss->map, oid, &layout);
@@ -296,7 +296,7 @@ losses_examine(dfs_obj_t *obj, daos_range_t range, int (*examine)(struct victim 
 
 		if (S_ISDIR(obj->mode) ? dc_obj_is_split(client_current(), obj->oh) : client_array_is_head(obj->oid))
 			v.oids[1] = S_ISDIR(obj->mode) ? obj_split_tail_of(obj->oid) : client_array_tail_of(obj->oid);
-		rc = lost_layout_find(loss, v.oids[0], &v.layouts[0]) ?: lost_layout_find(loss, v.oids[1], &v.layouts[1]);
+		rc = dfs_loss_layout(loss, v.oids[0], &v.layouts[0]) ?: dfs_loss_layout(loss, v.oids[1], &v.layouts[1]);
 		if (rc == 0 && (v.layouts[0] != NULL || v.layouts[1] != NULL) &&
 		    (range.rg_len == UINT64_MAX || spans_lost_keys(&v, range.rg_idx, range.rg_idx + range.rg_len)))
 			rc = victim_stat(&v) ?: examine(&v);

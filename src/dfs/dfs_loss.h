@@ -2,6 +2,7 @@
 /** Files that have lost data in a way that the engines cannot see. Without a loss in the pool, nothing here sends a request. */
 #pragma once
 
+#include <daos_damage.h>
 #include <daos_fs.h>
 #include "base/util.h"
 
@@ -15,5 +16,12 @@ enum dfs_loss { DFS_LOSS_NONE, DFS_LOSS_REVERTED, DFS_LOSS_UNREADABLE };
 /** Finds what is left of the accepted losses in a file or a directory. */
 int dfs_loss_find(dfs_obj_t *obj, enum dfs_loss *ret_loss) MUST_CHECK;
 
+struct accepted_loss;
+struct pl_layout;
+/** Leaves @ret_layout alone unless @loss has hit a group of @oid. The caller frees it. */
+int dfs_loss_layout(const struct accepted_loss *loss, daos_obj_id_t oid, struct pl_layout **ret_layout) MUST_CHECK;
+
+/** dfs_list_damaged() under the client's map, and without corrupt blocks. E2BIG: there are more than @name_nr_max names. */
+int dfs_damage_walk(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max, dfs_damage_cb_t cb, void *arg) MUST_CHECK;
 /** EIO: some bytes of the file are in a group that is waiting or lost (dfs_damage.c). */
 int dfs_damage_check_file(dfs_obj_t *file) MUST_CHECK;

@@ -47,5 +47,8 @@ struct client;
 /** daos_cont_list_changes() with the handle of dc_obj_list_open(). It waits for the replies. */
 int dc_obj_list_changes(struct client *cl, daos_handle_t list, daos_epoch_range_t epochs, daos_change_cb_t cb,
 			void *arg) MUST_CHECK;
-/** Likewise reports each akey of which some target has a damaged block. Another replica, or its present version, may be intact. */
-int dc_obj_list_damage(struct client *cl, daos_handle_t oh, daos_change_cb_t cb, void *arg) MUST_CHECK;
+/**
+ * Likewise reports each akey of which some target has a damaged block. Another replica, or its present version, may be intact.
+ * Errors: TRUNC some may be missing | CANCELED @wait_ns is not 0, and a target is unreachable or has given no list for so long
+ */
+int dc_obj_list_damage(struct client *cl, daos_handle_t oh, uint64_t wait_ns, daos_change_cb_t cb, void *arg) MUST_CHECK;

@@ -13,13 +13,16 @@
 #include "object/obj_client_int.h"
 #include "placement/pl_class.h"
 #include "placement/pool_history.h"
+#include "platform/platform.h"
 #include "tse/tse.h"
 
 #define MAP_CHANGE_NR_MAX 64u
+#define UNREACH_TRY_NR    4u
 
 struct change_list {
 	daos_handle_t      oh;
 	bool               of_damage; /**< It lists the akeys with damaged blocks instead. */
+	uint64_t           wait_ns;   /**< as in dc_obj_list_damage() */
 	struct dc_cont    *cont;
 	daos_epoch_range_t epochs;
 	daos_change_cb_t   cb;
@@ -65,6 +68,9 @@ fill_page(struct obj_op *op, struct obj_part *part, void *request)
 	const struct change_list *list = list_of(op->args);
 	struct obj_changes_in    *in = request;
 
+	if (list->wait_ns != 0 && op->retry_nr > 0 &&
+	    (plat_now_ns() - op->begin_ns > list->wait_ns || (part->rc == -DER_UNREACH && op->retry_nr >= UNREACH_TRY_NR)))
+		return -DER_CANCELED;
 	in->from = list->epochs.epr_lo;
 #define COPY_FIELD(type, name) in->name = list->page.name;
 	OBJ_CHANGES_ANCHOR(COPY_FIELD)
@@ -229,7 +235,7 @@ dc_obj_list_changes(struct client *cl, daos_handle_t oh, daos_epoch_range_t epoc
 }
 
 int
-dc_obj_list_damage(struct client *cl, daos_handle_t oh, daos_change_cb_t cb, void *arg)
+dc_obj_list_damage(struct client *cl, daos_handle_t oh, uint64_t wait_ns, daos_change_cb_t cb, void *arg)
 {
-	return list_run(cl, (struct change_list){.oh = oh, .of_damage = true, .cb = cb, .cb_arg = arg});
+	return list_run(cl, (struct change_list){.oh = oh, .of_damage = true, .wait_ns = wait_ns, .cb = cb, .cb_arg = arg});
 }

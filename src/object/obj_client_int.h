@@ -24,6 +24,7 @@ struct obj_client {
 	uint64_t        resend_ns; /**< OBJ_RESEND_NS_MAX, except in tests */
 	pthread_mutex_t lock;     /**< guards changes, which several contexts use, and the split maps here and of handles */
 	d_list_t        changes;  /**< struct obj_part that were sent and have no answer, oldest first */
+	_Atomic uint32_t advised_at; /**< the version of the last pool map under which the log has named --salvage */
 
 	uint32_t              split_map_nr;
 	struct obj_split_map *split_maps[OBJ_SPLIT_CACHE_NR]; /**< references, the least recently used first */

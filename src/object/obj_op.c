@@ -453,6 +453,8 @@ try_timeout_s(const struct obj_op *op)
 {
 	if (obj_opc_is_lease(op->kind->opc))
 		return 2 * OBJ_LEASE_KEEP_NS / NSEC_PER_SEC;
+	if (op->kind->opc == OBJ_OPC_DAMAGE && op->timeout_nr < OBJ_EARLY_NR) /* A query of the status waits for it. */
+		return OBJ_FIRST_TIMEOUT_S;
 	if (!obj_is_replicated(op->obj) || op->timeout_nr >= OBJ_EARLY_NR)
 		return OBJ_TRY_TIMEOUT_S;
 	return op->timeout_nr == 0 ? OBJ_FIRST_TIMEOUT_S : OBJ_NEXT_TIMEOUT_S;

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <daos_errno.h>
+#include "base/log.h"
 #include "cart/crt_path.h"
 #include "dc/dc.h"
 #include "placement/placement.h"
@@ -133,6 +134,20 @@ obj_salvages(const struct dc_obj *obj)
 	return UNLIKELY(obj->cont->dc_salvages) && obj->read_only;
 }
 
+/** The size of an array needs all its groups, and an errno cannot say what to do. */
+static void
+salvage_advise(const struct dc_obj *obj, uint32_t grp)
+{
+	uint32_t version = obj->layout->map_version;
+
+	if (!daos_is_array(obj->oid) || obj->layout->grp_nr == 1 || obj_salvages(obj) ||
+	    pl_group_leader(obj->layout, grp) != NULL || atomic_exchange(&obj_client_of(obj->cl)->advised_at, version) == version)
+		return;
+	D_ERROR("container " DF_UUID ": a redundancy group is lost or waits for excluded ranks, so even files without bytes in it "
+		"fail or wait. Read those with `dfuse -o salvage`, `daos_s3 start --salvage` or `daos container backup --salvage`",
+		DP_UUID(obj->cont->dc_uuid));
+}
+
 int
 obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where *ret_where)
 {
@@ -145,6 +160,8 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 		rc = -DER_INVAL;
 	if (rc == 0)
 		member = member_for(obj, grp, turn);
+	if (rc == 0 && UNLIKELY(member == NULL))
+		salvage_advise(obj, grp);
 	if (rc == 0 && member == NULL && pl_group_state(obj->layout, grp) == PL_GROUP_LOST &&
 	    pl_group_leader(obj->layout, grp) == NULL)
 		rc = -DER_DATA_LOSS;

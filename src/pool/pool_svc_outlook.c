@@ -284,7 +284,7 @@ say_verdict(struct outlook *o)
 		    RANKS_FMT " excluded, and may have old copies of lost data. Restart or reintegrate before you accept the loss",
 		    RANKS_ARG(absent));
 	if (o->svc->ps_verdict.current == POOL_DATA_LOST)
-		say(o, "Data is lost, because more hosts have failed than a container's rd_fac allows. Save the output of `daos "
+		say(o, "Data may be lost, because more hosts failed than a container's rd_fac allows. Save the output of `daos "
 		       "container list-damaged --all {pool} CONTAINER` for each container, then run `dmg pool accept-loss {pool}`");
 	if (o->svc->ps_verdict.current != POOL_DATA_WAITING)
 		return;

@@ -92,7 +92,7 @@ verdict_announce(struct pool_svc *svc, enum pool_verdict verdict)
 			 "some data is unavailable, because more hosts are excluded than a container's rd_fac allows. "
 			 "Restart them, and do not format them. `dmg pool query` says more"},
 		[POOL_DATA_LOST] = {"pool_data_lost", DSS_RAS_ERROR,
-				    "data is lost, because more hosts failed than a container's rd_fac allows. Save the output of "
+				    "data may be lost: more hosts failed than a container's rd_fac allows. Save the output of "
 				    "`daos container list-damaged --all` for each container, then run `dmg pool accept-loss`"},
 	};
 	struct dss_ras event = {

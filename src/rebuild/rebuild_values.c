@@ -120,7 +120,7 @@ has_parcels(const struct rebuild_copy *copy, daos_unit_oid_t oid)
 }
 
 MAY_YIELD static int
-value_store(struct rebuild_copy *copy, const struct vos_wanted *w, uint64_t flags, void *buf)
+value_store(struct rebuild_copy *copy, const struct vos_wanted *w, void *buf)
 {
 	struct obj_pace *pace = obj_pace_own();
 	uint64_t         begun = obj_pace_begin(pace);
@@ -129,7 +129,7 @@ value_store(struct rebuild_copy *copy, const struct vos_wanted *w, uint64_t flag
 	int              rc;
 
 	d_iov_set(&iov, buf, obj_wanted_bytes(w));
-	rc = vos_obj_update(copy->vos, w->oid, w->epoch, flags | VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w->dkey, 1, &w->iod, &sgl);
+	rc = vos_obj_update(copy->vos, w->oid, w->epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w->dkey, 1, &w->iod, &sgl);
 	obj_pace_end(pace, begun);
 	return rc;
 }
@@ -159,15 +159,22 @@ stand_in_make(struct rebuild_copy *copy, const struct vos_wanted *w, char *buf)
 }
 
 MAY_YIELD static int
-lost_store(struct akey_copy *akey, const struct vos_wanted *w, void *zeroes)
+lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 {
+	char *stand_in;
 	int rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
 
 	if (akey->copy->round->salvages && akey->own.nr > 0) /* A bad block of an old copy must not hide readable bytes. */
 		return rc;
+	stand_in = calloc(1, obj_wanted_bytes(w) + VOS_FRAGMENT_BYTES_MAX);
+	if (stand_in == NULL)
+		return -DER_NOMEM;
 	if (rc == 0 && w->iod.iod_recxs != NULL && !uoid_has_cells(w->oid.id_shard))
-		rc = stand_in_make(akey->copy, w, zeroes);
-	return rc != 0 ? rc : value_store(akey->copy, w, VOS_UPDATE_LOST, zeroes);
+		rc = stand_in_make(akey->copy, w, stand_in);
+	if (rc == 0)
+		rc = vos_lost_store(akey->copy->vos, w, stand_in);
+	free(stand_in);
+	return rc;
 }
 
 /** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
@@ -181,7 +188,7 @@ piece_copy(struct akey_copy *akey, const struct vos_wanted *w, bool least)
 	int                  rc;
 
 	if (bytes == 0)
-		return value_store(copy, w, 0, NULL);
+		return value_store(copy, w, NULL);
 	if (has_parcels(copy, w->oid)) {
 		rc = obj_csum_copy(&copy->source, copy->vos, w, least);
 		copy->source.child->spc_pool->sp_copied_bytes += rc == 0 ? bytes : 0;
@@ -190,11 +197,11 @@ piece_copy(struct akey_copy *akey, const struct vos_wanted *w, bool least)
 	buf = malloc(bytes);
 	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&copy->source, w, buf);
 	if (rc == 0)
-		rc = value_store(copy, w, 0, buf);
+		rc = value_store(copy, w, buf);
 	else if ((rc == -DER_DATA_LOSS || rc == -DER_RF) && uoid_has_cells(w->oid.id_shard))
 		rc = cells_leave(copy, w);
 	else if (rc == -DER_CSUM && least)
-		rc = lost_store(akey, w, memset(buf, 0, bytes));
+		rc = lost_store(akey, w);
 	free(buf);
 	if (rc == 0)
 		copy->source.child->spc_pool->sp_copied_bytes += bytes;
@@ -401,7 +408,7 @@ death_copy(struct rebuild_copy *copy, struct vos_wanted w, daos_epoch_t death)
 	hole.iod.iod_size = 0;
 	hole.iod.iod_recxs = &part;
 	while (rc == 0 && (rc = vos_extent_find_alive(copy->vos, &w, death, &part)) == 0 && part.rx_nr > 0)
-		rc = value_store(copy, &hole, 0, NULL);
+		rc = value_store(copy, &hole, NULL);
 	return rc;
 }
 

@@ -164,7 +164,7 @@ s3_arrival_of_bucket(struct s3_bucket *b, enum s3_stamping stamping, time_t *ret
 	*ret_time = atomic_load(&b->arrival);
 	if (*ret_time != 0 && stamping == S3_STAMPS_READ)
 		return 0;
-	rc = dfs_lookup(b->dfs, "/", O_RDWR, &root, NULL, NULL);
+	rc = dfs_lookup(b->dfs, "/", s3_bucket_mode(b), &root, NULL, NULL);
 	if (rc != 0)
 		return rc;
 	rc = arrival_of_root(b, root, stamping, ret_time);

@@ -13,6 +13,7 @@
  */
 #include "s3/s3_bucket.h"
 
+#include <daos_damage.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,11 +39,11 @@
 #define DS3_CONTAINER "_METADATA" /* of libds3: users, not files */
 
 int
-s3_pool_open(struct s3_pool *p, const char *name, const char *sys)
+s3_pool_open(struct s3_pool *p, const char *name, const char *sys, bool salvages)
 {
 	int rc;
 
-	*p = (struct s3_pool){.name = name, .known = json_object()};
+	*p = (struct s3_pool){.name = name, .known = json_object(), .salvages = salvages};
 	if (p->known == NULL)
 		return -DER_NOMEM;
 	pthread_mutex_init(&p->lock, NULL);
@@ -213,7 +214,7 @@ container_open(struct s3_connection *conn, void *bucket)
 {
 	struct s3_bucket *b = bucket;
 	daos_cont_info_t  info = {0};
-	int               rc = daos_cont_open(conn->poh, b->name, DAOS_COO_RW, &b->coh, &info, NULL);
+	int rc = daos_cont_open(conn->poh, b->name, b->pool->salvages ? DAOS_COO_RO : DAOS_COO_RW, &b->coh, &info, NULL);
 
 	if (rc == 0) {
 		b->conn = s3_connection_hold(conn);
@@ -228,7 +229,13 @@ restore_object_lock(struct s3_bucket *b, const json_t *config)
 {
 	if (!json_is_true(json_object_get(config, "object_lock")) && json_object_get(config, "default_retention") == NULL)
 		return 0;
-	return dfs_add_feature(b->dfs, DFS_FEATURE_OBJECT_LOCK);
+	return b->pool->salvages ? 0 : dfs_add_feature(b->dfs, DFS_FEATURE_OBJECT_LOCK);
+}
+
+int
+s3_bucket_mode(const struct s3_bucket *b)
+{
+	return b->pool->salvages ? O_RDONLY : O_RDWR;
 }
 
 /** The caller has reserved @b. */
@@ -237,8 +244,10 @@ bucket_open(struct s3_bucket *b)
 {
 	int rc = daos_der2errno(s3_connector_call(&b->pool->connector, container_open, b));
 
+	if (rc == 0 && b->pool->salvages)
+		rc = daos_der2errno(daos_cont_salvage(b->coh));
 	if (rc == 0)
-		rc = dfs_mount(b->conn->poh, b->coh, O_RDWR, &b->dfs);
+		rc = dfs_mount(b->conn->poh, b->coh, s3_bucket_mode(b), &b->dfs);
 	if (rc != 0)
 		return rc;
 	dfs_allow_locked_writes(b->dfs);

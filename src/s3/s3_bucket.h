@@ -63,16 +63,19 @@ struct s3_pool {
 	d_list_t        buckets;
 	json_t         *known; /**< by UUID, what s3_pool_list() learnt of containers */
 	struct s3_reaper *reaper; /**< s3_dead.h */
+	bool                salvages; /**< buckets are read-only, with daos_cont_salvage() */
 };
 
 /** @name, @sys borrowed. -DER_* */
-int  s3_pool_open(struct s3_pool *p, const char *name, const char *sys) MUST_CHECK;
+int  s3_pool_open(struct s3_pool *p, const char *name, const char *sys, bool salvages) MUST_CHECK;
 void s3_pool_close(struct s3_pool *p);
 /** Starts to close the buckets that nobody has used for some seconds. */
 void s3_pool_tidy(struct s3_pool *p);
 
 /** TOO_MANY: another thread has been opening the bucket for a long time */
 enum s3_code s3_bucket_get(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket) MUST_CHECK;
+/** O_RDWR or O_RDONLY, for the directories that reads and writes share. */
+int s3_bucket_mode(const struct s3_bucket *b);
 /** For one more user of it. */
 struct s3_bucket *s3_bucket_hold(struct s3_pool *p, struct s3_bucket *b);
 void         s3_bucket_put(struct s3_pool *p, struct s3_bucket *b);

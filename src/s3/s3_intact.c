@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dfs/dfs_loss.h"
 #include "s3/s3_sse.h"
 #include "s3/s3_upload.h"
 
@@ -130,13 +131,22 @@ refuse_changed(struct s3_req *r, const struct s3_object *obj)
 		"Read the file on a mount, or without a version ID if it is the current one");
 }
 
+/** An object that was stored empty has lost nothing, although libdfs cannot know that. */
+static bool
+has_end(const struct s3_object *obj)
+{
+	return !S_ISREG(obj->st.st_mode) || (obj->st.st_size == 0 && s3_object_is_as_stored(obj));
+}
+
 enum s3_code
 s3_intact_check(struct s3_req *r, struct s3_change where, struct s3_object *obj)
 {
 	const char *etag = json_string_value(json_object_get(obj->meta, "etag"));
 	bool        has_size = json_integer_value(json_object_get(obj->meta, "size")) == obj->st.st_size;
-	int         rc;
+	int         rc = has_end(obj) ? 0 : dfs_loss_check_end(obj->file);
 
+	if (rc != 0)
+		return s3_fail_errno(r, rc);
 	if (s3_sse_is_encrypted(obj->meta) && obj->st.st_size > 0 && !s3_object_is_as_stored(obj))
 		rc = has_size ? verify_ciphertext(where.b, obj) : EBADMSG;
 	else if (where.version != NULL && !s3_intact_has_id(obj))

@@ -42,6 +42,7 @@ fail_errno(struct cli *cli, const char *pool, int err)
 
 static const struct cli_opt start_opts[] = {
 	{"port", 'p', CLI_VALUE, "PORT", "port to listen on (default: 9000; 0 selects a free port)"},
+	{"salvage", 0, CLI_FLAG, NULL, "only read, and serve intact objects after more failures than rd_fac allows", .whole = true},
 	{"address", 'a', CLI_VALUE, "ADDRESS", "address to listen on (default: localhost, or all with a certificate)"},
 	{"cert", 0, CLI_VALUE, "FILE", "certificate, for HTTPS"},
 	{"key", 0, CLI_VALUE, "FILE", "private key of the certificate"},
@@ -213,7 +214,7 @@ serve_pool(struct cli *cli, struct s3_gateway *gw, const struct start_args *args
 	int         rc = CLI_OK, err = s3_users_open(&gw->users, pool, sys);
 
 	if (err == 0) {
-		err = daos_der2errno(s3_pool_open(&gw->pool, pool, sys));
+		err = daos_der2errno(s3_pool_open(&gw->pool, pool, sys, cli_has(cli, "salvage")));
 		if (err == 0) {
 			rc = serve_until_stopped(cli, gw, args, signals);
 			s3_pool_close(&gw->pool);

@@ -41,7 +41,7 @@ static int
 subdir_open(struct s3_bucket *b, dfs_obj_t *dir, const char *name, dfs_obj_t **ret_subdir)
 {
 	mode_t mode;
-	int    rc = dfs_lookup_rel(b->dfs, dir, name, O_RDWR | O_NOFOLLOW, ret_subdir, &mode, NULL);
+	int    rc = dfs_lookup_rel(b->dfs, dir, name, s3_bucket_mode(b) | O_NOFOLLOW, ret_subdir, &mode, NULL);
 
 	if (rc != 0 || S_ISDIR(mode))
 		return rc;

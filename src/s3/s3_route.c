@@ -217,6 +217,8 @@ route(struct s3_req *r)
 	code = authenticate_headers(r);
 	if (code == S3_OK)
 		code = accept_request(r);
+	if (code == S3_OK && r->gw->pool.salvages && strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0)
+		code = s3_fail(r, S3_ACCESS_DENIED, "This gateway was started with --salvage, so it only reads");
 	if (code == S3_OK && r->op->level != S3_SERVICE && strcmp(r->op->action, "s3:CreateBucket") != 0)
 		code = open_bucket(r);
 	if (code == S3_OK)

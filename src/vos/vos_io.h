@@ -77,6 +77,7 @@ struct vos_io {
 	uint32_t	seg_cap;
 	uint64_t	blk_nr;
 	uint32_t          *blk_crcs; /**< [blk_nr], in the order of the segments; NULL: not computed yet */
+	bool               has_padding; /**< the caller has filled the last block of each segment */
 	bool               carried;  /**< by the log, not written */
 	bool               untidy;   /**< it has left something for aggregation */
 	d_list_t	reserved; /**< struct vea_extent */

@@ -81,5 +81,22 @@ vos_fragment_stand_in(const struct vos_fragment *lost, char *buf)
 	for (uint32_t bit = 0; bit < 8 * BIO_BLOCK_BYTES; bit++)
 		word = word >> 31 ? (word ^ CRC32C_POLYNOMIAL) << 1 | 1 : word << 1;
 	memset(buf, 0, lost->bytes);
-	memcpy(buf, &word, MIN_OF(lost->bytes, sizeof(word)));
+	memcpy(buf, &word, sizeof(word));
+}
+
+MAY_YIELD int
+vos_lost_store(struct vos_cont *cont, const struct vos_wanted *wanted, const char *stand_in)
+{
+	uint64_t       flags = VOS_UPDATE_COPY | VOS_UPDATE_QUIET | VOS_UPDATE_LOST;
+	struct vos_io *io;
+	int            rc = vos_aim_warm(cont, &(struct vos_aim){wanted->oid, &wanted->dkey, 1, &wanted->iod});
+
+	if (rc == 0)
+		rc = vos_update_begin(cont, wanted->oid, wanted->epoch, flags, &wanted->dkey, 1, &wanted->iod, &io);
+	if (rc != 0)
+		return rc;
+	for (struct vos_seg *seg = io->segs; seg < io->segs + io->seg_nr; stand_in += seg++->bytes)
+		memcpy(seg->buf, stand_in, seg->media == VOS_MEDIA_DATA ? align_up(seg->bytes, BIO_BLOCK_BYTES) : seg->bytes);
+	io->has_padding = true;
+	return vos_update_end(io, 0);
 }

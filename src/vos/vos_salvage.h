@@ -21,7 +21,12 @@ struct vos_fragment {
 MAY_YIELD int vos_fragment_read(struct vos_cont *cont, const struct vos_wanted *wanted, uint64_t off, char *buf,
 				struct vos_fragment *ret_fragment) MUST_CHECK;
 /**
- * Fills @buf with a stand-in for the bytes of the fragment @lost. If that is stored with VOS_UPDATE_LOST at the start of a
- * block, the block gets the checksum of the right bytes, so vos_extent_offer() can repair it. This needs at least four bytes.
+ * Fills at least four bytes of @buf with a stand-in for the fragment @lost. If vos_lost_store() puts that at the
+ * start of a block, the block gets the checksum of the right bytes, so vos_extent_offer() can repair it.
  */
 void vos_fragment_stand_in(const struct vos_fragment *lost, char *buf);
+/**
+ * Stores @wanted with VOS_UPDATE_LOST. @stand_in has VOS_FRAGMENT_BYTES_MAX more bytes than the value, which pad its last block.
+ * Errors: those of an update
+ */
+MAY_YIELD int vos_lost_store(struct vos_cont *cont, const struct vos_wanted *wanted, const char *stand_in) MUST_CHECK;

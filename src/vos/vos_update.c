@@ -474,7 +474,7 @@ padding_clear(struct vos_io *io)
 	for (i = 0; i < io->seg_nr; i++) {
 		struct vos_seg *seg = &io->segs[i];
 
-		if (seg->media == VOS_MEDIA_DATA)
+		if (seg->media == VOS_MEDIA_DATA && !io->has_padding)
 			memset(seg->buf + seg->bytes, 0,
 			       blocks_of(seg->bytes) * BIO_BLOCK_BYTES - seg->bytes);
 	}

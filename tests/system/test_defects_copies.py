@@ -52,17 +52,6 @@ def test_a_rollback_restores_the_time_of_a_file(c):
     expect_right((c.mount('tank', 'rolled', name='rolled') / 'file').stat().st_mtime_ns == before, 'the file has another time')
 
 
-@pytest.mark.known_defect('fix-sb-misreads-files')
-def test_a_repair_with_a_wrong_chunk_size_gives_no_wrong_bytes(c):
-    mnt, data = mount_new(c, 'repaired'), os.urandom(3 << 20)
-    write_synced(mnt / 'file', data)
-    c.umount(mnt)
-    c.wait_closed('tank', 'repaired')
-    c.daos('fs', 'fix-sb', 'tank', 'repaired', '--chunk-size', '2MiB')
-    mnt = c.mount('tank', 'repaired', name='repaired')
-    expect_right(outcome((mnt / 'file').read_bytes) in (data, 'EIO'), 'the file has other bytes')
-
-
 # ---- backups and followers ----
 
 @pytest.mark.known_defect('backup-omits-linked-containers')

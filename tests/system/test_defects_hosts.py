@@ -78,14 +78,17 @@ def test_a_host_that_returns_gives_the_last_copy():
     assert c.names_of_host4 and not wrong, f'a running host had {len(wrong)} of the lost files'
 
 
-@pytest.mark.known_defect('increment-misses-a-loss')
 def test_a_backup_after_a_loss_equals_its_source():
     c = after_a_loss()
-    c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True)
+    for path in c.mnt.iterdir():  # A backup refuses lost files. Those that went back in time remain.
+        if outcome(path.read_bytes) == 'EIO':
+            path.unlink()
+    notices = [c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True).err for _ in range(2)]
+    assert 'a loss was accepted' in notices[0] and 'full' not in notices[1], notices
     c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True)
     restored, source = ({path.name: outcome(path.read_bytes) for path in mnt.iterdir()}
                         for mnt in (c.mount(cont='restored', name='restored'), c.mnt))
-    expect_right(restored == source, 'the backup has other bytes')
+    assert restored == source
 
 
 @pytest.mark.known_defect('backup-omits-weak-objects')

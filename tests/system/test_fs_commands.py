@@ -128,7 +128,12 @@ def test_repairs():
     assert r.rc == 1 and 'in use' in r.err, r
     c.umount(m)
     c.wait_closed('tank', 'broken')
-    fs(c, 'fix-sb', 'tank', 'broken', '--chunk-size', '4MiB', '--mode', 'relaxed', check=True)
+    for wrong in '1MiB', '4MiB':
+        r = fs(c, 'fix-sb', 'tank', 'broken', '--chunk-size', wrong)
+        assert r.rc == 1 and f'--chunk-size={2 << 20}' in r.err, r
+    fs(c, 'fix-sb', 'tank', 'broken', check=True)
+    assert c.daos('-j', 'cont', 'query', 'tank', 'broken', check=True).json['response']['chunk_size'] == 2 << 20
+    fs(c, 'fix-sb', 'tank', 'broken', '--chunk-size', '4MiB', '--force', '--mode', 'relaxed', check=True)
     assert c.daos('-j', 'cont', 'query', 'tank', 'broken', check=True).json['response']['chunk_size'] == 4 << 20
     assert 'is intact' in fs(c, 'fix-root', 'tank', 'broken', check=True).out
     fs(c, 'fix-entry', 'tank', 'broken', '-H', '/file', '--type', '--chunk-size', '2MiB', check=True)

@@ -3,7 +3,7 @@
 import errno, mmap, os, random
 from concurrent.futures import ThreadPoolExecutor
 import pytest
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import outcome
 from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
@@ -106,7 +106,7 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
             reintegration.result()
 
 
-@pytest.mark.parametrize('used', [BLOCK, pytest.param(2, marks=pytest.mark.known_defect('lost-mark-replaces-good-block'))])
+@pytest.mark.parametrize('used', [BLOCK, 2])
 def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used):
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
     def state(rank):
@@ -157,7 +157,7 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         exclude(corrupt)
         reintegrate(intact)
         reintegrate(corrupt)
-        expect_right(unreadable() == [], 'the returning rank has dropped the last intact copy')
+        assert unreadable() == []
 
 
 def test_replicas_that_have_merged_differently_are_not_copied():

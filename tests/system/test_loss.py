@@ -190,14 +190,14 @@ def test_ranks_that_never_return_are_given_up():
         assert status(c) == 'UNCLEAN'
         c.dmg('pool', 'accept-loss', 'tank', '--ranks=3,4', '--force', check=True)
         wait_until('the redundancy is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 240)
-        assert status(c) == 'HEALTHY'
         found = read_all(c)
+        assert 'EIO' in found.values() and status(c) == 'UNCLEAN'
         assert lost and all(found[name] in ('EIO', 'ENOENT') if name in lost else found[name] == 1 for name in FILES), found
 
         c.wait_closed('tank', 'home')
         c.daos('fs', 'check', 'tank', 'home', '--flags=relink', check=True)
         write_all(c, 1)
-        assert set(read_all(c).values()) == {1}
+        assert set(read_all(c).values()) == {1} and status(c) == 'HEALTHY'
 
 
 def check_shared_handle(c, lost):
@@ -232,7 +232,8 @@ def test_a_drain_moves_unreplicated_files_beside_a_dead_rank(returns):
         else:
             c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--force', check=True)
         wait_for_pool(c, 'available', [3] if returns else [1, 3])
-        assert status(c) == 'HEALTHY' and read_all(c) == {name: 1 if returns or name not in waiting else 'EIO' for name in FILES}
+        assert status(c) == ('HEALTHY' if returns else 'UNCLEAN')
+        assert read_all(c) == {name: 1 if returns or name not in waiting else 'EIO' for name in FILES}
         assert affected_files(damaged(c)) == (set() if returns else waiting)
         check_shared_handle(c, set() if returns else waiting)
 

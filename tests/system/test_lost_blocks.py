@@ -6,7 +6,7 @@ from defects import outcome
 from file_trees import write_at
 from installed import Installed
 from test_last_good_block import aggregate_now, blocks
-from test_loss import damaged
+from test_loss import damaged, status
 from test_scrub import BLOCK, beyond_the_cache, copies_on, turn_bits
 from test_status import wait_healthy, wait_named
 
@@ -70,6 +70,9 @@ def test_a_lost_block_is_remembered_and_named_until_it_is_overwritten_or_deleted
         c.dmg('system', 'start', check=True)
         wait_named(c, 'blocks_corrupt')
         assert listed() == {name: [('unreadable', 'file', '/file')] for name in CONTAINERS}
+        assert {status(c, name) for name in CONTAINERS} == {'UNCLEAN'} and 'coded: Unclean' in c.daos('health', 'check').out
+        assert 'UNCLEAN' in c.daos('cont', 'get-prop', 'tank', 'plain', '--properties=status', check=True).out
+        assert 'list-damaged' in c.daos('cont', 'set-prop', 'tank', 'plain', 'status:healthy').err
 
         mounts = {name: c.mount('tank', name, '--disable-caching', name=name) for name in CONTAINERS}
         assert {outcome((mnt / 'file').read_bytes) for mnt in mounts.values()} == {'EIO'}
@@ -78,6 +81,7 @@ def test_a_lost_block_is_remembered_and_named_until_it_is_overwritten_or_deleted
         os.unlink(mounts['summed'] / 'file')
         assert all((mounts[name] / 'file').read_bytes() == files[name] for name in ('plain', 'coded'))
         wait_until('nothing is listed', lambda: not any(listed().values()))
+        assert {status(c, name) for name in CONTAINERS} == {'HEALTHY'}
         c.daos('cont', 'create', 'tank', 'filler', '--type=POSIX', '--file-oclass=RP_3G1', check=True)
         aggregate_now(mnt := c.mount('tank', 'filler', '--disable-caching'))
         c.umount(mnt)
@@ -113,3 +117,4 @@ def test_a_list_that_may_lack_files_fails():
         write_and_corrupt(c, c.mount('tank', 'other', '--disable-caching', name='other'))
         r = c.daos('cont', 'list-damaged', 'tank', 'other')
         assert r.rc == 1 and 'the list may lack files' in r.err and ' /file\n' in r.out, r
+        assert (status(c, 'other'), status(c)) == ('UNCLEAN', 'UNKNOWN')

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Two of five disks are lost. The intact files can be read and backed up, and the others never read as zeros."""
-import os, random, types
+import os, random, re, types
 import pytest
 from cluster import expect_right, store, wait_until, Cluster
 from defects import outcome
 from file_trees import write_at
-from test_loss import damaged, wait_for_pool
+from s3_clients import Boto, Refused
+from test_loss import damaged, status, wait_for_pool
+from test_s3 import Gateway, code
 
 CHUNK = 65536
 SIZES = [100, CHUNK + 5, 2 * CHUNK, 5 * CHUNK + 7]
@@ -17,6 +19,28 @@ def read_all(c, cont='home', *options):
     found = {name: outcome((m / name).read_bytes) for name in FILES}
     c.umount(m)
     return {name: 'right' if data == FILES[name] else data if isinstance(data, str) else 'wrong' for name, data in found.items()}
+
+
+def use_gateway(c, user, name, *options):
+    """Returns the results of reading all objects, and of deleting a missing one."""
+    def get(key):
+        try:
+            return 'right' if s3.call('get_object', Bucket='home', Key=key)['Body'].read() == FILES[key] else 'wrong'
+        except Refused:
+            return 'refused'
+    s3 = Gateway(c, '--address=127.0.0.1', *options, name=name).client(Boto, (user['access_key'], user['secret_key']))
+    assert {o['Key'] for o in s3.call('list_objects_v2', Bucket='home')['Contents']} >= set(FILES)
+    assert code(lambda: s3.call('get_object', Bucket='home', Key='dir/none')) == 'NoSuchKey'
+    found = {key: get(key) for key in FILES}, code(lambda: s3.call('delete_object', Bucket='home', Key='none'))
+    c.stop(name)
+    return found
+
+
+def follow(c, name, *options):
+    c.start(name, 'daos', 'cont', 'backup', 'tank', 'home', '--follow', '--to=daos://tank/copy', *options)
+    verdict = wait_until('the follower decides', lambda: re.search('has lost data|with --full|the copy follows', c.console(name)))[0]
+    c.stop(name)
+    return verdict
 
 
 def listed(c, kind):
@@ -32,11 +56,14 @@ def seen():
     """What users see before the loss is accepted, afterwards, and when they have restored the files."""
     with Cluster(engines=5, targets=1, disk='512MiB') as c:
         c.up()
-        c.pool('tank', '1500MB', '--properties=rd_fac:1')
-        c.cont('tank', 'home', '--oclass=RP_3G1', '--dir-oclass=RP_3G1', '--file-oclass=RP_2G2', f'--chunk-size={CHUNK}')
+        c.pool('tank', '1500MB', '--properties=rd_fac:2')  # The users of S3 survive.
+        user = c.run('daos_s3', '-j', 'user', 'add', 'tank', 'admin', '--admin', check=True).json['response']
+        c.cont('tank', 'home', '--properties=rd_fac:1', '--oclass=RP_3G1', '--dir-oclass=RP_3G1', '--file-oclass=RP_2G2', f'--chunk-size={CHUNK}')
         old_mount = c.mount('tank', 'home', '--disable-caching', name='old')
+        (old_mount / 'dir').mkdir()
         for name, data in FILES.items():
             (old_mount / name).write_bytes(data)
+        followed = [follow(c, 'intact')]
         for i in 3, 4:
             c.lose(i)
         for i in 3, 4:
@@ -44,6 +71,9 @@ def seen():
             c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace', check=True)
         wait_for_pool(c, 'lost', [])
         s = types.SimpleNamespace(lost=listed(c, 'file'), doubted=listed(c, 'size'), salvaged=read_all(c, 'home', '-o', 'salvage'))
+        s.by_salvaging_gateway = use_gateway(c, user, 'salvaging', '--salvage')
+        s.doubted_read = {outcome((old_mount / name).read_bytes) for name in s.doubted}
+        s.log = (c.dir / 'client.log').read_text()
         s.refusal = c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/backups')
         s.backup = c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/backups', '--salvage')
 
@@ -57,8 +87,17 @@ def seen():
         s.kept, s.accepted = listed(c, 'file'), read_all(c)
         c.daos('cont', 'restore', 'tank', 'restored', f'--from={c.dir}/backups', check=True)
         s.restored = read_all(c, 'restored')
-        c.daos('cont', 'clone', '--src=daos://tank/home', '--dst=daos://tank/clone', check=True)
-        s.cloned = read_all(c, 'clone')
+        s.by_gateway, s.statuses = use_gateway(c, user, 'ordinary'), [status(c), status(c, 'restored')]
+        clone = 'cont', 'clone', '--src=daos://tank/home', '--dst=daos://tank/clone'
+        c.daos('cont', 'create-snap', 'tank', 'home', '--snap=damaged', check=True)
+        s.copies = [c.daos(*clone), c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/backups')]
+        followed.append(follow(c, 'damaged'))
+
+        m = c.mount('tank', 'home', '--disable-caching')
+        wholly_lost = min(name for name in s.lost if len(FILES[name]) < CHUNK)
+        s.renamed = outcome(lambda: (m / wholly_lost).rename(m / 'renamed').read_bytes())
+        outcome(os.rename, m / 'renamed', m / wholly_lost)
+        c.umount(m)
 
         m = c.mount()
         for n, name in enumerate(sorted(s.lost)):
@@ -75,11 +114,18 @@ def seen():
         s.new = {outcome((m / f'{kind}{n}').read_bytes) for kind in ('empty', 'sparse') for n in range(30)}
         c.umount(m)
         s.left, s.repaired = damaged(c), read_all(c)
+        s.followed = [*followed, follow(c, 'repaired'), follow(c, 'anew', '--full')]
+        s.statuses.append(status(c))
+        s.copies.append(c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/past', '--snap=damaged'))
+        c.daos(*clone, check=True)
+        s.cloned = read_all(c, 'clone')
     return s
 
 
 def test_files_whose_own_bytes_are_intact_can_be_read(seen):
     assert seen.lost and seen.doubted and seen.salvaged == expected(seen.lost, 'EIO')
+    assert seen.by_salvaging_gateway == (expected(seen.lost, 'refused'), 'AccessDenied')
+    assert 'EIO' in seen.doubted_read and '`dfuse -o salvage`' in seen.log
 
 
 def test_a_backup_has_the_intact_files_and_names_the_others(seen):
@@ -90,13 +136,20 @@ def test_a_backup_has_the_intact_files_and_names_the_others(seen):
 
 def test_an_accepted_loss_stays_listed_and_gives_errors(seen):
     assert seen.kept == seen.lost and seen.accepted == expected(seen.lost, 'EIO')
-    assert seen.on_old_mount == {'EIO'} and seen.copied == []
+    assert seen.on_old_mount == {'EIO'} and seen.copied == [] and seen.by_gateway == (expected(seen.lost, 'refused'), None)
+    assert seen.statuses == ['UNCLEAN', 'HEALTHY', 'HEALTHY']
 
 
 def test_restored_and_new_files_are_not_affected(seen):
     assert seen.left == [] and seen.repaired == expected([], None) and seen.new == {b'', bytes(4 * CHUNK)}
 
 
+def test_no_copy_has_zeros_in_place_of_lost_data(seen):
+    assert all(r.rc == 1 and 'has lost data' in r.err for r in seen.copies), seen.copies
+    assert seen.followed == ['the copy follows', 'has lost data', 'with --full', 'the copy follows']
+    assert seen.cloned == expected([], None)
+
+
 @pytest.mark.known_defect('accepted-loss-reads-as-zeros')
-def test_a_clone_has_no_zeros_in_place_of_lost_data(seen):
-    expect_right('wrong' not in seen.cloned.values(), 'lost files have wrong contents in a clone')
+def test_a_renamed_file_keeps_its_error(seen):
+    expect_right(seen.renamed == 'EIO', 'a lost file reads as empty')

@@ -45,7 +45,7 @@ groups:
     expr: max by (pool) (engine_pool_svc_data_lost) > 0
     labels: {severity: critical}
     annotations:
-      summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} has lost data'
+      summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} may have lost data'
       action: 'Follow docs/operate/data-loss.md; daos container list-damaged shows the affected files'
   - alert: DaosDataUnavailable
     expr: max by (pool) (engine_pool_svc_data_waiting) > 0

@@ -68,7 +68,7 @@ const char *
 pool_data_trouble(const json_t *pool)
 {
 	if (strcmp(str_of(pool, "data_state"), "lost") == 0)
-		return "some data is lost";
+		return "some data is lost, unless the lost groups were empty";
 	return strcmp(str_of(pool, "data_state"), "waiting") == 0 ? "some data is unavailable" : NULL;
 }
 

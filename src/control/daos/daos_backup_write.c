@@ -227,13 +227,13 @@ chain_lacks_files(struct store *store, const json_t *chain)
 
 /** Lists the changes since the last backup, and sets stats->since. If that is not possible, stats->notice says why. */
 static int
-find_changes(struct writing *w)
+find_changes(struct writing *w, daos_epoch_t lost_at)
 {
 	daos_epoch_t base = backup_number(w->last, "epoch");
 	json_t      *chain;
 	int          rc;
 
-	w->stats->notice = last_objection(w);
+	w->stats->notice = lost_at > base ? "a loss was accepted, so data may have gone back in time" IS_FULL : last_objection(w);
 	if (w->stats->notice != NULL)
 		return 0;
 	chain = json_array();
@@ -383,6 +383,12 @@ describe_backup(struct writing *w, bool is_incomplete)
 	return json_object_update_new(w->desc, more) == 0 ? 0 : -DER_NOMEM;
 }
 
+static int
+check_losses(struct writing *w, uint64_t *examined)
+{
+	return w->args->salvages ? 0 : salvage_check_source(w->args->poh, w->args->coh, w->epoch, examined, w->why, BACKUP_WHY);
+}
+
 /** The settings are read after the snapshot was taken, so they cover all object IDs that it uses. */
 static int
 write_snapshot(struct writing *w)
@@ -390,15 +396,15 @@ write_snapshot(struct writing *w)
 	const struct backup_args *args = w->args;
 	struct export_args export = {.poh = args->poh, .coh = args->coh, .epoch = w->epoch, .sink_arg = w};
 	struct export_counts counts = {0};
-	uint64_t             layout = 0;
+	uint64_t             layout = 0, examined = 0;
 	bool                 is_incomplete = table_may_lack_objects(args->coh);
-	int                  rc = settings_read(args->coh, w->desc, &layout);
+	int                  rc = settings_read(args->coh, w->desc, &layout) ?: check_losses(w, &examined);
 
 	export.worker_nr = args->worker_nr;
 	w->has_files = layout == DAOS_PROP_CO_LAYOUT_POSIX;
 	json_object_set_new(w->desc, "time", json_integer((json_int_t)time(NULL)));
 	if (rc == 0 && w->last != NULL && !args->is_full)
-		rc = find_changes(w);
+		rc = find_changes(w, examined);
 	if (rc == 0)
 		rc = open_stream(w, "data", &w->data);
 	if (rc == 0 && args->salvages)
@@ -411,7 +417,7 @@ write_snapshot(struct writing *w)
 	w->stats->changed_nr = counts.visited_nr;
 	w->stats->obj_nr += (uint64_t)counts.added_nr;
 	if (rc == 0) /* ranks may have failed while the objects were read */
-		rc = describe_backup(w, is_incomplete || table_may_lack_objects(args->coh));
+		rc = check_losses(w, &examined) ?: describe_backup(w, is_incomplete || table_may_lack_objects(args->coh));
 	return rc != 0 ? rc : publish_backup(w);
 }
 

@@ -10,6 +10,7 @@
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_table.h"
 #include "control/daos/daos_times.h"
 #include "control/daos/daos_unfinished.h"
@@ -121,19 +122,34 @@ copy_content(struct end *src, struct end *dst, struct obj_table *t)
 	return rc != 0 ? rc : unfinished_clear(dst->coh);
 }
 
+static int
+copy_fail(struct cli *cli, int err, const char *why)
+{
+	if (why[0] != '\0')
+		return cli_fail(cli, CLI_FAILED, err, "%s: %s", cli_get(cli, "src"), why);
+	return daos_cli_error(cli, "copy to", cli_get(cli, "dst"), err);
+}
+
 /** Make and fill the destination. After an error nothing of it is left. An exit code. */
 static int
 copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table *t, char ret_uuid[37])
 {
 	uuid_t made = {0};
-	int    err = daos_pool_connect(dst->attr.da_pool, cli_get(cli, "sys-name"), DAOS_PC_RW, &dst->poh, NULL, NULL);
+	uint64_t examined = 0;
+	char     why[512] = "";
+	int      err = salvage_check_source(src->poh, src->coh, t->epoch, &examined, why, sizeof(why));
 
+	if (err != 0)
+		return copy_fail(cli, err, why);
+	err = daos_pool_connect(dst->attr.da_pool, cli_get(cli, "sys-name"), DAOS_PC_RW, &dst->poh, NULL, NULL);
 	if (err == 0)
 		err = create(src, dst, made);
 	if (err != 0)
 		return daos_cli_error(cli, "destination", cli_get(cli, "dst"), err);
 	uuid_text(made, ret_uuid);
 	err = copy_content(src, dst, t);
+	if (err == 0) /* A loss may have been accepted meanwhile. */
+		err = salvage_check_source(src->poh, src->coh, t->epoch, &examined, why, sizeof(why));
 	if (err == 0 && dst->link != NULL)
 		err = daos_errno2der(duns_link_cont(dst->poh, ret_uuid, dst->link));
 	if (err == 0)
@@ -141,7 +157,7 @@ copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table 
 	(void)daos_cont_close(dst->coh, NULL);
 	dst->coh = DAOS_HDL_INVAL;
 	(void)daos_cont_destroy(dst->poh, ret_uuid, 1, NULL);
-	return daos_cli_error(cli, "copy to", cli_get(cli, "dst"), err);
+	return copy_fail(cli, err, why);
 }
 
 static bool

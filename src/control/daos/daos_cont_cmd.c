@@ -373,6 +373,7 @@ struct cont_facts {
 	bool             asked; /**< the file system told its attributes */
 	dfs_attr_t       attr;
 	json_t          *reach; /**< reach_add() */
+	enum daos_health         health;
 };
 
 static void
@@ -437,21 +438,33 @@ gather(struct cli *cli, struct cont_facts *f)
 	return rc;
 }
 
+/** A new container has no data to examine. */
+static enum daos_health
+health_find(const struct daos_cli *s, const struct cont_facts *f, bool is_new)
+{
+	struct daos_co_status st = {0};
+
+	daos_prop_val_2_co_status(prop_list_num(f->props, DAOS_PROP_CO_STATUS, 0), &st);
+	if (st.dcs_status != DAOS_PROP_CO_HEALTHY)
+		return DAOS_HEALTH_UNCLEAN;
+	return is_new ? DAOS_HEALTH_HEALTHY : daos_cont_examine(s->poh, s->coh, DAOS_HEALTH_QUICK);
+}
+
 /** What of its data can be reached, if some ranks of the pool can't. Returns @buf: "" all is well. */
 static const char *
 reach_text(const struct cont_facts *f, char *buf, size_t bytes)
 {
-	struct daos_co_status st = {0};
 	char                  lost[256];
 	bool                  has_all = prop_list_num(f->props, DAOS_PROP_CO_REDUN_FAC, 0) > 0;
 
-	daos_prop_val_2_co_status(prop_list_num(f->props, DAOS_PROP_CO_STATUS, 0), &st);
-	has_all = has_all && st.dcs_status == DAOS_PROP_CO_HEALTHY;
+	has_all = has_all && f->health != DAOS_HEALTH_UNCLEAN;
 	buf[0] = '\0';
-	if (pool_lost_ranks(f->reach, lost, sizeof(lost))[0] != '\0')
+	if (f->health != DAOS_HEALTH_DAMAGED && pool_lost_ranks(f->reach, lost, sizeof(lost))[0] != '\0')
 		snprintf(buf, bytes, has_all ? "all data, without %s" : "all except data stored only on %s; see `dmg pool query`",
 			 lost);
-	else if (st.dcs_status != DAOS_PROP_CO_HEALTHY)
+	else if (f->health == DAOS_HEALTH_UNKNOWN)
+		snprintf(buf, bytes, "not examined completely; see `daos container list-damaged`");
+	else if (f->health != DAOS_HEALTH_HEALTHY)
 		snprintf(buf, bytes, "not all data; see `daos container list-damaged`");
 	return buf;
 }
@@ -478,18 +491,15 @@ facts_json(const struct cont_facts *f)
 {
 	char                  pool[37], cont[37], cls[16], reach[400];
 	const char    *label = prop_list_str(f->props, DAOS_PROP_CO_LABEL);
-	struct daos_co_status st = {0};
 	json_t        *doc;
 
-	daos_prop_val_2_co_status(prop_list_num(f->props, DAOS_PROP_CO_STATUS, 0), &st);
 	doc = json_pack("{s:s, s:s, s:s, s:I, s:i, s:i, s:i, s:I, s:I, s:s, s:s}", "pool_uuid", uuid_text(f->pool, pool),
-			"container_uuid", uuid_text(f->info.ci_uuid, cont), "container_label", label ? label : "", "latest_snapshot",
-			(json_int_t)f->info.ci_lsnapshot, "redundancy_factor",
+			"container_uuid", uuid_text(f->info.ci_uuid, cont), "container_label", label ? label : "",
+			"latest_snapshot", (json_int_t)f->info.ci_lsnapshot, "redundancy_factor",
 			(int)prop_list_num(f->props, DAOS_PROP_CO_REDUN_FAC, 0), "num_handles", (int)f->info.ci_nhandles,
 			"num_snapshots", (int)f->info.ci_nsnapshots, "open_time", (json_int_t)f->info.ci_md_otime,
 			"close_modify_time", (json_int_t)f->info.ci_md_mtime, "container_type",
-			layout_text(prop_list_num(f->props, DAOS_PROP_CO_LAYOUT_TYPE, 0)), "health",
-			st.dcs_status == DAOS_PROP_CO_HEALTHY ? "HEALTHY" : "UNCLEAN");
+			layout_text(prop_list_num(f->props, DAOS_PROP_CO_LAYOUT_TYPE, 0)), "health", daos_health_str(f->health));
 	json_object_update(doc, f->reach);
 	history_add_json(doc, &f->history);
 	json_object_set_new(doc, "reachable", json_string(reach_text(f, reach, sizeof(reach))[0] != '\0' ? reach : "all data"));
@@ -567,6 +577,7 @@ cont_print_info(struct cli *cli, bool created)
 		facts_free(&f);
 		return daos_cli_error(cli, "container", s->cont, rc);
 	}
+	f.health = health_find(s, &f, created);
 	if (!cli->json) {
 		if (created)
 			printf("Successfully created container %s type %s\n", prop_list_str(f.props, DAOS_PROP_CO_LABEL) ?: s->cont,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: properties, access control lists, owner. */
+#include <daos_damage.h>
 #include <daos_fs.h>
 #include <stdlib.h>
 #include <string.h>
@@ -248,6 +249,17 @@ prop_arg(struct cli *cli)
 	return cli_has(cli, "prop") ? cli_get(cli, "prop") : cli_arg(cli, s->arg_first);
 }
 
+/** Replaces the service's status in @prop, which knows nothing of unreadable data. */
+static void
+status_examine(const struct daos_cli *s, json_t *prop)
+{
+	const char *status = daos_health_str(daos_cont_examine(s->poh, s->coh, DAOS_HEALTH_QUICK));
+
+	json_object_set_new(prop, "value", json_string(status));
+	if (json_object_get(prop, "text") != NULL)
+		json_object_set_new(prop, "text", json_string(status));
+}
+
 static int
 get_prop(struct cli *cli)
 {
@@ -273,6 +285,8 @@ get_prop(struct cli *cli)
 
 		if (desc != NULL)
 			add_prop(doc, desc, &props->dpp_entries[i], cli->json && !ctl_json_is_legacy());
+		if (props->dpp_entries[i].dpe_type == DAOS_PROP_CO_STATUS)
+			status_examine(s, json_array_get(doc, json_array_size(doc) - 1));
 	}
 	daos_prop_free(props);
 	doc = sorted(doc);
@@ -306,6 +320,13 @@ set_prop(struct cli *cli)
 	rc = cont_props_parse(cli, prop_arg(cli), &props);
 	if (rc != CLI_OK)
 		return rc;
+	if (daos_prop_entry_get(props, DAOS_PROP_CO_STATUS) != NULL &&
+	    daos_cont_examine(s->poh, s->coh, UINT64_MAX) == DAOS_HEALTH_DAMAGED) {
+		daos_prop_free(props);
+		return cli_fail(cli, CLI_FAILED, -DER_DATA_LOSS,
+				"container %s stays UNCLEAN until you restore or delete what `daos container list-damaged` names",
+				s->cont);
+	}
 	err = daos_cont_set_prop(s->coh, props, NULL);
 	if (err != 0 && history_is_named(props)) {
 		daos_prop_free(props);

@@ -22,6 +22,7 @@
 #include "control/daos/daos_follow_metrics.h"
 #include "control/daos/daos_link.h"
 #include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_series.h"
 #include "control/daos/daos_settings.h"
 #include "control/daos/daos_table.h"
@@ -42,6 +43,7 @@ struct follower {
 	bool               wants_full;
 
 	daos_handle_t     poh, coh;
+	uint64_t          examined; /**< of salvage_check_source(), for this handle */
 	pid_t             receiver;
 	struct link      *link;
 	struct record_buf batch;
@@ -267,6 +269,19 @@ check_source(struct follower *f)
 }
 
 static int
+check_losses(struct follower *f, daos_epoch_t epoch)
+{
+	daos_epoch_t base = f->metrics.copied_epoch;
+	int          rc = salvage_check_source(f->poh, f->coh, epoch, &f->examined, f->why, sizeof(f->why));
+
+	if (rc != 0 || base == 0 || f->examined < base || f->wants_full)
+		return rc;
+	return fail_with(f, -DER_DATA_LOSS,
+			 "a loss was accepted, so the copy may have newer data than the source. Save that data, "
+			 "and then start the follower once with --full");
+}
+
+static int
 transfer_once(struct follower *f)
 {
 	json_t      *commit, *settings = json_object();
@@ -277,9 +292,9 @@ transfer_once(struct follower *f)
 	if (rc == -DER_NOSPACE)
 		rc = fail_with(f, rc, "cannot take a snapshot of the source: its max_snapshot must leave two for the follower");
 	if (rc == 0) /* after the snapshot, so that the settings cover all its object IDs */
-		rc = settings_read(f->coh, settings, &layout);
+		rc = settings_read(f->coh, settings, &layout) ?: check_losses(f, epoch);
 	if (rc == 0)
-		rc = send_objects(f, epoch, layout == DAOS_PROP_CO_LAYOUT_POSIX) ?: check_source(f);
+		rc = send_objects(f, epoch, layout == DAOS_PROP_CO_LAYOUT_POSIX) ?: check_source(f) ?: check_losses(f, epoch);
 	if (rc != 0) {
 		json_decref(settings);
 		return rc;
@@ -298,6 +313,7 @@ run_connection(struct follower *f)
 		rc = daos_cont_open(f->poh, f->source, DAOS_COO_RW, &f->coh, NULL, NULL);
 	if (rc == 0 && obj_check_secret(f->coh) == -DER_NO_PERM)
 		rc = fail_with(f, -DER_NO_PERM, "the source is encrypted, and " SECRET_IS_WRONG);
+	f->examined = 0; /* A rollback evicts the handle, and can bring lost files back. */
 	f->gives_up = rc == -DER_NONEXIST || rc == -DER_NO_PERM;
 	if (rc == 0)
 		rc = start_receiver(f) ?: send_hello(f);

@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/errno_map.h"
 #include "base/text_parse.h"
 #include "base/util.h"
 #include "control/daos/daos_capture.h"
@@ -314,6 +315,26 @@ fs_run_upgrade(struct cli *cli)
 
 /* ---- repairs ---- */
 
+static int
+chunk_size_check(struct cli *cli, daos_size_t *size)
+{
+	struct daos_cli *s = cli->data;
+	daos_size_t      longest = 0;
+	int              err = dfs_check_chunk_size(s->poh, s->coh, size, &longest);
+
+	if (err == 0 || cli_has(cli, "force"))
+		return CLI_OK;
+	if (err != ERANGE)
+		return cli_fail(
+			cli, CLI_FAILED, daos_errno2der(err),
+			"cannot compare the chunk size with the files of container %s: %s. If you are sure of it, add --force",
+			s->cont, strerror(err));
+	return cli_fail(cli, CLI_FAILED, -DER_INVAL,
+			"the files of container %s might be read wrongly with chunks of %llu bytes. They were written with "
+			"--chunk-size=%llu, or with more if all large files are sparse. If you are sure of your size, add --force",
+			s->cont, (unsigned long long)*size, (unsigned long long)longest);
+}
+
 int
 fs_run_fix_sb(struct cli *cli)
 {
@@ -333,6 +354,8 @@ fs_run_fix_sb(struct cli *cli)
 		snprintf(attr.da_hints, sizeof(attr.da_hints), "%s", cli_get(cli, "hints"));
 	if (rc == CLI_OK)
 		rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RO, DAOS_COO_EX);
+	if (rc == CLI_OK)
+		rc = chunk_size_check(cli, &attr.da_chunk_size);
 	if (rc == CLI_OK) {
 		err = dfs_recreate_sb(s->coh, &attr);
 		rc = err != 0 ? daos_cli_errno(cli, "superblock of container", s->cont, err) : daos_cli_done(cli);

@@ -36,7 +36,8 @@ static const struct cli_opt entry_opts[] = {
 };
 static const struct cli_opt sb_opts[] = {
 	{"mode", 'M', CLI_VALUE, "MODE", "consistency mode: relaxed or balanced"},
-	CHUNK_OPT("chunk size of the existing files (default 1 MiB)"),
+	CHUNK_OPT("chunk size of the existing files (default: the present one, or 1 MiB)"),
+	{"force", 0, CLI_FLAG, NULL, "accept a chunk size that the files do not confirm", .whole = true},
 	CLASS_OPT("oclass", 'o', "new objects"),
 	CLASS_OPT("dir-oclass", 'D', "new directories"),
 	CLASS_OPT("file-oclass", 'F', "new files"),

@@ -103,3 +103,20 @@ salvage_omits_entry(const struct oid_list *omitted, const daos_iod_t *iod, const
 	memcpy(&oid, (const char *)data + off, DFS_OID_BYTES);
 	return oid_list_has(omitted, key_of(oid));
 }
+
+int
+salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uint64_t *examined, char *why, size_t why_bytes)
+{
+	char path[120], *shown;
+	int  rc = dfs_find_lost_file(poh, coh, epoch, examined, path, sizeof(path));
+
+	if (rc != ENODATA)
+		return daos_errno2der(rc);
+	shown = path_escape(path, false);
+	snprintf(why, why_bytes,
+		 "%s has lost data, which a copy would hide. Restore or delete the files that `daos container list-damaged` "
+		 "names, or back up the others with --salvage",
+		 shown != NULL ? shown : "a file");
+	free(shown);
+	return -DER_DATA_LOSS;
+}

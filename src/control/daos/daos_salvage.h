@@ -9,3 +9,7 @@ int  salvage_begin(daos_handle_t poh, daos_handle_t coh, struct oid_list *omitte
 bool salvage_omits_object(const struct oid_list *omitted, daos_obj_id_t oid);
 /** Is this value the part of a directory entry that names an omitted file? */
 bool salvage_omits_entry(const struct oid_list *omitted, const daos_iod_t *iod, const void *data, size_t bytes);
+
+/** dfs_find_lost_file() for the source of a copy. Errors: DATA_LOSS @why names the file and what to do | others, without @why */
+int salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uint64_t *examined, char *why,
+			 size_t why_bytes) MUST_CHECK;

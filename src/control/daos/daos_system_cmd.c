@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos pool list, daos health check, daos server-version: the whole system, as far as the user may see it. */
+#include <daos_damage.h>
 #include <daos_mgmt.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,23 +70,15 @@ listed_json(const daos_mgmt_pool_info_t *info, const char *state)
 static const char *
 cont_health(daos_handle_t poh, const uuid_t uuid)
 {
-	struct daos_co_status status = {0};
-	daos_prop_t          *prop = daos_prop_alloc(1);
-	daos_handle_t         coh;
-	char                  text[37];
-	unsigned              flags = DAOS_COO_RO | DAOS_COO_RO_MDSTATS | DAOS_COO_FORCE;
-	int                   rc = prop == NULL ? -DER_NOMEM : daos_cont_open(poh, uuid_text(uuid, text), flags, &coh, NULL, NULL);
+	enum daos_health health = DAOS_HEALTH_UNKNOWN;
+	daos_handle_t    coh;
+	char             text[37];
 
-	if (rc == 0) {
-		prop->dpp_entries[0].dpe_type = DAOS_PROP_CO_STATUS;
-		rc = daos_cont_query(coh, NULL, prop, NULL);
+	if (daos_cont_open(poh, uuid_text(uuid, text), DAOS_COO_RO | DAOS_COO_RO_MDSTATS | DAOS_COO_FORCE, &coh, NULL, NULL) == 0) {
+		health = daos_cont_examine(poh, coh, UINT64_MAX);
 		(void)daos_cont_close(coh, NULL);
 	}
-	if (rc == 0)
-		daos_prop_val_2_co_status(prop->dpp_entries[0].dpe_val, &status);
-	daos_prop_free(prop);
-	return rc != 0 ? "UNKNOWN" : status.dcs_status == DAOS_PROP_CO_HEALTHY ? "HEALTHY"
-									       : "UNCLEAN";
+	return daos_health_str(health);
 }
 
 /** Add each container and its health to the array @conts. */
@@ -307,8 +300,8 @@ health_text(const char *health)
 	if (strcmp(health, "HEALTHY") == 0)
 		return "Healthy";
 	if (strcmp(health, "UNCLEAN") == 0)
-		return "Unclean: more hosts failed than its redundancy factor allows, or a rollback, clone or restore is "
-		       "unfinished";
+		return "Unclean: more hosts failed than its redundancy factor allows, some data is unreadable, "
+		       "or a rollback, clone or restore is unfinished";
 	return "Unknown";
 }
 

@@ -16,7 +16,7 @@ static void
 consequences_print(const char *pool, const char *data_state, const char *ranks)
 {
 	if (strcmp(data_state, "lost") == 0)
-		printf("Pool %s has lost data.\n", pool);
+		printf("Pool %s has lost data, unless the lost redundancy groups were empty.\n", pool);
 	else if (strcmp(data_state, "waiting") == 0)
 		printf("Some data of pool %s waits for excluded ranks. Restart them if you can.\n", pool);
 	else

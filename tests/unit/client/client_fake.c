@@ -134,7 +134,7 @@ NOT_SHARED(dc_obj_view_open, struct client *cl, daos_handle_t oh, daos_epoch_t e
 NOT_SHARED(dc_obj_grps, struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 NOT_SHARED(dc_obj_anchor_key, struct client *cl, daos_handle_t oh, const daos_key_t *dkey, const daos_key_t *akey,
 	   daos_anchor_t *anchor)
-NOT_SHARED(dc_obj_list_damage, struct client *cl, daos_handle_t oh, daos_change_cb_t cb, void *arg)
+NOT_SHARED(dc_obj_list_damage, struct client *cl, daos_handle_t oh, uint64_t wait_ns, daos_change_cb_t cb, void *arg)
 NOT_SHARED(dc_pool_share, struct client *cl, daos_handle_t poh, d_iov_t *glob)
 NOT_SHARED(dc_pool_shared_open, struct client *cl, const d_iov_t *glob, daos_handle_t *ret_poh)
 NOT_SHARED(dc_cont_at_snap, struct client *cl, daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_coh)

@@ -42,6 +42,20 @@ end(void)
 	assert_int_equal(daos_cont_destroy(m.poh, "sick", 0, NULL), 0);
 }
 
+static void
+write_large_file(void)
+{
+	static char data[70000];
+	dfs_sys_t  *sys;
+	dfs_obj_t  *f;
+
+	assert_int_equal(dfs_sys_mount(m.poh, coh, O_RDWR, 0, &sys), 0);
+	assert_int_equal(dfs_sys_open(sys, "/large", S_IFREG | 0640, O_CREAT | O_RDWR, 0, 0, NULL, &f), 0);
+	assert_int_equal(dfs_sys_write(sys, f, data, 0, &(daos_size_t){sizeof(data)}, NULL), 0);
+	assert_int_equal(dfs_release(f), 0);
+	assert_int_equal(dfs_sys_umount(sys), 0);
+}
+
 /** @recx NULL: a single value */
 static void
 poke(daos_obj_id_t oid, const char *dkey, const char *akey, daos_recx_t *recx, const void *value, size_t bytes)
@@ -145,8 +159,13 @@ superblocks(void **state)
 		assert_int_equal(dfs_recreate_sb(coh, &attr), 0);
 		check_whole(65536);
 	}
+	write_large_file();
 	lose(roots.cr_oids[0], DFS_SB_DKEY);
 	assert_int_equal(try_mount(), ENOENT);
+	for (daos_size_t size = 32768, longest; size <= 131072; size *= 2) {
+		assert_int_equal(dfs_check_chunk_size(m.poh, coh, &size, &longest), size == 65536 ? 0 : ERANGE);
+		assert_int_equal(longest, 65536);
+	}
 	assert_int_equal(dfs_recreate_sb(coh, NULL), 0);
 	check_whole(DFS_DEFAULT_CHUNK_SIZE);
 	snprintf(attr.da_hints, sizeof(attr.da_hints), "%s", hints);

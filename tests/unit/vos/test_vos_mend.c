@@ -293,7 +293,7 @@ a_lost_copy_accepts_only_the_right_bytes(void **state)
 	daos_recx_t         recx = {100, 700};
 	struct vos_wanted   w = {.cont = p->own.cont->df->uuid, .oid = test_oid(DAOS_OT_MULTI_HASHED, 1), .epoch = 1};
 	struct vos_fragment fragment;
-	char                right[VOS_FRAGMENT_BYTES_MAX], buf[VOS_FRAGMENT_BYTES_MAX];
+	char                right[VOS_FRAGMENT_BYTES_MAX], buf[2 * VOS_FRAGMENT_BYTES_MAX] = {0};
 
 	w.iod = (daos_iod_t){.iod_type = DAOS_IOD_ARRAY, .iod_size = RSIZE, .iod_nr = 1, .iod_recxs = &recx};
 	d_iov_set(&w.dkey, "d", 1);
@@ -302,7 +302,8 @@ a_lost_copy_accepts_only_the_right_bytes(void **state)
 	assert_int_equal(vos_fragment_read(p->own.cont, &w, 0, right, &fragment), 0);
 	assert_int_equal(fragment.bytes, recx.rx_nr * RSIZE);
 	vos_fragment_stand_in(&fragment, buf);
-	assert_int_equal(io(p->own.cont, true, ++p->now, VOS_UPDATE_COPY | VOS_UPDATE_LOST, recx, buf), 0);
+	w.epoch = ++p->now;
+	assert_int_equal(vos_lost_store(p->own.cont, &w, buf), 0);
 	for (int flip_nr = 1; flip_nr <= 2; flip_nr++) {
 		right[17] ^= 1;
 		assert_int_equal(vos_extent_offer(p->own.cont, &w, right), 0);

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Whether a container has unreadable data although all its redundancy groups are active. */
+#include "client/client_layout.h"
+#include "client/client_unreadable.h"
+#include "container/cont_client.h"
+#include "dfs/dfs_internal.h"
+#include "dfs/dfs_loss.h"
+#include "placement/pool_history.h"
+#include "platform/platform.h"
+#include "pool/pool_losses.h"
+
+#define TARGET_WAIT_NS (10 * NSEC_PER_SEC)
+
+struct facts {
+	struct daos_co_status status;
+	bool                  has_files;
+	daos_epoch_t          lost_at; /**< of the newest accepted loss that exceeded the container's redundancy, or 0 */
+};
+
+/** The client must have a new pool map, which comes with the losses. */
+static int
+facts_query(daos_handle_t coh, struct facts *ret_facts)
+{
+	struct daos_prop_entry entries[] = {
+		{.dpe_type = DAOS_PROP_CO_STATUS}, {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE}, {.dpe_type = DAOS_PROP_CO_REDUN_FAC}};
+	const struct accepted_loss *loss = client_cont_losses(coh).accepted;
+	int rc = daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = ARRAY_NR(entries), .dpp_entries = entries}, NULL);
+
+	while (loss != NULL && pool_map_verdict(loss->map, (uint32_t)entries[2].dpe_val) == POOL_DATA_SERVED)
+		loss = loss->older;
+	daos_prop_val_2_co_status(entries[0].dpe_val, &ret_facts->status);
+	ret_facts->has_files = entries[1].dpe_val == DAOS_PROP_CO_LAYOUT_POSIX;
+	ret_facts->lost_at = loss != NULL ? loss->epoch : 0;
+	return daos_der2errno(rc);
+}
+
+/** @arg is the buffer for the path, and may be empty. */
+static int
+stop_at_lost_file(const struct dfs_damage *damage, void *arg)
+{
+	const d_iov_t *path = arg;
+
+	if (damage->dd_reverted || damage->dd_part == DFS_DAMAGE_FILE_SIZE || damage->dd_damage == DAOS_DAMAGE_WAITING)
+		return 0;
+	snprintf(path->iov_buf, path->iov_buf_len, "%s", damage->dd_path);
+	return ENODATA;
+}
+
+int
+dfs_find_lost_file(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uint64_t *examined, char *path, size_t path_bytes)
+{
+	struct facts  facts = {0};
+	daos_handle_t snap;
+	int           rc;
+
+	if (epoch == 0 || examined == NULL || path == NULL)
+		return EINVAL;
+	rc = daos_der2errno(daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL));
+	if (rc == 0 && client_cont_losses(coh).accepted != NULL)
+		rc = facts_query(coh, &facts);
+	if (rc == 0 && !facts.has_files)
+		*examined = facts.lost_at;
+	if (rc != 0 || facts.lost_at <= *examined)
+		return rc;
+	rc = daos_der2errno(dc_cont_at_snap(client_current(), coh, epoch, &snap));
+	if (rc != 0)
+		return rc;
+	rc = dfs_damage_walk(poh, snap, UINT64_MAX, stop_at_lost_file, &(d_iov_t){.iov_buf = path, .iov_buf_len = path_bytes});
+	(void)daos_cont_close(snap, NULL);
+	if (rc == 0)
+		*examined = facts.lost_at;
+	return rc;
+}
+
+static int
+stop_at_object(daos_obj_id_t oid, void *arg)
+{
+	return -DER_CSUM;
+}
+
+struct stripe_search {
+	const struct accepted_loss *losses;
+	uint64_t                    left_nr;
+};
+
+/** Only a read of all its values could tell whether such an object still has stripes with too few cells. */
+static int
+stop_at_lost_cells(daos_obj_id_t oid, void *arg)
+{
+	struct stripe_search *search = arg;
+	int                   rc = search->left_nr-- == 0 ? -DER_TRUNC : 0;
+
+	for (const struct accepted_loss *loss = search->losses; loss != NULL && rc == 0; loss = loss->older) {
+		struct pl_layout *layout = NULL;
+
+		if (dfs_loss_layout(loss, oid, &layout) != 0 || (layout != NULL && layout->data_nr != 0))
+			rc = -DER_TRUNC;
+		free(layout);
+	}
+	return rc;
+}
+
+enum daos_health
+daos_cont_examine(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max)
+{
+	struct facts facts;
+	int          rc;
+
+	if (daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL) != 0 || facts_query(coh, &facts) != 0)
+		return DAOS_HEALTH_UNKNOWN;
+	if (facts.status.dcs_status != DAOS_PROP_CO_HEALTHY)
+		return DAOS_HEALTH_UNCLEAN;
+	rc = client_list_unreadable(coh, TARGET_WAIT_NS, stop_at_object, NULL);
+	if (rc == 0 && facts.lost_at != 0 && facts.has_files)
+		rc = dfs_damage_walk(poh, coh, name_nr_max, stop_at_lost_file, &(d_iov_t){0});
+	else if (rc == 0 && facts.lost_at != 0)
+		rc = daos_cont_list_objects(coh, DAOS_TX_NONE, stop_at_lost_cells,
+					    &(struct stripe_search){client_cont_losses(coh).accepted, name_nr_max});
+	if (rc == -DER_CSUM || rc == ENODATA)
+		return DAOS_HEALTH_DAMAGED;
+	return rc == 0 ? DAOS_HEALTH_HEALTHY : DAOS_HEALTH_UNKNOWN;
+}
+
+const char *
+daos_health_str(enum daos_health health)
+{
+	if (health == DAOS_HEALTH_UNCLEAN || health == DAOS_HEALTH_DAMAGED)
+		return "UNCLEAN";
+	return health == DAOS_HEALTH_HEALTHY ? "HEALTHY" : "UNKNOWN";
+}
