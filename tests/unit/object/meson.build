@@ -44,7 +44,7 @@ if is_variable('testcluster_dep')
     protocol: 'exitcode', timeout: 300)
   test('object/replica_read', executable('replica_read_test', 'replica_read_test.c', include_directories: inc,
     link_args: '-Wl,--wrap=crt_bulk_transfer',
-    dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
+    dependencies: [testcluster_dep, engine_testlib_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   foreach name : ['sealed', 'sealed_ec']
     test('object/' + name, executable(name + '_test', name + '_test.c', include_directories: inc,
       dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)

@@ -8,6 +8,8 @@
 #include <string.h>
 #include "cart/crt_fault.h"
 #include "cart/crt_internal.h"
+#include "dtx/dtx_internal.h"
+#include "engine_testlib.h"
 #include "object/obj_client.h"
 #include "object/obj_rpc.h"
 
@@ -229,6 +231,61 @@ an_abandoned_transfer_loses_its_key(void **state)
 	assert_int_not_equal(last_key, abandoned_key);
 }
 
+static int
+is_telling(void *pool)
+{
+	struct ds_pool_child *child = ds_pool_child_lookup(pool);
+	struct dtx_peer      *peer;
+	bool                  telling = child->spc_dtx->attempts.node_nr > 0;
+
+	d_list_for_each(peer, &child->spc_dtx->peers, link)
+		telling |= peer->telling;
+	ds_pool_child_put(child);
+	return telling;
+}
+
+static int
+forget_receipts(void *pool)
+{
+	struct ds_pool_child *child = ds_pool_child_lookup(pool);
+	struct dtx_peer      *peer;
+
+	child->spc_dtx->rewind.last_receipt = 0;
+	d_list_for_each(peer, &child->spc_dtx->peers, link)
+		peer->receipts.given = 0;
+	ds_pool_child_put(child);
+	return 0;
+}
+
+/** The write ends only when the pool has excluded the target. */
+static void
+write_beside_resumed(d_rank_t rank)
+{
+	daos_pool_info_t before = {0}, after = {0};
+
+	assert_int_equal(daos_pool_query(poh, NULL, &before, NULL, NULL), 0);
+	put("counter", 1);
+	while (et_run(tc_engine(tc, ranks[0]), DSS_XS_OF_TGT(0), is_telling, before.pi_uuid) != 0)
+		;
+	assert_int_equal(et_run(tc_engine(tc, rank), DSS_XS_OF_TGT(0), forget_receipts, before.pi_uuid), 0);
+	put("counter", 2);
+	assert_int_equal(daos_pool_query(poh, NULL, &after, NULL, NULL), 0);
+	assert_true(after.pi_map_ver > before.pi_map_ver);
+	assert_int_equal(get("counter"), 2);
+}
+
+static void
+a_resumed_leader_is_found_by_a_write(void **state)
+{
+	write_beside_resumed(ranks[0]);
+}
+
+static void
+a_resumed_member_is_found_by_a_write(void **state)
+{
+	write_beside_resumed(ranks[1]);
+}
+
 int
 main(void)
 {
@@ -239,6 +296,10 @@ main(void)
 		cmocka_unit_test(what_was_written_is_seen_at_once),
 		cmocka_unit_test(an_abandoned_transfer_loses_its_key),
 	};
+	const struct CMUnitTest resumed[] = {
+		cmocka_unit_test_setup_teardown(a_resumed_leader_is_found_by_a_write, start, stop),
+		cmocka_unit_test_setup_teardown(a_resumed_member_is_found_by_a_write, start, stop),
+	};
 
-	return cmocka_run_group_tests(tests, start, stop);
+	return cmocka_run_group_tests(tests, start, stop) + cmocka_run_group_tests(resumed, NULL, NULL);
 }
