@@ -33,6 +33,8 @@ struct dtx_peer {
 	uint64_t           answered_ns; /**< when we answered it last: so long it may think that it may read */
 	uint32_t           life;        /**< which process of the rank that was: crt_req_life() */
 	uint32_t           hold_life;
+	uint32_t           granted; /**< Under this version of the map, it grants leases in place of the service. 0: it does not. */
+	uint64_t           granted_ns; /**< When the last such lease began. */
 	uint64_t           hold_ns; /**< it left a group, and may read until then, if hold_life has not ended */
 	daos_epoch_t       clock;   /**< ours when the last request that it answered was sent: it is ahead of that */
 	daos_epoch_t       read_bound; /**< by its last request, it may read up to this epoch */
@@ -102,6 +104,7 @@ struct dtx_report {
 	uint32_t     version;
 	daos_epoch_t epoch; /**< It covers the writes from this epoch on. */
 	uint64_t     sent_ns;
+	uint32_t     rank_wrote; /**< The last version under which any target of this rank had reported writes. */
 };
 /** A report of reads is valid for this time after it was sent. */
 #define DTX_REPORT_LEASE_NS (3 * NSEC_PER_SEC)
@@ -184,6 +187,7 @@ struct dtx_tgt {
 	bool                  filled;     /**< it has everything, but the map does not say so yet */
 	struct dtx_report     reports[POOL_USE_NR];
 	struct ult_mutex      report_lock;
+	uint32_t              unanswered_nr; /**< Reports that have not reached the service. */
 };
 
 /* dtx_module.c */
@@ -194,6 +198,16 @@ MAY_YIELD void dtx_changes_await(struct dtx_tgt *tgt, const uuid_t cont, uint64_
 void dtx_places_free(struct dtx_tgt *tgt);
 
 struct dtx_member dtx_member_self(const struct ds_pool_child *child);
+/** The absent members of a group that could take it over from this target. */
+struct dtx_successors {
+	uint32_t          nr;
+	struct dtx_member v[DTX_COPY_MAX];
+};
+/** @report is the last one of reads. Errors: AGAIN it is not of the present map | NOMEM */
+int dtx_successors_find(struct dtx_tgt *tgt, daos_unit_oid_t oid, const struct dtx_report *report,
+			struct dtx_successors *ret) MUST_CHECK;
+/** Makes sure that no absent member has taken over the group of @oid (dtx_witness.c). Errors: AGAIN */
+MAY_YIELD int dtx_witness_read(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version) MUST_CHECK;
 /** The group of something prepared; -DER_NONEXIST: it is not prepared any more. */
 int dtx_group_of(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id *id, struct dtx_group *ret_group) MUST_CHECK;
 

@@ -203,8 +203,8 @@ dtx_lease(struct ds_pool_child *child, daos_unit_oid_t oid, uint32_t version)
 		return rc;
 	if (rc == 0 && (!group.full || group.version != version)) /* it may have been emptied, and filled again, since */
 		return -DER_STALE;
-	if (rc == 0 && group.lacks) /* An absent member cannot end this target's reads, so the service has to. */
-		rc = dtx_witness(child, version, POOL_USE_READ, DAOS_EPOCH_MAX);
+	if (rc == 0 && group.lacks)
+		rc = dtx_witness_read(tgt, oid, version);
 	for (uint32_t i = 0; rc == 0 && i < group.nr; i++) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &group.others[i]);
 

@@ -286,3 +286,32 @@ dtx_group_of(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id *id
 		return -DER_NONEXIST;
 	return dtx_group_find(tgt->child, oid.id_pub, oid.id_shard, ret_group);
 }
+
+/** By the rules of placement/pl_replay.c, a member takes over only if it is intact, and this rank has not written without it. */
+static bool
+may_take_over(const struct pool_map *map, const struct pl_shard *shard, uint32_t rank_wrote)
+{
+	if (!shard->keeps || (shard->status & PO_ST_SERVES) != 0)
+		return false;
+	if (pool_map_has_history(map))
+		return shard->needed && rank_wrote < pool_map_version(map);
+	return shard->fseq > 1 && shard->fseq > MAX_OF(rank_wrote, pool_map_moved(map));
+}
+
+int
+dtx_successors_find(struct dtx_tgt *tgt, daos_unit_oid_t oid, const struct dtx_report *report, struct dtx_successors *ret)
+{
+	struct pool_map        *map = ds_pool_map_get(tgt->child->spc_pool);
+	const struct pl_layout *lo = NULL;
+	int                     rc = map == NULL ? -DER_AGAIN : group_get(tgt, oid.id_pub, uoid_grp(oid.id_shard), &lo);
+
+	if (rc == 0 && (lo->map_version != report->version || pool_map_version(map) != report->version))
+		rc = -DER_AGAIN;
+	D_ASSERT(rc != 0 || lo->copy_nr <= DTX_COPY_MAX);
+	ret->nr = 0;
+	for (uint32_t i = 0; rc == 0 && i < lo->grp_size; i++)
+		if (may_take_over(map, &lo->shards[i], report->rank_wrote))
+			ret->v[ret->nr++] = member_of(&lo->shards[i]);
+	pool_map_decref(map);
+	return rc;
+}

@@ -9,6 +9,9 @@
  * This target must have stopped reading by then, even if it is only cut off. So a report of reads is a lease, which the service
  * renews only under the present map, and the member that takes over waits for its end (dtx_lease.c). A target that has reported a
  * write needs no lease, because the absent members then wait for it.
+ *
+ * The lease protects only against the members that could take over. A group without such members needs no renewal. If the service
+ * is silent, those members can renew the lease themselves: one that still has the same map has not begun its wait.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -30,25 +33,76 @@ is_reported(const struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos
 	return false;
 }
 
+/** Errors: STALE the map has changed | AGAIN the service has not answered */
+MAY_YIELD static int
+report(struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos_epoch_t epoch)
+{
+	struct ds_pool   *pool = tgt->child->spc_pool;
+	struct dtx_report made = {.version = version, .epoch = epoch};
+	uint32_t          unanswered_nr = tgt->unanswered_nr;
+	int               rc;
+
+	if (epoch != DAOS_EPOCH_MAX)
+		made.epoch -= MIN_OF(epoch, hlc_span_from_ns(MARGIN_NS));
+	ult_mutex_lock(&tgt->report_lock);
+	if (tgt->stopping || version != pool->sp_map_version) {
+		rc = -DER_STALE;
+	} else if (is_reported(tgt, version, use, epoch)) {
+		rc = 0;
+	} else if (unanswered_nr != tgt->unanswered_nr) { /* The requests in the queue share one timeout. */
+		rc = -DER_AGAIN;
+	} else {
+		made.sent_ns = plat_boot_ns();
+		rc = ds_pool_witness(pool, version, use, made.epoch, &made.rank_wrote);
+		if (rc == 0)
+			tgt->reports[use] = made;
+		tgt->unanswered_nr += rc == -DER_AGAIN;
+	}
+	ult_mutex_unlock(&tgt->report_lock);
+	return version == pool->sp_map_version ? rc : -DER_STALE;
+}
+
 MAY_YIELD int
 dtx_witness(struct ds_pool_child *child, uint32_t version, enum pool_use use, daos_epoch_t epoch)
 {
-	struct dtx_tgt *tgt = child->spc_dtx;
-	daos_epoch_t    from = epoch == DAOS_EPOCH_MAX ? epoch : epoch - MIN_OF(epoch, hlc_span_from_ns(MARGIN_NS));
-	int             rc = 0;
+	return is_reported(child->spc_dtx, version, use, epoch) || report(child->spc_dtx, version, use, epoch) == 0 ? 0
+														    : -DER_AGAIN;
+}
 
-	if (is_reported(tgt, version, use, epoch))
-		return 0;
-	ult_mutex_lock(&tgt->report_lock);
-	if (tgt->stopping || version != child->spc_pool->sp_map_version) {
-		rc = -DER_AGAIN;
-	} else if (!is_reported(tgt, version, use, epoch)) {
-		uint64_t sent_ns = plat_boot_ns();
+/** An absent member is probably dead. Without @asks_any, this asks only those that have granted their last lease. */
+MAY_YIELD static bool
+successors_grant(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version, bool asks_any)
+{
+	const struct dtx_report *last = &tgt->reports[POOL_USE_READ];
+	struct dtx_successors    successors;
 
-		rc = ds_pool_witness(child->spc_pool, version, use, from);
-		if (rc == 0)
-			tgt->reports[use] = (struct dtx_report){.version = version, .epoch = from, .sent_ns = sent_ns};
+	if (last->version != version || dtx_successors_find(tgt, oid, last, &successors) != 0)
+		return false;
+	for (uint32_t i = 0; i < successors.nr; i++) {
+		struct dtx_peer *peer = dtx_peer_get(tgt, &successors.v[i]);
+		uint64_t         now_ns = plat_boot_ns();
+
+		if (peer == NULL || (peer->granted != version && !asks_any))
+			return false;
+		if (peer->granted == version && now_ns < peer->granted_ns + DTX_REPORT_LEASE_NS)
+			continue;
+		if (dtx_call(tgt, &peer->who, DTX_KNOWS, NULL, 0, NULL) != 0 || version != tgt->child->spc_pool->sp_map_version) {
+			peer->granted = 0;
+			return false;
+		}
+		peer->granted = version;
+		peer->granted_ns = now_ns;
 	}
-	ult_mutex_unlock(&tgt->report_lock);
-	return rc == 0 && version == child->spc_pool->sp_map_version ? 0 : -DER_AGAIN;
+	return true;
+}
+
+MAY_YIELD int
+dtx_witness_read(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version)
+{
+	int rc;
+
+	if (is_reported(tgt, version, POOL_USE_READ, DAOS_EPOCH_MAX) || successors_grant(tgt, oid, version, false))
+		return 0;
+	rc = report(tgt, version, POOL_USE_READ, DAOS_EPOCH_MAX);
+	return rc == 0 || (rc == -DER_AGAIN && successors_grant(tgt, oid, version, true)) ? 0 : -DER_AGAIN;
 }

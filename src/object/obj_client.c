@@ -256,6 +256,7 @@ dc_obj_close_task(tse_task_t *task)
 /** What the container and its pool offer to a class. */
 struct class_room {
 	uint32_t rf, node_nr, tgt_nr;
+	uint32_t rank_tgt_nr;
 };
 
 static int
@@ -268,6 +269,7 @@ class_room_of(struct client *cl, daos_handle_t coh, bool at_first, struct class_
 		return -DER_NO_HDL;
 	map = dc_pool_map_get(cont->dc_pool);
 	ret_room->rf = (uint32_t)cont->dc_props.redun_fac;
+	ret_room->rank_tgt_nr = pool_map_domain(map, 0)->tgt_nr;
 	pl_dims(map, at_first, &ret_room->node_nr, &ret_room->tgt_nr);
 	pool_map_decref(map);
 	dc_cont_put(cont);
@@ -339,6 +341,31 @@ dc_obj_target_nr(struct client *cl, daos_handle_t coh)
 	return class_room_of(cl, coh, false, &room) == 0 ? room.tgt_nr : 0;
 }
 
+/** Returns the fewest nodes on which class @cid fits, or any class that pl_class_choose() can return. */
+static uint32_t
+nodes_needed(const struct class_room *room, daos_oclass_id_t cid, daos_oclass_hints_t hints)
+{
+	struct pl_class cls;
+
+	if (cid == OC_UNKNOWN && room->rf == 0 && (hints & DAOS_OCH_RDD_MASK) == DAOS_OCH_RDD_EC)
+		cid = OC_EC_2P1G1;
+	if (cid == OC_UNKNOWN)
+		return room->rf + 1;
+	return pl_class_find(cid, &cls) != 0 || cls.all_domains ? 1 : cls.grp_size;
+}
+
+/** If the pool began with fewer than @node_nr nodes, @room gets just the missing ones. Later extensions then change no ID. */
+static void
+class_room_widen(struct client *cl, daos_handle_t coh, uint32_t node_nr, struct class_room *room)
+{
+	struct class_room now = {0};
+
+	if (room->node_nr >= node_nr || class_room_of(cl, coh, false, &now) != 0 || now.node_nr < node_nr)
+		return;
+	room->tgt_nr += (node_nr - room->node_nr) * room->rank_tgt_nr;
+	room->node_nr = node_nr;
+}
+
 int
 dc_obj_generate_oid(struct client *cl, daos_handle_t coh, daos_obj_id_t *oid, enum daos_otype_t type,
 		    daos_oclass_id_t cid, daos_oclass_hints_t hints, uint32_t args)
@@ -355,6 +382,7 @@ dc_obj_generate_oid(struct client *cl, daos_handle_t coh, daos_obj_id_t *oid, en
 	rc = class_room_of(cl, coh, !sized, &room);
 	if (rc != 0)
 		return rc;
+	class_room_widen(cl, coh, nodes_needed(&room, cid, hints), &room);
 	if (cid == OC_UNKNOWN)
 		rc = pl_class_choose(room.rf, room.node_nr, room.tgt_nr, type, hints_of(&room, hints), &cid);
 	else

@@ -19,6 +19,7 @@ pool_lib = static_library('daos_pool', 'pool_bad_keys.c', 'pool_svc_losses.c', '
   'pool_stall_plan.c', 'pool_svc_stall.c', 'pool_tgt_paths.c',
   'pool_grow_plan.c', 'pool_tgt_grow.c', 'pool_tgt_health.c', 'pool_metrics.c', 'pool_moves.c', 'pool_replica.c', 'pool_room.c',
   'pool_rules.c', 'pool_scrub.c', 'pool_server.c', 'pool_svc.c', 'pool_svc_conn.c', 'pool_svc_consent.c',
+  'pool_svc_drains.c',
   'pool_svc_db.c', 'pool_svc_disk.c', 'pool_svc_exclude.c', 'pool_svc_map.c', 'pool_svc_record.c', 'pool_svc_news.c', 'pool_svc_outlook.c', 'pool_svc_ops.c',
   'pool_svc_plan.c', 'pool_svc_policy.c', 'pool_svc_prop.c', 'pool_svc_replicas.c', 'pool_svc_tgts.c', 'pool_suppliers.c', 'pool_target.c', 'pool_tgt_damage.c', 'pool_tgt_disk.c', 'pool_tgt_forget.c', 'pool_tgt_witness.c', 'pool_tgt_make.c', 'pool_tgt_replace.c', 'pool_tgt_rpc.c', 'pool_tgt_worn.c',
   'pool_tgt_missing.c', 'pool_svc_rewound.c', 'pool_tgt_rewound.c', 'pool_svc_status.c', include_directories: inc, pic: true, dependencies: pool_deps)

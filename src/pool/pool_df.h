@@ -7,6 +7,7 @@
  *                      "map"     the pool map, packed (placement/pool_map.h)
  *                      "epoch"   uint32_t: the last epoch whose recovery is complete (pool_svc_recover.c); absent: 0
  *                      "rebuild" struct pool_record_df; absent in pools that earlier releases left
+ *                      "drains"  a byte for each target: 1 if its drain is interrupted (pool_drains.h); absent: none
  *                      "losses"  the accepted losses (pool_losses.h); absent: none
  *                      "stalls"  the broken paths that keep ranks excluded (pool_svc_stall.c); absent: none
  *   props   by number  property number -> value (base/prop_table.h)
@@ -56,6 +57,7 @@ struct pool_record_df {
 };
 _Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df) == 16, "stored");
 
+#define POOL_KEY_DRAINS  "drains"
 #define POOL_KEY_REBUILD "rebuild"
 #define POOL_KEY_STALLS  "stalls"
 #define POOL_KVS_POOL   "pool"

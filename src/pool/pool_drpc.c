@@ -356,6 +356,7 @@ health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct 
 	resp->svc_bytes = out->svc_bytes;
 	resp->svc_bytes_max = out->svc_bytes_max;
 	resp->redun_shortfall = out->redun_shortfall;
+	resp->redun_surplus = out->redun_surplus;
 	/* A target that does not answer may have lost all, and the map does not say so yet. */
 	resp->degraded = pool_map_is_degraded(map) || out->svc_lacks > 0 || out->status.verdict != POOL_DATA_SERVED ||
 			 (out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));

@@ -89,10 +89,13 @@ rebuilt_sizes(const struct pool_map *map, uint32_t redun_fac, uint32_t left)
 {
 	uint32_t lost = nodes_with(map, is_down, NULL);
 
-	if (redun_fac > 0 && left > 0 && nodes_with(map, is_given_up, NULL) > redun_fac) /* Some groups have no member left. */
+	/* Without redundancy nothing is gained, but a drain can bypass only retired targets. Their unreplicated objects stay. */
+	if (redun_fac == 0)
+		return pool_map_count(map, PO_COMP_ST_DRAIN) > 0 && nodes_with(map, stays, NULL) > 0 ? PO_SIZES_FROM(2) : 0;
+	if (left > 0 && nodes_with(map, is_given_up, NULL) > redun_fac) /* Some groups have no member left. */
 		return PO_SIZES_FROM(2);
 	/* With too few nodes for all replicas, a group can still gain one, unless every group has a member on every node. */
-	return redun_fac > 0 && left >= 2 && (left > redun_fac || left + lost > redun_fac + 1) ? PO_SIZES_FROM(2) : 0;
+	return left >= 2 && (left > redun_fac || left + lost > redun_fac + 1) ? PO_SIZES_FROM(2) : 0;
 }
 
 uint32_t

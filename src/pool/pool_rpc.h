@@ -132,7 +132,7 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
  *  of @todo_objs; then @left_s, @next, @svc_lacks and @outlook as struct pool_outlook has them. @too_wide: with DPI_SPACE or
  *  POOL_QUERY_HEALTH, a class of erasure code that objects have, and too few nodes are left for. @svc_bytes: what the
  *  service's database holds, and @svc_bytes_max: what users can fill of it. @redun_shortfall: with POOL_QUERY_HEALTH, how far
- *  the lowest rd_fac of a container is below the pool's. */
+ *  the lowest rd_fac of a container is below the pool's. @redun_surplus: for the control plane, how far it is above. */
 #define POOL_QUERY_HEALTH (1ull << 63)
 #define POOL_QUERY_EXTRAS (1ull << 62) /**< of the control plane: all @props, and the prop_extras() that are not 0 */
 #define POOL_QUERY_IN(F)                                                                           \
@@ -140,7 +140,7 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
 	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide) \
 	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max) F(iov, losses) \
-	F(uint32_t, redun_shortfall)
+	F(uint32_t, redun_shortfall) F(uint32_t, redun_surplus)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */
@@ -278,7 +278,7 @@ enum pool_use {
 };
 /** Only engines send this. No such write has an epoch before @epoch. Errors: MISMATCH the map is not of @version */
 #define POOL_WITNESS_IN(F)  POOL_IN_HEAD(F) F(uint32_t, version) F(uint32_t, use) F(uint64_t, epoch)
-#define POOL_WITNESS_OUT(F) POOL_OUT_HEAD(F)
+#define POOL_WITNESS_OUT(F) POOL_OUT_HEAD(F) F(uint32_t, wrote) /* of the sender, as in struct pool_rank_use */
 CRT_RPC_DECLARE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
 
 /**

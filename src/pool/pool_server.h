@@ -97,8 +97,12 @@ ds_pool_round_has_ended(const struct ds_pool *pool)
 {
 	return pool->sp_filling && pool->sp_round_ended == pool->sp_map_version;
 }
-/** Has the service store that this engine does @use under map @version, from @epoch on. On any xstream. Errors: AGAIN */
-MAY_YIELD int ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch) MUST_CHECK;
+/**
+ * Has the service store that this engine does @use under map @version, from @epoch on. @ret_wrote gets the last version under which
+ * the engine has reported writes. On any xstream. Errors: STALE the service has another map | AGAIN
+ */
+MAY_YIELD int ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch,
+			      uint32_t *ret_wrote) MUST_CHECK;
 /** Does the engine stop? Then a fill is given up. On any xstream. */
 bool ds_pool_is_stopping(const struct ds_pool *pool);
 void ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops);

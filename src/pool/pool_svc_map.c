@@ -27,6 +27,7 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_consent.h"
+#include "pool/pool_drains.h"
 #include "pool/pool_internal.h"
 
 #define BACK_WAIT_S 15 /**< so long a command waits until targets are in service again; they come anyway */
@@ -297,6 +298,8 @@ change_tx(struct pool_op *op)
 	rc = pool_ids_collect(op->svc->ps_map, in, from, &ids);
 	if (rc == 0)
 		rc = pool_consent_note(op);
+	if (rc == 0 && in->change == POOL_MAP_REINTEGRATE)
+		rc = pool_drains_cancel(op);
 	if (rc == 0 && ids.nr > 0)
 		rc = change_map(op, &ids, in->change);
 	free(ids.v);

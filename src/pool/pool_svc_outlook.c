@@ -235,6 +235,21 @@ say_waiting(struct outlook *o)
 		say(o, RANKS_FMT " new, and about to get a share of the data", RANKS_ARG(s));
 }
 
+/** A pool without redundancy does not exclude a dead rank by itself, and no copy proceeds without all ranks in service. */
+static void
+say_drain_blocked(struct outlook *o)
+{
+	struct subject s;
+
+	if (o->redun_fac == 0 && pool_map_count(o->map, PO_COMP_ST_DRAIN) > 0 &&
+	    find(o, (struct kind){PO_COMP_ST_UPIN, -1, -1, 0}, &s) > 0)
+		say(o,
+		    RANKS_FMT
+		    " not running, so the drain waits. Restart, or run `dmg pool exclude {pool} --ranks %s --force` once, "
+		    "which keeps the data there for a later `dmg pool reintegrate`",
+		    RANKS_ARG(s), s.text);
+}
+
 /** Such a rank is removed from @members: its engine runs, but its targets will not come back by themselves. */
 static void
 say_faulty(struct outlook *o, d_rank_list_t *members)
@@ -361,6 +376,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		o.drain_needs = copying ? 0 : pool_drain_needs(svc, map);
 		o.members = members;
 		o.lost = pool_movable(map, o.redun_fac, 0, NULL);
+		say_drain_blocked(&o);
 		say_faulty(&o, members);
 		say_stalled(&o, members);
 		if (copying)

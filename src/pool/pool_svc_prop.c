@@ -217,6 +217,7 @@ query_shortfall(struct pool_svc *svc, struct pool_query_out *out)
 	int                 rc = pool_factors_read(svc, &factors);
 
 	out->redun_shortfall = factors.pool - MIN_OF(factors.lowest, factors.pool);
+	out->redun_surplus = factors.lowest - MIN_OF(factors.lowest, factors.pool);
 	return rc;
 }
 
@@ -246,7 +247,7 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = query_outlook(svc, rpc);
 	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)))
 		rc = query_width(svc, out);
-	if (rc == 0 && (in->bits & POOL_QUERY_HEALTH))
+	if (rc == 0 && ((in->bits & POOL_QUERY_HEALTH) || ((in->bits & DPI_SPACE) && rpc->cr_ep.ep_rank != CRT_NO_RANK)))
 		rc = query_shortfall(svc, out);
 	if (rc != 0)
 		return rc;

@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "placement/pl_class.h"
-#include "pool/pool_internal.h"
+#include "pool/pool_drains.h"
 
 /* ---- redundancy factors ---- */
 
@@ -278,8 +278,12 @@ pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = -DER_MISMATCH;
 	else
 		record = record_edit(svc);
-	if (record != NULL)
-		use_note(record, svc->ps_map, (uint32_t)(dom - pool_map_domain(svc->ps_map, 0)), in);
+	if (record != NULL) {
+		uint32_t rank_idx = (uint32_t)(dom - pool_map_domain(svc->ps_map, 0));
+
+		use_note(record, svc->ps_map, rank_idx, in);
+		((struct pool_witness_out *)rpc->cr_output)->wrote = record->ranks[rank_idx].wrote;
+	}
 	return pool_tx_end(svc, tx, false, record_commit(svc, tx, record, false, rc));
 }
 
@@ -416,6 +420,8 @@ pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct p
 		record = record_edit(svc);
 	if (record != NULL)
 		rc = commit_note(svc, commit, map, record);
+	if (record != NULL && rc == 0)
+		rc = pool_drains_follow(svc, tx, &map);
 	if (record != NULL && rc == 0)
 		rc = pool_svc_map_put(svc, tx, map, commit->kind == POOL_STEP_COPIED ? POOL_STEP_COPIED : POOL_STEP_PLAIN);
 	if (record != NULL && rc == 0 && commit->forbids_loss)

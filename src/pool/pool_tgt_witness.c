@@ -25,7 +25,7 @@ serving_first(struct ds_pool *pool, d_rank_list_t *ranks)
 }
 
 MAY_YIELD int
-ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch)
+ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch, uint32_t *ret_wrote)
 {
 	struct pool_witness_in in = {.version = version, .use = use, .epoch = epoch};
 	d_rank_list_t         *ranks = NULL;
@@ -38,10 +38,13 @@ ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint6
 		rc = ds_pool_svc_call(ranks, POOL_OPC(POOL_WITNESS), &in, sizeof(in), CALL_TIMEOUT_S, &rpc);
 	}
 	d_rank_list_free(ranks);
+	*ret_wrote = rc == 0 ? ((struct pool_witness_out *)rpc->cr_output)->wrote : 0;
 	if (rc == 0)
 		crt_req_decref(rpc);
-	if (rc == -DER_MISMATCH)
+	if (rc == -DER_MISMATCH) {
 		ds_pool_behind(pool);
+		return -DER_STALE;
+	}
 	/* While a replica runs a release that does not know the request, the service does not rely on reports. */
 	return rc == 0 || rc == -DER_UNREG ? 0 : -DER_AGAIN;
 }

@@ -49,6 +49,14 @@ is_strictly_ordered(const struct rebuild_facts *facts)
 	return is_critical(facts) && !is_per_group(facts) && MAX_OF(facts->factors.pool, facts->factors.highest) > 0;
 }
 
+/** A pool without redundancy can have replicated objects too, whose members may all be DOWN. */
+static bool
+needs_history_to_move(const struct rebuild_facts *facts)
+{
+	return is_strictly_ordered(facts) ||
+	       (is_critical(facts) && !is_per_group(facts) && pool_map_count(facts->map, PO_COMP_ST_DOWN) > 0);
+}
+
 /** Is the target absent from places that it still has in replicated groups? */
 static bool
 is_missed(const struct pool_target *tgt)
@@ -219,7 +227,7 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 	action.verb = REBUILD_MIGRATE;
 	action.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
 	movable = pool_movable(map, redun_fac, facts->drain_needs, &action.ranks);
-	action.lost = is_due(facts) && !is_strictly_ordered(facts) ? movable : 0;
+	action.lost = is_due(facts) && !needs_history_to_move(facts) ? movable : 0;
 	/* Only unreplicated objects are left to drain. A leader of an earlier release would drop the history of a bypass. */
 	if (action.lost == PO_SIZES_ALL && (facts->record_flags & POOL_RECORD_RELEASE_4) != 0 && !anything_moves(facts, &action))
 		action.lost |= POOL_MOVE_BYPASS;

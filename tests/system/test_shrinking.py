@@ -4,6 +4,7 @@ import mmap, os, random, struct
 import pytest
 from cluster import Cluster, expect_right, store, wait_until
 from defects import outcome
+from installed import Installed
 from test_check import crc32c
 from test_loss import power_off, wait_for_pool
 
@@ -55,6 +56,66 @@ def test_a_pool_grows_during_a_drain_and_then_survives_a_failure():
         leader = query(c)['svc_ldr']
         power_off(c, leader)
         wait_for_pool(c, 'available', [leader])
+        assert not wrong_files(c, 'home', files)
+
+
+def test_a_pool_from_one_host_gets_redundancy():
+    def status():
+        pool = c.dmg('-j', 'status').json['response']['pools'][0]
+        return pool.get('rd_fac'), pool.get('survives')
+    with Installed(hosts=1, spares=2, targets=1) as c:
+        c.up().pool('tank', '100MB')
+        c.cont('tank', 'old')
+        for i in 1, 2:
+            c.join(i)
+        c.dmg('pool', 'extend', 'tank', '--ranks=1,2', '--wait', check=True, timeout=240)
+        c.cont('tank', 'home', '--properties=rd_fac:1')
+        files = write_files(c, 'home', 10, 5000)
+        assert status() == (0, 0)
+        c.daos('cont', 'destroy', 'tank', 'old', check=True)
+        wait_until('the pool survives a host', lambda: status() == (1, 1))
+        power_off(c, 0)
+        wait_for_pool(c, 'available', [0])
+        assert not wrong_files(c, 'home', files)
+
+
+def test_a_drain_resumes_after_a_restart_unless_it_is_cancelled():
+    def state_of(rank):
+        return c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}', check=True).json['response']['infos'][0]['target_state']
+    with Cluster(engines=4, targets=1, disk='256MiB') as c:
+        pool_led_by_rank_0(c)
+        c.cont('tank', 'home')
+        files = write_files(c, 'home', 10, 5000)
+        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+        c.dmg('pool', 'drain', 'tank', '--ranks=2,3', check=True)
+        for rank in 2, 3:
+            c.stop(f'server{rank}')
+            wait_until('it is excluded', lambda: query(c).get('disabled_ranks') == [rank])
+            if rank == 2:
+                c.dmg('pool', 'exclude', 'tank', '--ranks=2', check=True)
+            c.start_server(rank)
+            if rank == 2:
+                wait_until('it is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', '--ranks=2').rc == 0)
+            wait_until('it is back', lambda: query(c).get('disabled_ranks') == [] and state_of(rank) != 'up')
+        assert (state_of(2), state_of(3)) == ('up_in', 'drain')
+        c.dmg('pool', 'rebuild', 'start', 'tank', check=True)
+        wait_for_pool(c, 'available', [3])
+        assert not wrong_files(c, 'home', files)
+
+
+def test_a_pool_without_redundancy_drains_beside_a_dead_rank():
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '300MB', '--properties=rd_fac:0,svc_rf:0')
+        c.cont('tank', 'home')
+        files = write_files(c, 'home', 30, 5000)
+        c.stop('server1')
+        c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--force', check=True)
+        c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True)
+        wait_for_pool(c, 'waiting', [1, 2])
+        c.stop('server2')
+        c.start_server(1)
+        wait_until('it is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', '--ranks=1').rc == 0)
+        wait_for_pool(c, 'available', [2])
         assert not wrong_files(c, 'home', files)
 
 

@@ -223,8 +223,6 @@ check_file_class(struct cli *cli, const struct create_args *a, const char *cont)
 	if (a->layout != DAOS_PROP_CO_LAYOUT_POSIX || cid == OC_UNKNOWN || pool_may_be_growing(s->poh) ||
 	    daos_cont_open(s->poh, cont, DAOS_COO_RO, &coh, NULL, NULL) != 0)
 		return CLI_OK;
-	if ((cid & MAX_NUM_GROUPS) == MAX_NUM_GROUPS && cid != OC_RP_XSF) /* Files also use the ranks that were added later. */
-		cid = OBJ_CLASS_DEF((cid >> OC_REDUN_SHIFT), 1);
 	rc = daos_obj_generate_oid(coh, &oid, DAOS_OT_ARRAY_BYTE, cid, 0, 0);
 	(void)daos_cont_close(coh, NULL);
 	if (rc != -DER_INVAL)

@@ -79,6 +79,50 @@ run_read_report_expires(void)
 	assert_int_equal(dtx_lease(child, oid, 2), 0);
 }
 
+/** Reads once, and returns the result of another read after the service has been silent for the time of a lease. */
+static int
+read_without_service(void)
+{
+	daos_unit_oid_t oid = dw_oid_led_by(0, 3, 0);
+
+	dw.witness_rc = 0;
+	assert_int_equal(dtx_lease(&dw_self()->child, oid, pool_map_version(dw.map)), 0);
+	dw.witness_rc = -DER_AGAIN;
+	ult_sleep_ns(DTX_REPORT_LEASE_NS);
+	return dtx_lease(&dw_self()->child, oid, pool_map_version(dw.map));
+}
+
+static void
+run_no_successor_no_lease(void)
+{
+	leave();
+	dw.rank_wrote = 1;
+	assert_int_equal(read_without_service(), -DER_AGAIN);
+	dw.rank_wrote = 2;
+	dw_map_set(2, PO_COMP_ST_DOWN | PO_ST_HELD);
+	assert_int_equal(read_without_service(), 0);
+	dw.rank_wrote = 0;
+	dw_map_set(2, PO_COMP_ST_DOWN | PO_ST_LOST);
+	assert_int_equal(read_without_service(), 0);
+}
+
+/** The excluded member runs. It grants leases until it gets a newer map, under which it might take over. */
+static void
+run_successor_grants(void)
+{
+	daos_unit_oid_t  oid = dw_oid_led_by(0, 3, 0);
+	struct pool_map *map;
+
+	dw_map_set(2, PO_COMP_ST_DOWN);
+	assert_int_equal(read_without_service(), 0);
+	assert_int_equal(pool_map_skip_versions(dw.map, 1, &map), 0);
+	pool_map_decref(dw.map);
+	dw.map = map;
+	dw_map_give(&dw.tgts[2]);
+	ult_sleep_ns(DTX_REPORT_LEASE_NS);
+	assert_int_equal(dtx_lease(&dw_self()->child, oid, 2), -DER_AGAIN);
+}
+
 /** Target 0 leaves first, and returns alone. The others may be only cut off, and still have a lease of the service. */
 static void
 run_takeover_waits(void)
@@ -107,6 +151,8 @@ test_reports(void **state)
 {
 	dw_run(3, run_takeover_waits);
 	dw_run(3, run_read_report_expires);
+	dw_run(3, run_no_successor_no_lease);
+	dw_run(3, run_successor_grants);
 	dw_run(3, run_reports);
 }
 

@@ -252,15 +252,16 @@ ds_pool_child_rewound(struct ds_pool_child *child, bool *announced)
 }
 
 MAY_YIELD int
-ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch)
+ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch, uint32_t *ret_wrote)
 {
 	ult_sleep_ns(MAP_NS);
 	if (dw.witness_rc != 0)
 		return dw.witness_rc;
 	if (version != pool_map_version(dw.map)) {
 		ds_pool_behind(pool);
-		return -DER_AGAIN;
+		return -DER_STALE;
 	}
+	*ret_wrote = dw.rank_wrote;
 	dw.witness_nr[use]++;
 	if (use != POOL_USE_READ)
 		dw.missed_since = MIN_OF(dw.missed_since, epoch);

@@ -105,6 +105,7 @@ extern struct dw {
 	int      report_rc;                             /**< of ds_pool_child_rewound(); 0: the target is excluded as lost */
 	uint32_t event_nr;                              /**< events that it has raised */
 	int      witness_rc;                            /**< Of ds_pool_witness(). */
+	uint32_t rank_wrote;                            /**< What ds_pool_witness() returns. */
 	uint32_t witness_nr[POOL_USE_NR];               /**< Reports that the pool service has stored. */
 	uint64_t missed_since;                          /**< The earliest epoch of a write among them. DAOS_EPOCH_MAX: none. */
 	uint32_t op_nr[DTX_OP_NR + 1];                  /**< requests sent */

@@ -697,27 +697,59 @@ rank_drain(d_rank_t rank)
 	free(ids.v);
 }
 
+static void
+objects_unreplicate(void)
+{
+	for (struct object *object = world.objects; object < world.objects + OBJECT_NR / 2; object++) {
+		*object = (struct object){.oid.lo = object->oid.lo};
+		pl_oid_set(&object->oid, DAOS_OT_MULTI_HASHED, OC_S1);
+		object_write(object, 1);
+	}
+}
+
+static void
+events_with_drains(void)
+{
+	for (uint32_t i = 0; i < EVENT_NR; i++) {
+		event_happen();
+		if (rand_below(30) == 0)
+			rank_drain(rand_below(world.rank_nr));
+	}
+}
+
 /** Odd seeds lose no disk, so each unreplicated object must keep all of its writes. */
 static void
 a_drain_moves_unreplicated_objects_beside_a_failed_rank(void **state)
 {
 	for (uint32_t seed = 1; seed <= seeds_or(130); seed += 2) {
 		world_begin(seed, 1);
-		for (struct object *object = world.objects; object < world.objects + OBJECT_NR / 2; object++) {
-			*object = (struct object){.oid.lo = object->oid.lo};
-			pl_oid_set(&object->oid, DAOS_OT_MULTI_HASHED, OC_S1);
-			object_write(object, 1);
-		}
+		objects_unreplicate();
 		rank_fail(0);
 		rank_drain(1);
 		rebuild_finish(POOL_REBUILD_NOW);
 		REQUIRE(pool_map_domain(world.map, 0)->status == PO_COMP_ST_DOWNOUT);
 		REQUIRE(world.rank_nr < world.rd_fac + 3 || pool_map_domain(world.map, 1)->status == PO_COMP_ST_DOWNOUT);
-		for (uint32_t i = 0; i < EVENT_NR; i++) {
-			event_happen();
-			if (rand_below(30) == 0)
-				rank_drain(rand_below(world.rank_nr));
-		}
+		events_with_drains();
+		world_heal();
+		pool_map_decref(world.map);
+	}
+}
+
+/** Up to two ranks have failed. Such a pool can have replicated objects too. */
+static void
+a_pool_without_redundancy_drains_beside_failed_ranks(void **state)
+{
+	for (uint32_t seed = 1; seed <= seeds_or(60); seed += 2) {
+		world_begin(seed, 1);
+		world.rd_fac = 0;
+		objects_unreplicate();
+		rank_fail(0);
+		objects_use();
+		rank_fail(2 * rand_below(2));
+		rank_drain(1);
+		rebuild_finish(POOL_REBUILD_NOW);
+		REQUIRE(pool_map_domain(world.map, 1)->status == PO_COMP_ST_DOWNOUT);
+		events_with_drains();
 		world_heal();
 		pool_map_decref(world.map);
 	}
@@ -783,6 +815,7 @@ main(void)
 		cmocka_unit_test(a_rank_that_fails_in_each_resync_stops_adding_steps),
 		cmocka_unit_test(a_history_grows_beyond_the_old_limit),
 		cmocka_unit_test(a_drain_moves_unreplicated_objects_beside_a_failed_rank),
+		cmocka_unit_test(a_pool_without_redundancy_drains_beside_failed_ranks),
 		cmocka_unit_test(returning_ranks_do_not_replace_cells_that_are_needed),
 		cmocka_unit_test(damaged_bytes_are_refused),
 	};

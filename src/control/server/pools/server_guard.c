@@ -65,10 +65,11 @@ take_census(struct server *srv, const struct ms_pool *pool, const Mgmt__PoolQuer
 
 	if (census == NULL)
 		return NULL;
-	census->facts = (struct survival_pool){
-		.hosts = census->hosts, .redun_fac = query->redun_fac, .voter_nr = (uint32_t)query->n_svc_reps};
+	census->facts = (struct survival_pool){.hosts = census->hosts,
+					       .redun_fac = query->redun_fac + query->redun_surplus,
+					       .voter_nr = (uint32_t)query->n_svc_reps};
 	/* The rebuild has ended, but found no host for some erasure-coded cells. */
-	if (query->reduced && query->n_lacking_ranks == 0 && query->redun_fac > 0)
+	if (query->reduced && query->n_lacking_ranks == 0 && census->facts.redun_fac > 0)
 		census->facts.redun_fac--;
 	pthread_mutex_lock(&srv->lock);
 	for (size_t i = 0; i < query->n_enabled_ranks + query->n_disabled_ranks && i < RANKS_MAX; i++) {
@@ -145,8 +146,8 @@ check_loss(struct server *srv, const struct pool_call *call, const struct server
 	return answer_fail(a, -DER_RF, "pool %s would lose %s, so nothing was changed. %s, or accept the outage with --force",
 			   call->rec->label,
 			   loss == SURVIVAL_LOSES_DATA ? "the last copy of some data" : "the quorum of its service",
-			   query->redun_fac == 0 ? "It has no redundancy: drain the ranks first"
-						 : "Restore its redundancy first, as `dmg status` advises");
+			   query->redun_fac + query->redun_surplus == 0 ? "It has no redundancy: drain the ranks first"
+									: "Restore its redundancy first, as `dmg status` advises");
 }
 
 static int

@@ -176,7 +176,7 @@ find_draining(struct server *srv, const struct ms_pool *pool, struct rank_array 
 	json_decref(req);
 }
 
-/** A drain keeps all replicas, and may be waiting for space. It survives the restart of any rank but its own. */
+/** A drain keeps all replicas, and may be waiting for space. */
 static bool
 drains_others(struct server *srv, const struct ms_pool *pool, uint32_t rank)
 {

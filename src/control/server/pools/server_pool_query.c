@@ -93,6 +93,8 @@ query_json(const struct ms_pool *rec, const Mgmt__PoolQueryResp *r, bool health_
 			(json_int_t)r->rebuild_todo, "degraded", r->degraded);
 	json_object_set_new(doc, "data_state", json_string(data_states[MIN_OF(r->verdict, ARRAY_NR(data_states) - 1)]));
 	json_object_set_new(doc, "rd_fac", json_integer(r->redun_fac));
+	if (r->redun_surplus > 0)
+		json_object_set_new(doc, "containers_rd_fac", json_integer(r->redun_fac + r->redun_surplus));
 	json_object_set_new(doc, "svc_bytes", json_integer((json_int_t)r->svc_bytes));
 	json_object_set_new(doc, "svc_bytes_max", json_integer((json_int_t)r->svc_bytes_max));
 	add_progress(json_object_get(doc, "rebuild"), r);

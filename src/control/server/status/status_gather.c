@@ -363,7 +363,7 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 				   .error = error != NULL ? error : call->error,
 				   .dead_ranks = db_str(doc, "dead_ranks"),
 				   .notes = json_object_get(doc, "notes"),
-				   .redun_fac = (uint32_t)db_int(doc, "rd_fac"),
+				   .redun_fac = (uint32_t)MAX_OF(db_int(doc, "rd_fac"), db_int(doc, "containers_rd_fac")),
 				   .domain_nr = (uint32_t)db_int(doc, "domains"),
 				   .target_nr = (uint32_t)db_int(doc, "active_targets"),
 				   .reserve_pct = (uint32_t)db_int(doc, "space_rb"),
