@@ -62,6 +62,18 @@ sv_hist_insert(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_
 	return sv_free(pool, &old);
 }
 
+/** Aggregation can reclaim the newest value, and keep older ones for snapshots. A copied value may be older than those. */
+static bool
+sv_belongs_in_hist(struct vos_pool *pool, struct vos_key_df *akey, uint64_t epoch)
+{
+	struct vos_btree tree;
+
+	if (akey->sv.cur.epoch != 0 || akey->sv.hist.nr == 0)
+		return epoch < akey->sv.cur.epoch;
+	tree = vos_sv_tree(pool, &akey->sv);
+	return vos_btree_probe(&tree, VOS_BTREE_GE, &epoch, NULL) != NULL;
+}
+
 int
 vos_sv_insert(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_sv_df *sv)
 {
@@ -70,7 +82,7 @@ vos_sv_insert(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_s
 
 	D_ASSERT(sv->epoch > 0 && (sv->bytes == 0) == vos_media_is(sv->flags, VOS_MEDIA_HOLE));
 	pool->space.tx_bytes += vos_media_bytes(pool->umem, sv->flags, sv->addr, sv->bytes);
-	if (sv->epoch < old.epoch)
+	if (sv_belongs_in_hist(pool, akey, sv->epoch))
 		return sv_hist_insert(pool, akey, sv);
 	rc = umem_tx_add(pool->umem, &akey->sv.cur, sizeof(akey->sv.cur));
 	if (rc != 0)

@@ -247,6 +247,23 @@ a_copy_arrives_where_nothing_is_live(void **state)
 	rig_fini(&rig);
 }
 
+/** The newest value is reclaimed, and a snapshot keeps an older one. A rebuild then brings a still older one. */
+static void
+a_copied_value_stays_below_a_kept_one(void **state)
+{
+	struct rig rig;
+
+	rig_init(&rig, RIG_RAM, &small);
+	assert_int_equal(vos_cont_set_snapshots(rig.cont, &(daos_epoch_t){100}, 1), 0);
+	value_put(&rig, "1xa", SECOND, 0, "2");
+	value_put(&rig, "1xa", 110, 0, "3");
+	path_punch(&rig, "1xa", 120, 0);
+	assert_int_equal(vos_aggregate(rig.cont, 130, NULL, NULL), 0);
+	value_put(&rig, "1xa", FIRST, VOS_UPDATE_COPY, "1");
+	assert_values(&rig, "2---");
+	rig_fini(&rig);
+}
+
 static int
 group_run(void)
 {
@@ -256,6 +273,7 @@ group_run(void)
 		cmocka_unit_test(prepared_writes_stay),
 		cmocka_unit_test(a_copied_punch_is_not_repeated),
 		cmocka_unit_test(a_copy_arrives_where_nothing_is_live),
+		cmocka_unit_test(a_copied_value_stays_below_a_kept_one),
 	};
 
 	return cmocka_run_group_tests_name("vos/surplus", tests, NULL, NULL);
