@@ -246,6 +246,8 @@ MAY_YIELD int cont_op_eviction_query(struct pool_svc *svc, crt_rpc_t *rpc);
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
 /** Brings this engine's clock past theirs. Errors: NOTSUPPORTED one of them would ignore a timeline */
 MAY_YIELD int cont_tgts_probe(struct pool_svc *svc) MUST_CHECK;
+/** Returns how many of the first @ranges all targets in service have purged, or 0 if one does not say. */
+MAY_YIELD uint32_t cont_tgts_count_purged(struct pool_svc *svc, const uuid_t cont, struct vos_rollbacks ranges);
 MAY_YIELD int cont_tgts_history_space(struct pool_svc *svc, const uuid_t cont, uint64_t *ret_bytes) MUST_CHECK;
 MAY_YIELD int cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
@@ -423,3 +425,4 @@ MAY_YIELD void cont_tgt_destroy_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_snaps_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_limits_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_history_space_handler(crt_rpc_t *rpc);
+MAY_YIELD void cont_tgt_purged_handler(crt_rpc_t *rpc);

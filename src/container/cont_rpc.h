@@ -51,7 +51,8 @@
 	SVC(MOMENT_PIN, moment_pin, cont_moment_pin) \
 	SVC(CREATE_BEGIN, create, cont_create) \
 	SVC(CREATE_END, create_end, cont_create_end) \
-	SVC(CALENDAR, calendar, cont_history)
+	SVC(CALENDAR, calendar, cont_history) \
+	ENG(TGT_PURGED, tgt_purged, cont_tgt_purged)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -189,6 +190,11 @@ CRT_RPC_DECLARE(cont_history_unlock, CONT_HISTORY_UNLOCK_IN, CONT_HISTORY_UNLOCK
 #define CONT_TGT_HISTORY_SPACE_IN(F)  F(uuid, pool) F(uuid, cont)
 #define CONT_TGT_HISTORY_SPACE_OUT(F) F(int32_t, rc) F(uint64_t, bytes)
 CRT_RPC_DECLARE(cont_tgt_history_space, CONT_TGT_HISTORY_SPACE_IN, CONT_TGT_HISTORY_SPACE_OUT)
+
+/** @ranges: struct vos_rollback. @tgt_nr targets in service have nothing left of the first @purged_nr (cont_prune.h). */
+#define CONT_TGT_PURGED_IN(F)  F(uuid, pool) F(uuid, cont) F(uint32_t, map_version) F(u64s, ranges)
+#define CONT_TGT_PURGED_OUT(F) F(int32_t, rc) F(uint32_t, tgt_nr) F(uint32_t, purged_nr)
+CRT_RPC_DECLARE(cont_tgt_purged, CONT_TGT_PURGED_IN, CONT_TGT_PURGED_OUT)
 
 /**
  * Fetches a handle and its container's variables (cont_iv.c): CONT_HDL_FIND from the leader, and CONT_TGT_FETCH from a relay.

@@ -12,7 +12,7 @@
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
 #include "base/log.h"
-#include "container/cont_internal.h"
+#include "container/cont_prune.h"
 #include "rdb/rdb_entry.h"
 
 #define ROLLBACK_NR_MAX ((RDB_VALUE_MAX - sizeof(struct cont_timeline)) / sizeof(struct vos_rollback))
@@ -147,8 +147,10 @@ cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	ult_mutex_lock(&cs->snap_lock);
 	rc = cont_tgts_probe(svc);
-	if (rc == 0)
+	if (rc == 0) {
+		cont_rollbacks_prune(svc, rpc);
 		rc = freeze(svc, rpc);
+	}
 	if (rc == 0)
 		rc = pool_op_run(svc, rpc, decide_tx, &snaps);
 	uuid_clear(cs->frozen);

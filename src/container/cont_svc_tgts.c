@@ -17,6 +17,7 @@ struct cast {
 	bool             again; /**< nobody waits for it: ranks that are out of service are left out */
 	int (*examine)(struct cast *cast, const void *out); /**< NULL, or gets each successful reply. */
 	uint64_t bytes;
+	uint32_t tgt_nr, purged_nr;
 };
 
 _Static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
@@ -155,4 +156,28 @@ cont_tgts_history_space(struct pool_svc *svc, const uuid_t cont, uint64_t *ret_b
 	rc = cast_all(&cast, CONT_TGT_HISTORY_SPACE, &in, sizeof(in));
 	*ret_bytes = cast.bytes;
 	return rc;
+}
+
+static int
+examine_purged(struct cast *cast, const void *reply)
+{
+	const struct cont_tgt_purged_out *out = reply;
+
+	cast->tgt_nr += out->tgt_nr;
+	cast->purged_nr = MIN_OF(cast->purged_nr, out->purged_nr);
+	return 0;
+}
+
+MAY_YIELD uint32_t
+cont_tgts_count_purged(struct pool_svc *svc, const uuid_t cont, struct vos_rollbacks ranges)
+{
+	struct cast cast = {
+		.svc = svc, .what = "asking for a purge", .again = true, .examine = examine_purged, .purged_nr = ranges.nr};
+	struct cont_tgt_purged_in in = {.map_version = pool_map_version(svc->ps_map),
+					.ranges = {.v = (uint64_t *)ranges.v, .nr = 2 * ranges.nr}};
+	uint32_t                  tgt_nr = pool_map_count(svc->ps_map, PO_ST_HAS_ALL);
+
+	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
+	uuid_copy(in.cont.b, cont);
+	return cast_all(&cast, CONT_TGT_PURGED, &in, sizeof(in)) == 0 && cast.tgt_nr == tgt_nr ? cast.purged_nr : 0;
 }

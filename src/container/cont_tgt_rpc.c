@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "container/cont_internal.h"
 #include "platform/platform.h"
+#include "vos/vos_purge.h"
 
 /** Run on each target of the pool; nothing where the pool isn't. */
 struct each {
@@ -216,5 +217,49 @@ cont_tgt_history_space_handler(crt_rpc_t *rpc)
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, NULL, space_one, &(struct space_sum){in->cont.b, &bytes});
 	out->bytes = bytes;
+	crt_reply_send(rpc);
+}
+
+struct purged_count {
+	const struct cont_tgt_purged_in *in;
+	_Atomic uint32_t                *tgt_nr, *purged_nr;
+};
+
+MAY_YIELD static int
+purged_one(struct cont_tgt *tgt, const void *arg)
+{
+	const struct purged_count       *count = arg;
+	const struct cont_tgt_purged_in *in = count->in;
+	struct ds_pool_child            *child = tgt->pool;
+	uint32_t                         nr = in->ranges.nr / 2, least = *count->purged_nr;
+	struct vos_cont                 *vos;
+	int                              rc;
+
+	if (child->spc_pool->sp_map_version != in->map_version ||
+	    (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_HAS_ALL) == 0)
+		return 0;
+	rc = vos_cont_open(child->spc_vos, in->cont.b, &vos);
+	if (rc == 0) {
+		nr = vos_cont_count_purged(vos, in->map_version, (const struct vos_rollback *)in->ranges.v, nr);
+		rc = vos_cont_wait_durable(vos);
+		vos_cont_close(vos);
+	}
+	while (nr < least && !atomic_compare_exchange_weak(count->purged_nr, &least, nr))
+		continue;
+	atomic_fetch_add(count->tgt_nr, 1);
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+MAY_YIELD void
+cont_tgt_purged_handler(crt_rpc_t *rpc)
+{
+	struct cont_tgt_purged_in  *in = rpc->cr_input;
+	struct cont_tgt_purged_out *out = rpc->cr_output;
+	_Atomic uint32_t            tgt_nr = 0, purged_nr = UINT32_MAX;
+
+	out->rc = from_client(rpc) ? -DER_NO_PERM
+				   : on_each(in->pool.b, NULL, purged_one, &(struct purged_count){in, &tgt_nr, &purged_nr});
+	out->tgt_nr = tgt_nr;
+	out->purged_nr = purged_nr;
 	crt_reply_send(rpc);
 }

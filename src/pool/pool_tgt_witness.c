@@ -6,6 +6,7 @@
 #include "pool/pool_internal.h"
 
 #define CALL_TIMEOUT_S 5
+#define READ_TIMEOUT_S 1 /**< A reader can turn to the absent members instead (dtx/dtx_witness.c). */
 
 /** A report follows a failure, so a replica of the service may be on the silent rank. Such replicas are asked last. */
 static void
@@ -35,7 +36,8 @@ ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint6
 	uuid_copy(in.pool.b, pool->sp_uuid);
 	if (rc == 0) {
 		serving_first(pool, ranks);
-		rc = ds_pool_svc_call(ranks, POOL_OPC(POOL_WITNESS), &in, sizeof(in), CALL_TIMEOUT_S, &rpc);
+		rc = ds_pool_svc_call(ranks, POOL_OPC(POOL_WITNESS), &in, sizeof(in),
+				      use == POOL_USE_READ ? READ_TIMEOUT_S : CALL_TIMEOUT_S, &rpc);
 	}
 	d_rank_list_free(ranks);
 	*ret_wrote = rc == 0 ? ((struct pool_witness_out *)rpc->cr_output)->wrote : 0;

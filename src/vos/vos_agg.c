@@ -46,6 +46,9 @@ struct agg {
 	struct vos_untidy  untidy;
 	bool               walks; /**< all objects, not the spots alone */
 	uint32_t           spot;  /**< that it has come to */
+
+	bool     purges; /**< The walk is a part of a purge, so it must skip nothing. */
+	uint32_t purge_version;
 };
 
 static bool
@@ -337,6 +340,19 @@ dkeys_skip(void *arg)
 	return last != NULL && vos_key_pos_set(&agg->dkey, last) == 0 && nr == SLICE_CREDITS;
 }
 
+/** An object whose last write is abandoned has the time of the rollback (vos_snap_change.c). That must outlast the rollback. */
+static int
+obj_keep_time(struct agg *agg, struct vos_obj_df *obj)
+{
+	daos_epoch_t change = obj->inc.change_epoch, reader;
+
+	if (!agg->purges || !vos_readers_abandon(&agg->readers, change))
+		return 0;
+	reader = vos_rollbacks_next(&agg->readers.abandoned, change)->at + 1;
+	change = vos_rollbacks_last_change(&agg->cont->timeline.rollbacks, reader, change);
+	return vos_inc_touch(agg->pool->umem, &obj->inc, (struct vos_ver){.epoch = change});
+}
+
 MAY_YIELD static int
 agg_obj(struct agg *agg)
 {
@@ -366,6 +382,8 @@ agg_obj(struct agg *agg)
 	rc = vos_inc_thin(agg->pool->umem, &p.obj->inc, &agg->readers);
 	if (rc == 0 && p.obj->dkeys.nr == 0 && p.obj->inc.punch_nr == 0)
 		rc = obj_remove(agg, p.obj, true);
+	else if (rc == 0)
+		rc = obj_keep_time(agg, p.obj);
 	return rc;
 }
 
@@ -464,6 +482,12 @@ agg_set_readers(struct agg *agg)
 	agg->since = vos_rollbacks_fork(&cont->timeline.rollbacks, MIN_OF(cont->df->hae, agg->revisit_from), agg->epoch);
 	agg->walks = agg->since < cont->df->hae || vos_rollbacks_next(&agg->readers.abandoned, agg->since) != NULL;
 	cont->revisit_from = DAOS_EPOCH_MAX;
+	agg->purges = vos_purge_is_due(&cont->purge, agg->epoch);
+	agg->purge_version = cont->purge.version;
+	if (agg->purges) {
+		agg->since = 0;
+		agg->walks = true;
+	}
 	return 0;
 }
 
@@ -561,6 +585,8 @@ vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*stop)(void *arg)
 	rc = vos_tx_end(cont->pool, cont->df, rc);
 	if (rc != 0 || agg.stopped)
 		cont->revisit_from = MIN_OF(cont->revisit_from, agg.revisit_from);
+	else if (agg.purges)
+		vos_purge_advance(cont, agg.purge_version, &agg.readers);
 	vos_untidy_return(&cont->untidy, &agg.untidy, rc != 0 || agg.stopped ? 0 : epoch);
 	vos_readers_fini(&agg.readers);
 	vos_key_pos_fini(&agg.dkey);

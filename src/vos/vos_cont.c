@@ -192,6 +192,7 @@ vos_cont_close(struct vos_cont *cont)
 	free(cont->untidy.spots);
 	free(cont->snaps);
 	free(cont->timeline.rollbacks.v);
+	vos_purge_fini(&cont->purge);
 	free(cont);
 }
 

@@ -13,6 +13,7 @@
 #include "vos/vos_evtree.h"
 #include "vos/vos_inc.h"
 #include "vos/vos_mend.h"
+#include "vos/vos_purge.h"
 #include "vos/vos_untidy.h"
 
 #define VOS_KEY_BYTES_MAX       (1u << 20)
@@ -150,6 +151,7 @@ struct vos_cont {
 	uint32_t	    refs;
 	bool		    aggregating;
 	uint16_t              lent_before;  /**< df->lent at the opening */
+	struct vos_purge      purge;
 	daos_epoch_t          revisit_from; /**< Readers from here on have gone since the last aggregation. DAOS_EPOCH_MAX: none */
 	struct vos_timeline   timeline;
 	uint32_t	    snap_nr;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A pool has fewer usable ranks than it had, or than a request needs."""
-import mmap, os, random, struct
+import mmap, os, random, struct, time
 import pytest
 from cluster import Cluster, expect_right, store, wait_until
 from defects import outcome
@@ -119,6 +119,33 @@ def test_a_pool_without_redundancy_drains_beside_a_dead_rank():
         assert not wrong_files(c, 'home', files)
 
 
+def ranks_of(c, path):
+    oid = c.daos('-j', 'fs', 'get-attr', '--path', path, check=True).json['response']['oid']
+    layout = c.daos('-j', 'object', 'query', 'tank', 'home', oid, check=True).json['response']
+    return {member['rank'] for member in layout['shards'][0]['replicas']}
+
+
+def test_degraded_reads_continue_without_the_service():
+    """The excluded rank runs, and so can confirm that it has not taken over."""
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        pool_led_by_rank_0(c)
+        c.cont('tank', 'home', '--oclass=RP_2G1')
+        files, m = write_files(c, 'home', 40, 1 << 16), c.mount('tank', 'home', '--disable-caching', '--read-only')
+        name = next(name for name in files if ranks_of(c, m / name) == {1, 2})
+        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+        c.dmg('pool', 'exclude', 'tank', '--ranks=2', check=True)
+        with open(m / name, 'rb') as file:
+            def reads_after(moment):
+                began = time.monotonic()
+                assert os.pread(file.fileno(), 4096, 0) == files[name][:4096]
+                return began > moment
+            assert reads_after(0)
+            c.dmg('system', 'stop', '--ranks=0', '--force', check=True)
+            lease_end = time.monotonic() + 3
+            wait_until('a read begins after the last lease of the service', lambda: reads_after(lease_end))
+            c.dmg('system', 'start', '--ranks=0', check=True)
+
+
 def test_stripes_without_enough_hosts_stay_lost():
     with Cluster(engines=3, targets=1, disk='256MiB') as c:
         pool_led_by_rank_0(c)
@@ -161,9 +188,7 @@ def test_a_retired_host_supplies_replicas_and_cells():
         c.cont('tank', 'home', '--properties=cksum:crc32', '--oclass=RP_4G1', '--file-oclass=EC_2P1G1')
         files, m = write_files(c, 'home', 40, (1 << 18) + 4096), c.mount()
         for name in list(files):
-            oid = c.daos('-j', 'fs', 'get-attr', '--path', m / name, check=True).json['response']['oid']
-            layout = c.daos('-j', 'object', 'query', 'tank', 'home', oid, check=True).json['response']
-            if not {0, 3} <= {member['rank'] for member in layout['shards'][0]['replicas']}:
+            if not {0, 3} <= ranks_of(c, m / name):
                 del files[name]
         c.umount(m)
         retire_rank_3(c)

@@ -27,7 +27,7 @@ refusal_text(int err)
 		return "an engine of the pool runs an earlier release. Finish the upgrade first";
 	case -DER_OVERFLOW:
 		return "its list of rollbacks is full, with about 262,000 entries. "
-		       "Use `daos filesystem undo`, or continue in a clone";
+		       "Destroy old snapshots, reintegrate or give up the excluded ranks, and keep trying for some minutes";
 	default:
 		return NULL;
 	}
