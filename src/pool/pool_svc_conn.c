@@ -508,6 +508,8 @@ renew_tx(struct pool_op *op, const struct sec_ident *ident, struct cont_revocati
 	free(former);
 	if (rc != 0)
 		return rc;
+	if (capas == 0) /* Groups that could not connect must not reach containers through the former ones. */
+		why = DS_POOL_SAME_GROUPS;
 	capas = pool_reviewed_capas(why, hdl.capas, capas);
 	if (capas == 0)
 		rc = delete_hdl(op->tx, in->hdl.b);

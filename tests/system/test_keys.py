@@ -98,6 +98,11 @@ class WithGroups(Site):
     def set_groups(self, *names):
         (self.dir / 'group').write_text(''.join(f'{name}:x:{5000 + i}:root\n' for i, name in enumerate(names)))
 
+    def allow(self, kind, *entries):
+        (self.dir / 'acl').write_text(''.join(f'A:G:{entry}\n' for entry in entries))
+        tool, names = (self.dmg, ['tank']) if kind == 'pool' else (self.daos, ['tank', 'home'])
+        tool(kind, 'overwrite-acl', *names, '--acl-file', self.dir / 'acl', check=True)
+
     def start(self, name, *cmd, env=None):
         if name == 'agent':
             cmd = ('unshare', '--mount', 'sh', '-c', f'mount --bind {self.dir}/group /etc/group && exec "$@"', 'sh', *cmd)
@@ -107,30 +112,45 @@ class WithGroups(Site):
 @pytest.mark.parametrize('last', ['pool', 'cont'])
 def test_a_changed_acl_counts_the_present_groups(last):
     with WithGroups(hosts=1, disk='2GiB') as c:
-        def allow(kind, *entries):
-            (c.dir / 'acl').write_text(''.join(f'A:G:{entry}\n' for entry in entries))
-            tool, names = (c.dmg, ['tank']) if kind == 'pool' else (c.daos, ['tank', 'home'])
-            tool(kind, 'overwrite-acl', *names, '--acl-file', c.dir / 'acl', check=True)
         groups = ['first']
         c.set_groups(*groups)
         c.up().pool('tank', '1500MB')
         c.cont()
-        allow('cont', 'first@:rwtTaA')
+        c.allow('cont', 'first@:rwtTaA')
         c.dmg('cont', 'set-owner', 'tank', 'home', '--user', 'ann@', check=True)  # an owner never loses all rights
         top = c.mount('tank', 'home', *(['--disable-caching'] if last == 'pool' else []))
         for kind, *entries in (('cont', 'b@:rwtTaA'), ('cont', 'c@:rwtTaA', 'b@:rt'), ('pool', 'd@:rw'), ('pool', 'e@:rw')):
             groups.append(name := entries[0][0])
             c.set_groups(*groups)
-            allow(kind, *entries)
+            c.allow(kind, *entries)
             if name == 'e':
                 assert os.statvfs(top).f_blocks > 0  # the first request goes to the service
             (top / name).mkdir()
             write_synced(top / name / 'file', b'text')
-        allow(last, 'others@:rwt')
+        c.allow(last, 'others@:rwt')
         with pytest.raises(OSError):
             write_synced(top / 'b/file', b'refused')
         c.set_groups(*groups, 'others')
         c.wait_closed('tank', 'home')
+
+
+def test_groups_that_the_pool_refuses_give_no_right_in_a_container():
+    with WithGroups(hosts=1, disk='2GiB') as c:
+        c.set_groups('readers', 'writers')
+        c.up().pool('tank', '1500MB')
+        c.cont()
+        c.allow('pool', 'readers@:rw')
+        c.allow('cont', 'readers@:rwtTaA')
+        c.set_groups('readers')
+        top = c.mount('tank', 'home', '--disable-caching')
+        c.allow('cont', 'readers@:rt', 'writers@:rwt')
+        c.set_groups('writers')
+        assert c.daos('cont', 'list', 'tank').rc == 1
+        with pytest.raises(PermissionError):
+            (top / 'refused').mkdir()
+        c.set_groups('readers', 'writers')
+        (top / 'allowed').mkdir()
+        assert os.listdir(top) == ['allowed']
 
 
 def test_closed_files_are_stored_before_an_acl_changes():
