@@ -32,6 +32,8 @@ struct change_list {
 	uint32_t               served_from; /**< Objects that survive so many failures are known to be in service. */
 	bool                   is_outdated; /**< A request has failed, and the pool has another map by now. */
 	bool                   is_partial;  /**< A target could not name the owners of all its damaged blocks. */
+	uint32_t               silent_nr;   /**< nodes of which a rank was skipped */
+	uint32_t               silent_node; /**< the last of them */
 	uint32_t               target;
 	struct obj_changes_out page; /**< The target's last reply. Its buffers are copies. */
 };
@@ -62,15 +64,38 @@ prepare_page(struct obj_op *op)
 	return 0;
 }
 
+static const struct pool_domain *
+rank_of(const struct change_list *list)
+{
+	return pool_map_find_rank(list->map, pool_map_target(list->map, list->target)->rank);
+}
+
+static uint32_t
+silent_nr_with_target(const struct change_list *list)
+{
+	return list->silent_nr + (list->silent_nr == 0 || list->silent_node != rank_of(list)->node);
+}
+
+/** A lost block is damaged on more nodes than the redundancy factor, so the status can do without that many. */
+static int
+retry_check(const struct change_list *list, const struct obj_op *op, int last_rc)
+{
+	bool is_unreachable = last_rc == -DER_UNREACH && op->retry_nr >= UNREACH_TRY_NR;
+
+	if ((is_unreachable || last_rc == -DER_TIMEDOUT) && silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)
+		return -DER_NOTAPPLICABLE;
+	return is_unreachable || plat_now_ns() - op->begin_ns > list->wait_ns ? -DER_CANCELED : 0;
+}
+
 static int
 fill_page(struct obj_op *op, struct obj_part *part, void *request)
 {
 	const struct change_list *list = list_of(op->args);
 	struct obj_changes_in    *in = request;
+	int                       rc = list->wait_ns != 0 && op->retry_nr > 0 ? retry_check(list, op, part->rc) : 0;
 
-	if (list->wait_ns != 0 && op->retry_nr > 0 &&
-	    (plat_now_ns() - op->begin_ns > list->wait_ns || (part->rc == -DER_UNREACH && op->retry_nr >= UNREACH_TRY_NR)))
-		return -DER_CANCELED;
+	if (rc != 0)
+		return rc;
 	in->from = list->epochs.epr_lo;
 #define COPY_FIELD(type, name) in->name = list->page.name;
 	OBJ_CHANGES_ANCHOR(COPY_FIELD)
@@ -169,6 +194,16 @@ change_report(const struct daos_change *change, void *arg)
 	return rc != 0 ? rc : list->cb(change, list->cb_arg);
 }
 
+static void
+rank_skip(struct change_list *list)
+{
+	const struct pool_domain *rank = rank_of(list);
+
+	list->silent_nr = silent_nr_with_target(list);
+	list->silent_node = rank->node;
+	list->target = rank->tgt_first + rank->tgt_nr - 1;
+}
+
 static int
 list_target(struct change_list *list)
 {
@@ -177,6 +212,11 @@ list_target(struct change_list *list)
 	do {
 		rc = task_run(page_task, list);
 		list->is_outdated = rc != 0 && dc_pool_map_version(list->cont->dc_pool) != pool_map_version(list->map);
+		if (rc == -DER_NOTAPPLICABLE && list->wait_ns != 0 && !list->is_outdated) {
+			rank_skip(list);
+			rc = 0;
+			break;
+		}
 		/* An engine of an earlier release keeps no such list. */
 		if ((rc == -DER_UNREG || rc == -DER_TRUNC) && list->of_damage) {
 			list->is_partial |= rc == -DER_TRUNC;
@@ -200,6 +240,7 @@ list_targets(struct change_list *list)
 
 	list->map = map;
 	list->served_from = UINT32_MAX;
+	list->silent_nr = 0;
 	list->is_outdated = list->is_partial = false;
 	rc = check_served(list, (uint32_t)list->cont->dc_props.redun_fac);
 	for (list->target = 0; rc == 0 && list->target < pool_map_target_nr(map); list->target++)

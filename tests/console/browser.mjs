@@ -201,7 +201,7 @@ async function watchRebuild() {
 	rebuild.objects = 60;
 	await page.locator('progress[value="0.5000"]').waitFor();
 	dataState = 'lost';
-	await page.getByText('data lost', {exact: true}).waitFor();
+	await page.getByText('data may be lost', {exact: true}).waitFor();
 	await page.unrouteAll({behavior: 'wait'});
 	await bar.waitFor({state: 'detached'});
 }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What an operator asks says what is out of reach, promises nothing that is not there, and takes nothing away unasked."""
 import shutil, signal, time
-from cluster import Cluster, wait_until
+from cluster import Cluster, stopped, wait_until
 
 
 def refuses(r, *words):
@@ -38,6 +38,17 @@ def test_dead_rank_is_shown():
         c.wait_joined(3)
         says(c.dmg('pool', 'query', 'tank'), 'state=Ready', 'Data redundancy: normal')
         wait_until('the agent knows', lambda: 'Available data' not in c.daos('cont', 'query', 'tank', 'home', check=True).out)
+
+
+def test_a_silent_host_does_not_change_the_status_of_a_redundant_container():
+    with Cluster(engines=3, targets=2, disk='512MiB') as c:
+        c.up().pool('tank', '600MB', '--properties=rd_fac:1,self_heal:none')
+        c.daos('cont', 'create', 'tank', 'home', check=True)  # The read of a superblock would wait for an exclusion.
+        host = 1 if c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_ldr'] == 2 else 2
+        with stopped(c.engine_pid(host)):
+            says(c.daos('cont', 'get-prop', 'tank', 'home', '--properties=status'), 'HEALTHY')
+        c.stop(f'server{host}')
+        assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['health'] == 'HEALTHY'
 
 
 def test_lost_redundancy_is_shown():

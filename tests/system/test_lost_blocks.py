@@ -72,7 +72,7 @@ def test_a_lost_block_is_remembered_and_named_until_it_is_overwritten_or_deleted
         assert listed() == {name: [('unreadable', 'file', '/file')] for name in CONTAINERS}
         assert {status(c, name) for name in CONTAINERS} == {'UNCLEAN'} and 'coded: Unclean' in c.daos('health', 'check').out
         assert 'UNCLEAN' in c.daos('cont', 'get-prop', 'tank', 'plain', '--properties=status', check=True).out
-        assert 'list-damaged' in c.daos('cont', 'set-prop', 'tank', 'plain', 'status:healthy').err
+        assert 'list-damaged' in c.daos('cont', 'set-prop', 'tank', 'plain', 'status:healthy', check=True).err
 
         mounts = {name: c.mount('tank', name, '--disable-caching', name=name) for name in CONTAINERS}
         assert {outcome((mnt / 'file').read_bytes) for mnt in mounts.values()} == {'EIO'}

@@ -16,7 +16,7 @@ export function space(pool) {
 export function health(pool) {
 	const {rebuild = {}} = pool;
 	if (pool.data_state === 'lost')
-		return badge('bad', 'data lost');
+		return badge('bad', 'data may be lost');
 	if (pool.data_state === 'waiting')
 		return badge('bad', 'data unavailable');
 	if (rebuild.derived_state === 'failing')

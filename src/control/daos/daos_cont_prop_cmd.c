@@ -320,14 +320,12 @@ set_prop(struct cli *cli)
 	rc = cont_props_parse(cli, prop_arg(cli), &props);
 	if (rc != CLI_OK)
 		return rc;
-	if (daos_prop_entry_get(props, DAOS_PROP_CO_STATUS) != NULL &&
-	    daos_cont_examine(s->poh, s->coh, UINT64_MAX) == DAOS_HEALTH_DAMAGED) {
-		daos_prop_free(props);
-		return cli_fail(cli, CLI_FAILED, -DER_DATA_LOSS,
-				"container %s stays UNCLEAN until you restore or delete what `daos container list-damaged` names",
-				s->cont);
-	}
 	err = daos_cont_set_prop(s->coh, props, NULL);
+	/* This is no error, because recovery scripts set the status before they restore the files. */
+	if (err == 0 && daos_prop_entry_get(props, DAOS_PROP_CO_STATUS) != NULL &&
+	    daos_cont_examine(s->poh, s->coh, DAOS_HEALTH_QUICK) == DAOS_HEALTH_DAMAGED)
+		fprintf(stderr, "Container %s stays UNCLEAN until you restore or delete what `daos container list-damaged` names\n",
+			s->cont);
 	if (err != 0 && history_is_named(props)) {
 		daos_prop_free(props);
 		return history_explain_setting(cli, err);

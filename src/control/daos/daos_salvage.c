@@ -115,7 +115,7 @@ salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, u
 	shown = path_escape(path, false);
 	snprintf(why, why_bytes,
 		 "%s has lost data, which a copy would hide. Restore or delete the files that `daos container list-damaged` "
-		 "names, or back up the others with --salvage",
+		 "names, or back up the others with --salvage. If a listed file was always empty, `touch` it",
 		 shown != NULL ? shown : "a file");
 	free(shown);
 	return -DER_DATA_LOSS;
