@@ -8,6 +8,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
+#include "ult/ult_wait.h"
 
 #define BIO_BUF_LIMIT ((size_t)256 << 20)
 #define ALONE_TIMES   4u /**< the limit, at most */
@@ -79,7 +80,7 @@ wait_turn(struct bio_ctx *ctx, size_t bytes)
 	ult_eventual_init(&waiter.ev);
 	d_list_add_tail(&waiter.link, &ctx->buf_waiters);
 	/* Whoever sets it has added our bytes to buf_used. */
-	(void)ult_eventual_wait(&waiter.ev);
+	(void)ult_eventual_wait_patiently(&waiter.ev);
 }
 
 static void

@@ -46,6 +46,8 @@ void bio_dev_patrol(struct bio_dev *dev, uint32_t period_s);
 bool bio_dev_is_volatile(const struct bio_dev *dev);
 /** Does a whole thread wait for the device at present, as in bio_read_now()? */
 bool bio_dev_blocks_a_thread(const struct bio_dev *dev);
+/** Is no request of the context in flight? On its xstream. */
+bool bio_ctx_is_idle(const struct bio_ctx *ctx);
 /** May a request that hangs keep the disk locked after bio_dev_close(), and even after the end of the process? */
 bool bio_dev_may_stay_locked(const struct bio_dev *dev);
 /** Hides a closed blob of a faulty device. It may be there again when the device is next opened. Blocks. */

@@ -217,6 +217,12 @@ bio_timeout_call(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, s
 }
 
 bool
+bio_ctx_is_idle(const struct bio_ctx *ctx)
+{
+	return ctx->in_flight == 0;
+}
+
+bool
 bio_dev_blocks_a_thread(const struct bio_dev *dev)
 {
 	return __atomic_load_n(&dev->blocked_nr, __ATOMIC_RELAXED) > 0;

@@ -14,9 +14,12 @@
 #include "base/log.h"
 #include "cart/crt_internal.h"
 #include "cart/crt_path_internal.h"
+#include "platform/platform.h"
 
 #define GATHER_BYTES (64u << 10)
 #define SMALL_BYTES  4096u
+#define SWEEP_NS     (500 * NSEC_PER_MSEC)
+#define SLOW_NS      (2 * NSEC_PER_SEC)
 
 /* ---- handles ---- */
 
@@ -148,6 +151,7 @@ struct crt_xfer {
 	na_addr_t              third; /* the peer, if it is not the one of the request; else none */
 	d_rank_t               via;   /* the relay that reaches the peer; CRT_NO_RANK: none is needed */
 	d_iov_t                name;  /* of the peer, for that relay */
+	uint64_t               slow_ns; /* crt_xfers_sweep() may fail it from then on; 0: that has not seen it */
 	enum na_rma_kind       kind;
 	const struct crt_bulk *remote;
 	uint32_t               seg_idx;
@@ -433,6 +437,43 @@ xfer_route(struct crt_xfer *x, const struct crt_bulk_desc *d)
 	} else if (d->bd_remote->name != NULL && rpc->pub.cr_ep.ep_rank != CRT_NO_RANK) {
 		x->via = crt_route_find(x->ctx->crt, &x->name);
 	}
+}
+
+static struct crt_rma *
+bypassed_find(struct crt_ctx *ctx, uint64_t now_ns)
+{
+	struct crt_rma *rma;
+
+	d_list_for_each(rma, &ctx->rmas, link) {
+		struct crt_xfer *x = rma->done == xfer_piece_done ? rma->arg : NULL;
+		bool             is_new;
+		d_iov_t          name;
+
+		if (x == NULL || now_ns < x->slow_ns)
+			continue;
+		is_new = x->slow_ns == 0;
+		x->slow_ns = now_ns + SLOW_NS;
+		name = x->name;
+		if (name.iov_len == 0 && x->rpc->server && x->rpc->msg != NULL && x->rpc->pub.cr_ep.ep_rank == CRT_NO_RANK)
+			name = crt_origin_name(x->rpc);
+		if (!is_new && crt_route_is_fresh(ctx->crt, &name))
+			return rma;
+	}
+	return NULL;
+}
+
+/* On a lossy link a transfer can take minutes, and the request that the client has resent through its relay waits for it. */
+void
+crt_xfers_sweep(struct crt_ctx *ctx)
+{
+	uint64_t        now_ns = plat_now_ns();
+	struct crt_rma *rma;
+
+	if (now_ns < ctx->xfer_sweep_ns)
+		return;
+	ctx->xfer_sweep_ns = now_ns + SWEEP_NS;
+	while ((rma = bypassed_find(ctx, now_ns)) != NULL)
+		na_rma_abort(ctx->ep, &rma->na);
 }
 
 static int

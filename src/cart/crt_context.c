@@ -367,3 +367,15 @@ crt_context_stats(crt_context_t ctx, struct crt_stats *ret_stats)
 	*ret_stats = ctx->stats;
 	pthread_mutex_unlock(&ctx->lock);
 }
+
+bool
+crt_context_is_idle(crt_context_t ctx, uint64_t *failed_nr)
+{
+	bool is_idle;
+
+	pthread_mutex_lock(&ctx->lock);
+	is_idle = d_binheap_min(&ctx->timeouts) == NULL && d_list_empty(&ctx->rmas);
+	*failed_nr += ctx->stats.timeouts + ctx->stats.unreachable;
+	pthread_mutex_unlock(&ctx->lock);
+	return is_idle;
+}

@@ -274,3 +274,9 @@ crt_corpc_root(const crt_rpc_t *rpc)
 {
 	return crt_priv(rpc)->corpc == NULL ? CRT_NO_RANK : crt_priv(rpc)->corpc->in.root;
 }
+
+void
+crt_req_inherit_hlc(crt_rpc_t *req, const crt_rpc_t *origin)
+{
+	crt_priv(req)->hlc = crt_req_hlc(origin);
+}

@@ -55,3 +55,6 @@ const d_rank_list_t *crt_corpc_failed(const crt_rpc_t *req);
 uint32_t crt_corpc_reached(const crt_rpc_t *req);
 /** In a handler: the rank that began it. */
 d_rank_t crt_corpc_root(const crt_rpc_t *rpc);
+
+/** For other ways to pass a request on: the receiver of @req sees the crt_req_hlc() of @origin, and so knows how old it is. */
+void crt_req_inherit_hlc(crt_rpc_t *req, const crt_rpc_t *origin);

@@ -175,7 +175,7 @@ struct crt_ctx {
 	/* crt_path.c, crt_relay.c */
 	d_list_t        paths;
 	d_list_t        detoured; /* QUEUED requests that have a carrier */
-	uint64_t        path_next_ns, path_told_ns;
+	uint64_t        path_next_ns, path_told_ns, xfer_sweep_ns, guard_ns;
 	struct crt_work path_work;
 
 	bool             stopping;

@@ -52,8 +52,8 @@ CRT_RPC_DECLARE(crt_uri, CRT_URI_IN, CRT_URI_OUT)
 #define CRT_PING_FIELDS(F)
 CRT_RPC_DECLARE(crt_ping, CRT_PING_FIELDS, CRT_PING_FIELDS)
 
-/** The reply repeats @data. @is_late: the sender has missed earlier replies. */
-#define CRT_PROBE_FIELDS(F) F(iov, data) F(bool, is_late)
+/** The reply repeats @data. @is_late: the sender has missed earlier replies. @is_lossy: its path is lossy. */
+#define CRT_PROBE_FIELDS(F) F(iov, data) F(bool, is_late) F(bool, is_lossy)
 CRT_RPC_DECLARE(crt_probe, CRT_PROBE_FIELDS, CRT_PROBE_FIELDS)
 
 /** From a client to a relay. @body is the packed input or output of @opc, and @status is what the transport would have said. */

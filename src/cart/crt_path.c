@@ -43,7 +43,12 @@ void
 crt_probe_handler(crt_rpc_t *rpc)
 {
 	const struct crt_probe_in *in = rpc->cr_input;
+	const struct crt_path_config *config = &rpc->cr_ctx->crt->path_config;
+	char                          host[NA_HOST_BYTES];
 
+	if (in->is_lossy && rpc->cr_ep.ep_rank == CRT_NO_RANK && config->lossy_client != NULL &&
+	    na_name_host(crt_origin_name(crt_priv(rpc)).iov_buf, crt_origin_name(crt_priv(rpc)).iov_len, host))
+		config->lossy_client(config->arg, host);
 	if (in->data.iov_len <= PROBE_BYTES)
 		((struct crt_probe_out *)rpc->cr_output)->data = in->data;
 	/* The replies may be waiting for TCP's back-off here. Only probing from this side resets the connection then. */
@@ -137,12 +142,11 @@ crt_path_note(struct crt_rpc_priv *rpc)
 }
 
 void
-crt_path_test(crt_context_t ctx, const crt_endpoint_t *ep)
+crt_path_test_locked(struct crt_ctx *ctx, const crt_endpoint_t *ep)
 {
 	struct crt_path *path;
 	struct crt_peer *peer;
 
-	pthread_mutex_lock(&ctx->lock);
 	path = crt_peer_get(ctx, ep->ep_rank, ep->ep_tag, &peer) == 0 ? path_get(peer, 0) : NULL;
 	if (path != NULL) {
 		/* One probe a second proves little. */
@@ -154,7 +158,20 @@ crt_path_test(crt_context_t ctx, const crt_endpoint_t *ep)
 		}
 		path->tested_ns = plat_now_ns();
 	}
+}
+
+void
+crt_path_test(crt_context_t ctx, const crt_endpoint_t *ep)
+{
+	pthread_mutex_lock(&ctx->lock);
+	crt_path_test_locked(ctx, ep);
 	pthread_mutex_unlock(&ctx->lock);
+}
+
+bool
+crt_path_is_late(const struct crt_path *path)
+{
+	return path->quiet_ns >= LATE_NS;
 }
 
 static bool
@@ -174,10 +191,8 @@ loses(const struct crt_path *path, uint32_t pct)
 }
 
 static void
-loss_count(struct crt_path *path, uint64_t took_ns)
+loss_count(struct crt_path *path, struct na_loss loss, uint64_t took_ns)
 {
-	struct na_loss loss = na_loss_sample(path->peer->ctx->ep, path->peer->addr);
-
 	path->loss.is_tcp = loss.is_tcp;
 	if (path->is_sampled) {
 		/* The many packets that have arrived earlier must not hide a new fault. */
@@ -207,9 +222,9 @@ pause_of(const struct crt_path *path)
 }
 
 static void
-reply_count(struct crt_path *path, uint64_t took_ns)
+reply_count(struct crt_path *path, struct na_loss loss, uint64_t took_ns)
 {
-	loss_count(path, took_ns);
+	loss_count(path, loss, took_ns);
 	if (loses(path, LOSSY_PCT) && path->delayed_nr > 0)
 		path->by_replies = path->delayed_nr >= DELAYED_NR ? CRT_PATH_LOSSY : CRT_PATH_DROPS;
 	else if (path->by_replies != CRT_PATH_GOOD)
@@ -229,6 +244,18 @@ reply_count(struct crt_path *path, uint64_t took_ns)
 	tick_at(path->peer->ctx, path->probe_ns);
 }
 
+/** Clients are many. So one reply satisfies a client, unless TCP may have lost packets since the previous probing. */
+static void
+reply_take(struct crt_path *path, uint64_t took_ns)
+{
+	struct na_loss loss = na_loss_sample(path->peer->ctx->ep, path->peer->addr);
+	bool           is_clean = !loss.is_tcp || (!path->is_sampled && loss.sent_nr > 0 && loss.resent_nr == 0);
+
+	reply_count(path, loss, took_ns);
+	if (!path->peer->ctx->crt->attr.server && (is_clean || path->by_replies == CRT_PATH_GOOD))
+		path_free(path);
+}
+
 /** The path has to prove itself again. */
 static void
 window_restart(struct crt_path *path)
@@ -246,10 +273,10 @@ probe_done(const struct crt_cb_info *info)
 	uint64_t         sent_ns = crt_priv(info->cci_rpc)->sent_ns;
 
 	pthread_mutex_lock(&peer->ctx->lock);
-	if (peer->path != NULL && (info->cci_rc == -DER_OOG || (replied && !peer->ctx->crt->attr.server)))
+	if (peer->path != NULL && info->cci_rc == -DER_OOG)
 		path_free(peer->path);
 	else if (peer->path != NULL && replied)
-		reply_count(peer->path, plat_now_ns() - sent_ns);
+		reply_take(peer->path, plat_now_ns() - sent_ns);
 	else if (peer->path != NULL && peer->heard_ns < sent_ns)
 		window_restart(peer->path);
 	pthread_mutex_unlock(&peer->ctx->lock);
@@ -268,7 +295,8 @@ probe_send(struct crt_path *path, uint64_t now_ns)
 		return;
 	path->awaits = true;
 	d_iov_set(&((struct crt_probe_in *)rpc->pub.cr_input)->data, (void *)zeroes, peer->ctx->crt->attr.server ? PROBE_BYTES : 1);
-	((struct crt_probe_in *)rpc->pub.cr_input)->is_late = path->quiet_ns >= LATE_NS;
+	((struct crt_probe_in *)rpc->pub.cr_input)->is_late = crt_path_is_late(path);
+	((struct crt_probe_in *)rpc->pub.cr_input)->is_lossy = path->by_replies == CRT_PATH_LOSSY;
 	rpc->pub.cr_ep = (crt_endpoint_t){.ep_rank = peer->key.rank, .ep_tag = peer->key.tag};
 	rpc->timeout_ns = CRT_PING_TIMEOUT_S * NSEC_PER_SEC;
 	if (peer->addr == NA_ADDR_NONE)
@@ -343,11 +371,10 @@ path_tick(struct crt_path *path, uint64_t now_ns)
 		requests_expire(path->peer, now_ns);
 	}
 	ctx->path_next_ns = MIN_OF(ctx->path_next_ns, MIN_OF(path->probe_ns, path->awaits ? now_ns + TICK_NS : UINT64_MAX));
-	if (!crt_path_is_suspect(path->state))
-		return;
 	if (!ctx->crt->attr.server) {
 		crt_detour_tend(path, now_ns);
-	} else if (now_ns >= ctx->path_told_ns + REPEAT_NS && d_list_empty(&ctx->path_work.link)) {
+	} else if (crt_path_is_suspect(path->state) && now_ns >= ctx->path_told_ns + REPEAT_NS &&
+		   d_list_empty(&ctx->path_work.link)) {
 		ctx->path_told_ns = now_ns;
 		crt_work_add(ctx, &ctx->path_work, suspect_tell);
 	}

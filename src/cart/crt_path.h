@@ -37,12 +37,14 @@ struct crt_path_config {
 	uint32_t spared_tag; /**< Paths from and to this context are never probed. */
 	/** Called by a context's progress when one of its paths becomes suspect, and then every second. */
 	void (*suspect)(void *arg);
+	/** Called for each probe of a client whose path to this server is lossy, with its IP address. */
+	void (*lossy_client)(void *arg, const char *host);
 	void *arg;
 };
 
 /**
  * Turns probing on, before the first context exists. @config is for servers. A client passes NULL, and takes a detour through
- * another rank when a path is late (crt_relay.c).
+ * another rank when a path is late or lossy (crt_relay.c).
  *
  * The caller must repeat requests that fail with -DER_UNREACH. They do so when a detour begins, and when a connection is reset
  * because its host is reachable again (na/na_cut.h).
@@ -61,3 +63,5 @@ struct crt_path_info {
 void crt_paths_foreach(struct crt *crt, void (*fn)(const struct crt_path_info *path, void *arg), void *arg);
 /** Is any path to @rank suspect? This costs one load while no path is being probed. */
 bool crt_rank_is_suspect(struct crt *crt, d_rank_t rank);
+/** Does the context wait for no reply and no transfer? Adds the number of its requests that got no reply to *@failed_nr. */
+bool crt_context_is_idle(crt_context_t ctx, uint64_t *failed_nr);

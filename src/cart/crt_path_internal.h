@@ -41,6 +41,10 @@ void crt_path_note(struct crt_rpc_priv *rpc);
 /** Call it when crt_ctx.path_next_ns has come. */
 void crt_paths_tick(struct crt_ctx *ctx);
 void crt_paths_fini(struct crt_ctx *ctx);
+/** crt_path_test(), for a caller that holds the lock. */
+void crt_path_test_locked(struct crt_ctx *ctx, const crt_endpoint_t *ep);
+/** Has no probe returned for a second? A lossy path can be late too. */
+bool crt_path_is_late(const struct crt_path *path);
 /** Returns any probed path from @ctx to @rank, or NULL. */
 struct crt_path *crt_path_to_rank(struct crt_ctx *ctx, d_rank_t rank);
 /** Returns false if the peer's requests have failed, because its connection was reset. */
@@ -48,7 +52,7 @@ bool crt_peer_check_cut(struct crt_peer *peer);
 
 /* crt_relay.c */
 bool crt_detour_is_open(const struct crt_path *path);
-/** Looks for a relay around the late @path, or confirms the present one. */
+/** Looks for a relay around a late or lossy @path, or confirms the present one. Call it at each tick of a client's path. */
 void crt_detour_tend(struct crt_path *path, uint64_t now_ns);
 /** Sends the QUEUED request through a relay. False: it has to go directly. */
 bool crt_detour_send(struct crt_rpc_priv *rpc);
@@ -62,6 +66,12 @@ d_iov_t crt_origin_name(const struct crt_rpc_priv *rpc);
 void crt_route_set(struct crt *crt, const d_iov_t *name, d_rank_t via);
 /** Returns CRT_NO_RANK if the endpoint is reached directly. */
 d_rank_t crt_route_find(struct crt *crt, const d_iov_t *name);
+/** Is the client still using its detour? A route outlasts that. */
+bool crt_route_is_fresh(struct crt *crt, const d_iov_t *name);
 void     crt_routes_fini(struct crt *crt);
 /** Like crt_rma_start(), but rank @via accesses the memory of @name, which stays valid until the end. Errors: NOMEM */
 int crt_rma_relay(struct crt_ctx *ctx, struct crt_rma *rma, d_rank_t via, const d_iov_t *name) MUST_CHECK;
+
+/* crt_bulk.c */
+/** Fails the slow direct transfers of clients that have begun a detour. Call it while there are routes. */
+void crt_xfers_sweep(struct crt_ctx *ctx);

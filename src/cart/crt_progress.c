@@ -148,6 +148,8 @@ ctx_poll(struct crt_ctx *ctx, bool nested)
 		crt_bundles_flush(ctx);
 	if (UNLIKELY(ctx->grp_gen != ctx->crt->grp_gen))
 		crt_peers_refresh(ctx);
+	if (UNLIKELY(ctx->crt->route_nr > 0))
+		crt_xfers_sweep(ctx);
 	rc = na_ep_progress(ctx->ep, CRT_EVENTS_PER_POLL);
 	if (rc > 0)
 		nr += rc;

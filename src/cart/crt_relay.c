@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Detours. A client that cannot reach a rank sends its requests through another one, until a direct probe returns.
+ * Detours. A client whose path to a rank is late or lossy sends its requests through another one, until the path is good.
  *
  *     client ── RELAY {rank, tag, opcode, body} ──▶ relay ── RELAYED {user, name, opcode, body} ──▶ rank
  *
@@ -16,6 +16,7 @@
 #define PROOF_NR         2u /**< A rank that was only busy answers the direct probe before the second of these. */
 #define PROOF_NS         (500 * NSEC_PER_MSEC)
 #define PROOF_TIMEOUT_NS (3 * NSEC_PER_SEC)
+#define GUARD_NS         (200 * NSEC_PER_MSEC)
 #define TIMEOUT_NS_MAX   (600 * NSEC_PER_SEC)
 
 /** CART's other requests concern one connection, or are for servers only. */
@@ -72,6 +73,19 @@ relay_result(const struct crt_cb_info *info)
 	return rc > 0 ? -DER_PROTO : rc;
 }
 
+/** A relay that loses packets is better than no reply, but no better than a path that loses them too. */
+static bool
+relay_is_better(const struct crt_path *path, d_rank_t via)
+{
+	const struct crt_path *to_via = crt_path_to_rank(path->peer->ctx, via);
+
+	if (to_via == NULL)
+		return true;
+	if (to_via == path || crt_path_is_late(to_via))
+		return false;
+	return !crt_path_is_suspect(to_via->state) || !crt_path_is_suspect(path->by_replies) || path->peer->is_cut;
+}
+
 static d_rank_t
 relay_choose(struct crt_path *path)
 {
@@ -82,7 +96,7 @@ relay_choose(struct crt_path *path)
 	for (uint32_t i = 0; i < crt->grp_nr && via == CRT_NO_RANK; i++) {
 		d_rank_t rank = crt->grp[path->detour.try_nr++ % crt->grp_nr].rank;
 
-		if (crt_path_to_rank(path->peer->ctx, rank) == NULL)
+		if (relay_is_better(path, rank))
 			via = rank;
 	}
 	pthread_mutex_unlock(&crt->grp_lock);
@@ -112,8 +126,8 @@ proof_count(struct crt_path *path, int rc)
 		detour->via = CRT_NO_RANK;
 		detour->proof_nr = 0;
 	} else if (!crt_detour_is_open(path) && ++detour->proof_nr == PROOF_NR) {
-		D_WARN("rank %u cannot be reached from this host, so its requests go through rank %u; check the network\n",
-		       path->peer->key.rank, detour->via);
+		D_WARN("rank %u %s this host, so its requests go through rank %u; check the network\n", path->peer->key.rank,
+		       crt_path_is_suspect(path->by_replies) ? "has a lossy link to" : "cannot be reached from", detour->via);
 		d_hash_foreach(&path->peer->ctx->peers, direct_abort, &path->peer->key.rank);
 	}
 }
@@ -134,11 +148,18 @@ crt_detour_tend(struct crt_path *path, uint64_t now_ns)
 {
 	struct crt_detour   *detour = &path->detour;
 	struct crt_rpc_priv *proof = NULL;
+	bool                 is_needed = crt_detour_is_open(path) || crt_path_is_late(path) || path->state == CRT_PATH_LOSSY;
 
-	if (now_ns < detour->next_ns)
+	if (detour->via != CRT_NO_RANK && (!is_needed || !relay_is_better(path, detour->via)))
+		proof_count(path, -DER_CANCELED);
+	if (!is_needed || now_ns < detour->next_ns)
 		return;
-	if (detour->via == CRT_NO_RANK)
+	if (detour->via == CRT_NO_RANK) {
 		detour->via = relay_choose(path);
+		/* This host's own port may be losing the packets. */
+		if (detour->via != CRT_NO_RANK && crt_path_is_suspect(path->by_replies))
+			crt_path_test_locked(path->peer->ctx, &(crt_endpoint_t){.ep_rank = detour->via});
+	}
 	if (detour->via != CRT_NO_RANK)
 		proof = relay_alloc(path->peer, detour->via, CRT_INTERNAL_OPC(CRT_RPC_PING), PROOF_TIMEOUT_NS);
 	detour->next_ns = proof == NULL ? now_ns + PROOF_NS : UINT64_MAX;
@@ -262,6 +283,21 @@ crt_relayed_reply(struct crt_rpc_priv *rpc, int status)
 	return crt_reply_locked(rpc->carrier);
 }
 
+/** The client's reset of its direct connection may have been lost. It cannot connect again until this side notices that. */
+static void
+client_guard(struct crt_ctx *ctx, const d_iov_t *name)
+{
+	na_addr_t addr;
+
+	if (plat_now_ns() < ctx->guard_ns || name->iov_len == 0 || name->iov_len > NA_NAME_BYTES_MAX ||
+	    na_addr_insert_name(ctx->ep, name->iov_buf, name->iov_len, &addr) != 0)
+		return;
+	ctx->guard_ns = plat_now_ns() + GUARD_NS;
+	na_loss_guard(ctx->ep, addr);
+	(void)na_loss_sample(ctx->ep, addr);
+	na_addr_put(ctx->ep, addr);
+}
+
 static int
 unwrap(struct crt_rpc_priv *carrier)
 {
@@ -279,6 +315,8 @@ unwrap(struct crt_rpc_priv *carrier)
 	if (rpc == NULL)
 		return -DER_NOMEM;
 	crt_route_set(carrier->pub.cr_ctx->crt, &in->name, carrier->pub.cr_ep.ep_rank);
+	if (in->opc == CRT_INTERNAL_OPC(CRT_RPC_PING))
+		client_guard(carrier->pub.cr_ctx, &in->name);
 	carrier->refs++;
 	rpc->carrier = carrier;
 	rpc->server = true;

@@ -13,6 +13,7 @@
 #include "platform/platform.h"
 
 #define ROUTE_NS         (30 * NSEC_PER_SEC)
+#define FRESH_NS         (2 * NSEC_PER_SEC)
 #define ROUTE_NR_MAX     4096u
 #define PIECE_TIMEOUT_NS (10 * NSEC_PER_SEC)
 
@@ -110,6 +111,19 @@ crt_route_find(struct crt *crt, const d_iov_t *name)
 	via = route == NULL ? CRT_NO_RANK : route->via;
 	pthread_mutex_unlock(&crt->grp_lock);
 	return via;
+}
+
+bool
+crt_route_is_fresh(struct crt *crt, const d_iov_t *name)
+{
+	struct crt_route *route;
+	bool              is_fresh;
+
+	pthread_mutex_lock(&crt->grp_lock);
+	route = route_of(crt, name);
+	is_fresh = route != NULL && plat_now_ns() < route->until_ns - ROUTE_NS + FRESH_NS;
+	pthread_mutex_unlock(&crt->grp_lock);
+	return is_fresh;
 }
 
 /* ---- at the rank that needs the bytes ---- */

@@ -535,6 +535,8 @@ crt_req_transmit(struct crt_rpc_priv *rpc)
 		return;
 	}
 	crt_hdr_init(rpc, CRT_MSG_REQUEST, &hdr);
+	if (UNLIKELY(rpc->hlc != 0)) /* crt_req_inherit_hlc() */
+		hdr.hlc = rpc->hlc;
 	hdr.status = ctx->crt->attr.server ? CRT_STATUS_BUNDLES : 0;
 	rc = crt_msg_encode(rpc, &hdr, rpc->format->proc_in, rpc->pub.cr_input, msg);
 	if (rc != 0) {

@@ -31,6 +31,7 @@
 #include "base/log.h"
 #include "container/cont_internal.h"
 #include "platform/platform.h"
+#include "ult/ult_wait.h"
 
 #define AGG_DELAY_NS       (5 * NSEC_PER_SEC)
 #define AGG_DELAY_MULT_MAX 6
@@ -460,7 +461,7 @@ move_await(struct cont_tgt *tgt, uint64_t since)
 	wake(tgt);
 	ult_mutex_lock(&r->lock);
 	while (r->moves == moves)
-		ult_cond_wait(&r->moved, &r->lock);
+		ult_cond_wait_patiently(&r->moved, &r->lock);
 	ult_mutex_unlock(&r->lock);
 	D_ASSERT(r->waiters > 0);
 	r->waiters--;
@@ -478,7 +479,7 @@ history_trim(struct cont_tgt *tgt, uint64_t *since)
 
 	if (tgt->pool->spc_pool->sp_reclaim == DAOS_RECLAIM_DISABLED)
 		return -DER_NOSPACE;
-	ult_mutex_lock(&r->trim_lock);
+	ult_mutex_lock_patiently(&r->trim_lock);
 	if (r->trimmed <= *since) {
 		r->stalled_nr = cont_tgt_awaits_reclaim(tgt) ? r->stalled_nr + 1 : 0;
 		if (r->stalled_nr == 0)

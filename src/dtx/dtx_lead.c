@@ -26,6 +26,7 @@
 #include "dtx/dtx_internal.h"
 #include "engine/engine_stall.h"
 #include "platform/platform.h"
+#include "ult/ult_wait.h"
 
 #define ASK_TIMEOUT_S 5
 #define LOOK_NS       (50 * NSEC_PER_MSEC) /**< how often it is looked whether the map changed, while answers are missing */
@@ -171,7 +172,7 @@ dtx_attempt_wait(struct dtx_attempt *att)
 
 	ult_eventual_init(&waiter.ended);
 	d_list_add_tail(&waiter.link, &att->waiters);
-	(void)ult_eventual_wait(&waiter.ended);
+	(void)ult_eventual_wait_patiently(&waiter.ended);
 }
 
 MAY_YIELD void

@@ -12,6 +12,7 @@
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
 #include "platform/platform.h"
+#include "ult/ult_wait.h"
 
 #define CALL_TIMEOUT_S 5
 #define PAUSE_NS       (20 * NSEC_PER_MSEC)
@@ -321,7 +322,7 @@ dtx_settle(struct dtx_tgt *tgt)
 	uint32_t version;
 	int      rc;
 
-	ult_mutex_lock(&tgt->settle_lock);
+	ult_mutex_lock_patiently(&tgt->settle_lock);
 	version = tgt->child->spc_pool->sp_map_version;
 	dtx_marks_renew(tgt);
 	rc = version == 0 ? -DER_AGAIN : settle_all(tgt);

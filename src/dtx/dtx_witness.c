@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "dtx/dtx_internal.h"
 #include "platform/platform.h"
+#include "ult/ult_wait.h"
 
 /** A report covers writes that are this much older than the one that causes it, so that those in flight need none of their own. */
 #define MARGIN_NS (1 * NSEC_PER_SEC)
@@ -44,7 +45,7 @@ report(struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos_epoch_t ep
 
 	if (epoch != DAOS_EPOCH_MAX)
 		made.epoch -= MIN_OF(epoch, hlc_span_from_ns(MARGIN_NS));
-	ult_mutex_lock(&tgt->report_lock);
+	ult_mutex_lock_patiently(&tgt->report_lock);
 	if (tgt->stopping || version != pool->sp_map_version) {
 		rc = -DER_STALE;
 	} else if (is_reported(tgt, version, use, epoch)) {

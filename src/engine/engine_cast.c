@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "base/rank_list.h"
+#include "cart/crt_corpc.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_cast.h"
 #include "platform/platform.h"
@@ -152,6 +153,8 @@ relay_fill(crt_rpc_t *rpc, void *arg)
 {
 	struct dss_cast_in *in = ((struct relay *)arg)->cast->cr_input;
 
+	/* A request that was delayed on its way here must not look newer than the one that has undone it. */
+	crt_req_inherit_hlc(rpc, ((struct relay *)arg)->cast);
 	return crt_input_unpack(rpc, &in->input);
 }
 

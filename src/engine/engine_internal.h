@@ -8,6 +8,7 @@
 #include "engine/engine.h"
 #include "engine/engine_sched.h"
 #include "engine/engine_stall.h"
+#include "platform/platform_look.h"
 
 #define ENGINE_RELAY_NR_MIN   24  /**< the default of engine_attr.relay_nr_min */
 #define ENGINE_MOD_MAX        256 /**< module ids are one byte of the opcode */
@@ -34,6 +35,17 @@ struct engine_net {
 	uint32_t          quiet_nr, skip_nr; /**< of a secondary: polls without anything; cycles since the last poll */
 };
 
+/** What the watchdog knows of an xstream (engine_watchdog.c). */
+struct engine_pulse {
+	int                     thread_id;
+	uint64_t                step_nr;            /**< what the scheduler had done at the last tick, */
+	uint32_t                still_nr;           /**< and for how many ticks that has not changed */
+	uint64_t                points;             /**< of those ticks */
+	struct plat_thread_look look;               /**< at the last of them */
+	uint64_t                wait_id, failed_nr; /**< at the xstream's last look: of its oldest request, and of its context */
+	_Atomic uint32_t        hung_nr;            /**< looks that found no reason for that wait */
+};
+
 /** An xstream. Its thread alone touches it once it runs; starter and stopper reach it by ULTs. */
 struct engine_xs {
 	struct dss_xstream   pub; /**< first: what dss_self() returns */
@@ -46,8 +58,7 @@ struct engine_xs {
 	uint32_t             tags; /**< one DSS_HAS_*; 0 for a helper */
 	bool                 bio_open;
 	char                 name[16];
-	uint64_t             step_nr;  /**< the watchdog's: what the scheduler had done at its last tick, */
-	uint32_t             still_nr; /**< and for how many ticks that has not changed */
+	struct engine_pulse  pulse;
 };
 
 struct engine_module {
@@ -82,11 +93,17 @@ struct engine_dev {
 #define ENGINE_RETIRED_MAX 32
 
 /** engine_stall.c */
+enum engine_client_state { ENGINE_CLIENT_NONE, ENGINE_CLIENT_WRITING, ENGINE_CLIENT_WRITTEN };
 struct engine_stall {
 	_Atomic(dss_paths_fn_t) paths_fn;
 	_Atomic uint64_t        slow_peer; /**< 1 + the rank of dss_request_is_slow(), until that is published */
 	uint64_t                stuck_tick_nr;
 	struct d_tm_node       *tm_silent, *tm_lossy, *tm_slow;
+	_Atomic enum engine_client_state client_state;
+	char                             lossy_client[D_TM_NAME_BYTES]; /**< an address that is to be published */
+	char                             shown_client[D_TM_NAME_BYTES]; /**< the one that is published, */
+	uint32_t                         client_shown_nr;               /**< for so many further ticks */
+	uint64_t tick_nr, fault_nr; /**< of the watchdog; the major faults of the process at its last tick */
 };
 
 struct engine {

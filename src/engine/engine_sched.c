@@ -23,7 +23,7 @@
  *     request (dss_req_pause()) adds a credit.
  *  2. A user is on its pool's busy_users exactly while it has a queued request. A pool is on busy_pools exactly while it has such a
  *     user.
- *  3. A request's record is on idle_reqs, or on one queue, or held by its ULT.
+ *  3. A request's record is on idle_reqs, or on one queue, or held by its ULT, which puts it on `running`.
  *  4. stat.queue_len is the sum of the lengths of all queues.
  *  5. Only its own xstream touches a scheduler.
  * tests/unit/engine/test_engine.c tests the order of requests and the bounds under overload.
@@ -43,6 +43,7 @@ struct sched_req {
 	struct sched_user   *user;  /**< while it is queued */
 	crt_rpc_t           *rpc;
 	crt_rpc_hdlr_t       hdlr;
+	struct ult          *ult; /**< while it is on `running` */
 	uint64_t             seq;
 	uint64_t             queued_ns;
 	int                  queue; /**< SCHED_Q_* */
@@ -403,7 +404,10 @@ request_ult(void *arg)
 
 	if (req->pool != NULL)
 		ult_bill(&req->pool->run_ns);
+	req->ult = ult_self();
+	d_list_add_tail(&req->link, &req->sched->running);
 	req->hdlr(req->rpc);
+	d_list_del(&req->link);
 	crt_req_decref(req->rpc);
 	ult_bill(NULL); /* the pool may go with its last request */
 	request_ended(req->sched, req);
@@ -622,6 +626,7 @@ engine_sched_init(struct engine_sched *sched, struct dss_xstream *dx, bool queue
 	sched->policy = policy_of_env();
 	d_list_init(&sched->busy_pools);
 	d_list_init(&sched->idle_reqs);
+	d_list_init(&sched->running);
 	d_list_init(&sched->slabs);
 	d_list_init(&sched->poller.link);
 	d_hash_init(&sched->pools, pool_key_eq);
@@ -681,6 +686,17 @@ engine_sched_drain(void *arg)
 	(void)ult_eventual_wait(&drained);
 	sched->drained = NULL;
 	return 0;
+}
+
+struct ult *
+engine_sched_oldest(const struct engine_sched *sched, crt_opcode_t *ret_opc)
+{
+	const struct sched_req *req = d_list_first(&sched->running, struct sched_req, link);
+
+	if (req == NULL)
+		return NULL;
+	*ret_opc = req->rpc->cr_opc;
+	return req->ult;
 }
 
 void

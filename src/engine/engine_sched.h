@@ -32,6 +32,7 @@ struct engine_sched {
 	struct d_hash              pools;
 	d_list_t                   busy_pools; /**< with something queued, whose turn comes first is first */
 	d_list_t                   idle_reqs;
+	d_list_t                   running; /**< requests whose ULT has begun, the oldest first */
 	d_list_t                   slabs;
 	uint64_t                   seq;
 	uint32_t                   credits, busy_nr; /**< busy_nr: of busy_pools */
@@ -48,5 +49,7 @@ int  engine_sched_init(struct engine_sched *sched, struct dss_xstream *dx, bool 
 void engine_sched_fini(struct engine_sched *sched);
 /** The context's hook, arg is the engine_sched. */
 int  engine_sched_rpc(crt_context_t ctx, crt_rpc_t *rpc, crt_rpc_hdlr_t hdlr, void *arg);
+/** Returns the ULT of the oldest running request, or NULL. */
+struct ult *engine_sched_oldest(const struct engine_sched *sched, crt_opcode_t *ret_opc);
 /** Wait until every request ended. New ones must be refused by then (engine.state). */
 MAY_YIELD int engine_sched_drain(void *sched);

@@ -2,13 +2,12 @@
 /** All limits here follow SWIM's suspect timeout, so an administrator who raises that makes the whole engine more patient. */
 #define D_LOGFAC LOG_FAC_SERVER
 #include "base/telemetry.h"
-#include "bio/bio_fault.h"
 #include "cart/crt_path.h"
 #include "cart/crt_swim.h"
 #include "engine/engine_internal.h"
 #include "platform/platform.h"
 
-#define POKE_TICK_NR 2u
+#define CLIENT_SHOWN_NR 10u /**< Ticks for which a client stays named. Its probes may need several seconds to get through. */
 
 /* ---- paths to other ranks ---- */
 
@@ -28,6 +27,19 @@ on_suspect(void *arg)
 		fn(eng);
 }
 
+/** One client for each tick is enough. */
+static void
+on_lossy_client(void *arg, const char *host)
+{
+	struct engine_stall *stall = &((struct engine *)arg)->stall;
+
+	if (!atomic_compare_exchange_strong(&stall->client_state, &(enum engine_client_state){ENGINE_CLIENT_NONE},
+					    ENGINE_CLIENT_WRITING))
+		return;
+	snprintf(stall->lossy_client, sizeof(stall->lossy_client), "%s", host);
+	stall->client_state = ENGINE_CLIENT_WRITTEN;
+}
+
 void
 engine_stall_init(struct engine *eng)
 {
@@ -42,6 +54,7 @@ engine_stall_init(struct engine *eng)
 								 .cut_ns = suspect_ns / 8 * 3,
 								 .spared_tag = DSS_TAG_MON,
 								 .suspect = on_suspect,
+								 .lossy_client = on_lossy_client,
 								 .arg = eng});
 }
 
@@ -76,59 +89,37 @@ gauge_set(struct engine *eng, struct d_tm_node **node, const char *name, const c
 	d_tm_set_gauge(*node, value);
 }
 
+static void
+client_publish(struct engine *eng)
+{
+	struct engine_stall *stall = &eng->stall;
+	struct d_tm_node    *node = NULL;
+
+	if (stall->client_shown_nr > 0 && --stall->client_shown_nr == 0)
+		(void)!d_tm_remove(eng->tm, "net/lossy_client");
+	if (stall->client_state != ENGINE_CLIENT_WRITTEN)
+		return;
+	if (stall->client_shown_nr == 0) {
+		memcpy(stall->shown_client, stall->lossy_client, sizeof(stall->shown_client));
+		(void)!d_tm_add_metric(eng->tm, &node, D_TM_GAUGE, "packets to this client are lost", "", "net/lossy_client/%s",
+				       stall->shown_client);
+		d_tm_set_gauge(node, 1);
+	}
+	if (strcmp(stall->shown_client, stall->lossy_client) == 0)
+		stall->client_shown_nr = CLIENT_SHOWN_NR;
+	stall->client_state = ENGINE_CLIENT_NONE;
+}
+
 void
 engine_stall_publish(struct engine *eng)
 {
 	struct engine_stall *stall = &eng->stall;
 	struct broken        broken = {0};
 
+	client_publish(eng);
 	crt_paths_foreach(dss_crt(eng), broken_note, &broken);
 	gauge_set(eng, &stall->tm_silent, "silent_peer", "1 + a rank that does not answer, or 0", broken.silent_peer);
 	gauge_set(eng, &stall->tm_lossy, "lossy_peer", "1 + a rank to which packets are lost, or 0", broken.lossy_peer);
 	gauge_set(eng, &stall->tm_slow, "slow_peer", "1 + a rank for which writes wait, or 0",
 		  atomic_exchange(&stall->slow_peer, 0));
-}
-
-/* ---- the watchdog ---- */
-
-static void
-poke_ult(void *arg)
-{
-}
-
-/** Ticks count instead of time, because a pause of the whole process says nothing about one thread. */
-static bool
-xs_is_stuck(struct engine *eng, struct engine_xs *exs)
-{
-	struct ult_xs_stats stats;
-
-	ult_xs_get_stats(exs->pub.dx_xs, &stats);
-	exs->still_nr = stats.cycle_nr + stats.switch_nr == exs->step_nr ? exs->still_nr + 1 : 0;
-	exs->step_nr = stats.cycle_nr + stats.switch_nr;
-	/* An idle xstream stands still too, until it gets work. */
-	if (exs->still_nr == POKE_TICK_NR && ult_create(exs->pub.dx_xs, ULT_POOL_GENERIC, poke_ult, NULL, 0, NULL) != 0)
-		exs->still_nr = 0;
-	return exs->still_nr >= eng->stall.stuck_tick_nr;
-}
-
-/** An exit would lose what is only in RAM. It would not help with a slow disk either, which has a time limit of its own. */
-static bool
-storage_permits_exit(const struct engine *eng)
-{
-	for (uint32_t i = 0; i < eng->dev_nr; i++)
-		if (bio_dev_is_volatile(eng->devs[i].dev) || bio_dev_blocks_a_thread(eng->devs[i].dev))
-			return false;
-	return eng->meta.nr > 0;
-}
-
-const char *
-engine_watchdog_tick(struct engine *eng)
-{
-	/* A start that takes long would be repeated for ever. */
-	if (!eng->is_set_up || !storage_permits_exit(eng))
-		return NULL;
-	for (uint32_t i = 0; i < eng->xs_nr; i++)
-		if (xs_is_stuck(eng, eng->xss[i]))
-			return eng->xss[i]->name;
-	return NULL;
 }

@@ -16,7 +16,7 @@ MAY_YIELD int dss_rpc_multicast_directly(struct dss_xstream *dx, const struct ds
 void dss_request_is_slow(struct engine *eng, d_rank_t rank);
 
 /**
- * Call this every second from a thread that is no xstream. Returns the name of an xstream that is stuck, or NULL. The caller then
- * ends the process: the xstream may hold any lock, and all work on the whole engine waits for it.
+ * Call this every second from a thread that is no xstream. Returns the name of an xstream that is stuck or has a hung request.
+ * The caller then ends the process: the xstream may hold any lock, and all work on the whole engine waits for it.
  */
 const char *engine_watchdog_tick(struct engine *eng);

@@ -39,6 +39,7 @@ xs_open(void *arg)
 	int               rc;
 
 	ult_xs_set_data(ult_xs_self(), &exs->pub);
+	exs->pulse.thread_id = plat_thread_id();
 	rc = engine_net_xs_open(exs);
 	if (rc == 0)
 		rc = engine_sched_init(&exs->sched, &exs->pub, exs->tags == DSS_HAS_TGT);

@@ -4,7 +4,7 @@ engine_deps = [base_dep, platform_dep, ult_dep, tse_dep, bio_dep, umem_dep, vos_
   threads_dep]
 engine_lib = static_library('daos_engine', 'engine_cast.c', 'engine_device.c', 'engine_drpc.c', 'engine_find.c', 'engine_format.c', 'engine_known.c', 'engine_metrics.c', 'engine_module.c',
   'engine_net.c', 'engine_ras.c', 'engine_replace.c', 'engine_room.c', 'engine_sched.c', 'engine_slow.c', 'engine_start.c',
-  'engine_roster.c', 'engine_stall.c',
+  'engine_roster.c', 'engine_stall.c', 'engine_watchdog.c',
   'engine_swim.c', 'engine_task.c', 'engine_ult.c', 'engine_vacate.c', 'engine_watch.c', 'engine_xs.c',
   c_args: '-DENGINE_LIBDIR="@0@"'.format(get_option('libdir')),
   include_directories: inc, pic: true, dependencies: engine_deps)

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "na/na_class.h"
+#include "na/na_cut.h"
 #include "na/na_local.h"
 
 #ifdef NA_SELF_ONLY /* libdaos_embed */
@@ -328,4 +329,11 @@ na_rma_start(struct na_ep *ep, struct na_rma *rma)
 		d_list_add_tail(&rma->link, &ep->local->rmas_hinted);
 	else
 		ep->cls->rma_start(ep, rma);
+}
+
+void
+na_rma_abort(struct na_ep *ep, struct na_rma *rma)
+{
+	if (ep->cls->rma_abort != NULL)
+		ep->cls->rma_abort(ep, rma);
 }

@@ -48,6 +48,7 @@ struct na_class {
 			  struct na_mr **ret_mr, struct na_mr_remote *ret_remote);
 	void (*mr_destroy)(struct na_ep *ep, struct na_mr *mr);
 	void (*rma_start)(struct na_ep *ep, struct na_rma *rma);
+	void (*rma_abort)(struct na_ep *ep, struct na_rma *rma); /**< NULL: it cannot */
 };
 
 struct na_local;

@@ -28,3 +28,13 @@ struct na_loss na_loss_sample(struct na_ep *ep, na_addr_t addr);
  * connecting again. The next samples therefore turn on TCP's keep-alive for all connections of the process to that host.
  */
 void na_loss_guard(struct na_ep *ep, na_addr_t addr);
+
+#define NA_HOST_BYTES 46
+/** Writes the IP address in the @name of a TCP endpoint. Returns false if it has none. */
+bool na_name_host(const void *name, size_t name_bytes, char ret_host[NA_HOST_BYTES]);
+
+/**
+ * Makes a transfer in progress fail with UNREACH, if its provider can. Other transfers and messages to that peer may fail with it.
+ * Their callbacks may run during the call.
+ */
+void na_rma_abort(struct na_ep *ep, struct na_rma *rma);

@@ -389,6 +389,7 @@ const struct na_class na_ofi_class = {
 	.mr_create = ofi_mr_create,
 	.mr_destroy = ofi_mr_destroy,
 	.rma_start = ofi_rma_start,
+	.rma_abort = ofi_rma_abort,
 };
 
 #ifdef __SANITIZE_ADDRESS__

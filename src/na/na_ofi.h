@@ -267,6 +267,7 @@ void ofi_mr_notice(struct ofi_ep *e, const struct ofi_control *notice);
 
 /* na_ofi_rma.c */
 void ofi_rma_start(struct na_ep *ep, struct na_rma *rma);
+void ofi_rma_abort(struct na_ep *ep, struct na_rma *rma);
 /** 0, or the provider's error; -FI_EAGAIN: later. */
 ssize_t ofi_rma_post(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma);
 /** The provider has completed a piece. Posts the next one, or ends the transfer. */

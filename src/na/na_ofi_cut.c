@@ -19,6 +19,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/tcp.h>
+#include <netdb.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -380,4 +381,13 @@ na_loss_guard(struct na_ep *ep, na_addr_t addr)
 {
 	if (ip_endpoint_of(ep, addr) != NULL && ofi_addr_of(addr)->sockets != NULL)
 		ofi_addr_of(addr)->sockets->is_guarded = true;
+}
+
+bool
+na_name_host(const void *name, size_t name_bytes, char ret_host[NA_HOST_BYTES])
+{
+	struct sockaddr_storage peer = sockaddr_of(name, name_bytes);
+
+	return (peer.ss_family == AF_INET || peer.ss_family == AF_INET6) &&
+	       getnameinfo((struct sockaddr *)&peer, sizeof(peer), ret_host, NA_HOST_BYTES, NULL, 0, NI_NUMERICHOST) == 0;
 }

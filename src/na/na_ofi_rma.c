@@ -13,8 +13,11 @@
 #include <daos_errno.h>
 #include <rdma/fi_rma.h>
 #include "base/log.h"
+#include "na/na_cut.h"
 #include "na/na_ofi.h"
 #include "platform/platform.h"
+
+#define CUT_QUIET_NS (4 * OFI_QUIET_NS) /* A transfer whose pause has grown to this checks for a cut. */
 
 static bool
 key_asks_for(const struct ofi_ep *e, const struct na_rma *rma, enum ofi_revoke method)
@@ -146,6 +149,38 @@ ofi_rma_piece_done(struct ofi_ep *e, struct na_rma *rma, int rc)
 	post_or_wait(e, rma);
 }
 
+/** TCP would keep trying for many minutes, although the owner of the memory may be reachable through a relay. */
+static void
+rma_give_up(struct ofi_ep *e, struct na_rma *rma)
+{
+	if (key_asks_for(e, rma, OFI_REVOKE_COPY)) {
+		ofi_rma_end(e, rma, -DER_UNREACH);
+		return;
+	}
+	/* The provider uses the local memory until it has failed the operation. */
+	if (e->na->revoke == OFI_REVOKE_DISCONNECT)
+		ofi_addr_disconnect(e, ofi_addr_of(rma->peer));
+}
+
+void
+ofi_rma_abort(struct na_ep *ep, struct na_rma *rma)
+{
+	struct na_rma *other;
+
+	d_list_for_each(other, &ofi_ep_of(ep)->watched, link) {
+		if (other == rma) {
+			rma_give_up(ofi_ep_of(ep), rma);
+			return;
+		}
+	}
+}
+
+static bool
+rma_is_cut(struct ofi_ep *e, struct na_rma *rma)
+{
+	return ofi_rma_op_of(rma)->quiet_ns >= CUT_QUIET_NS && na_loss_sample(&e->ep, rma->peer).is_cut;
+}
+
 /*
  * The owner may have closed the connection while the network was down. Only sending reveals that, and until then rxm refuses the
  * owner's new connections. The pauses double, so that probes do not pile up behind a peer that is merely slow.
@@ -154,14 +189,18 @@ void
 ofi_rmas_probe(struct ofi_ep *e)
 {
 	uint64_t       now = plat_now_ns();
-	struct na_rma *rma;
+	struct na_rma *rma, *next;
 
 	if (now < e->probe_ns)
 		return;
 	e->probe_ns = now + OFI_QUIET_NS / 2;
-	d_list_for_each(rma, &e->watched, link) {
+	d_list_for_each_safe(rma, next, &e->watched, link) {
 		struct ofi_rma_op *op = ofi_rma_op_of(rma);
 
+		if (rma_is_cut(e, rma)) {
+			rma_give_up(e, rma);
+			continue;
+		}
 		if (now < op->probe_ns)
 			continue;
 		op->quiet_ns *= 2;

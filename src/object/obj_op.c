@@ -410,6 +410,9 @@ part_answered(const struct crt_cb_info *info)
 		obj_op_put(op);
 		return;
 	}
+	/* All members read a write's bytes from this client, so any of their links may have lost packets. */
+	if (rc == 0 && op->bulk != NULL && op->kind->changes && plat_now_ns() - op->begin_ns >= NSEC_PER_SEC)
+		obj_grp_test_paths(op->obj, part->grp, info->cci_rpc->cr_ctx);
 	part->unheard |= info->cci_rc != 0;
 	if (rc == 0)
 		rc = ((const struct obj_rhdr *)info->cci_rpc->cr_output)->rc;

@@ -4,6 +4,7 @@
 
 #include "base/iov.h"
 #include "object/obj_server.h"
+#include "ult/ult_wait.h"
 
 struct waiter {
 	d_list_t            link;
@@ -61,6 +62,6 @@ obj_order_wait(struct obj_call *call, const daos_key_t *dkey, bool is_conditiona
 		call->pending.has_waited = true;
 		ult_eventual_init(&waiter.left);
 		d_list_add_tail(&waiter.link, &other->pending.waiters);
-		(void)ult_eventual_wait(&waiter.left);
+		(void)ult_eventual_wait_patiently(&waiter.left);
 	}
 }

@@ -10,7 +10,7 @@ if get_option('sim')
   platform_sources = ['platform_sim.c', 'platform_sim_mem.c', 'platform_sim_wait.c']
 else
   platform_sources = ['platform_real.c', 'platform_wait.c', 'platform_cgroup.c', 'platform_memory.c', 'platform_numa.c',
-    'platform_time.c']
+    'platform_look.c', 'platform_time.c']
 endif
 platform_lib = static_library('daos_platform', platform_sources, include_directories: inc, pic: true,
   dependencies: [base_dep, threads_dep])

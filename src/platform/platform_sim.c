@@ -19,6 +19,7 @@
  * sim/sim_check.py tests item 6: it runs a seed twice and compares the runs.
  */
 #include "platform/platform_join.h"
+#include "platform/platform_look.h"
 #include "platform/platform_sim_int.h"
 
 #include <daos_errno.h>
@@ -611,6 +612,25 @@ plat_thread_join(struct plat_thread *handle)
 void
 plat_thread_may_linger(void)
 {
+}
+
+int
+plat_thread_id(void)
+{
+	return 0;
+}
+
+/** Computing takes no simulated time, so a thread that stands still is asleep. */
+struct plat_thread_look
+plat_thread_look(int id)
+{
+	return (struct plat_thread_look){0};
+}
+
+uint64_t
+plat_process_fault_nr(void)
+{
+	return 0;
 }
 
 bool

@@ -209,6 +209,10 @@ say_failed(struct pool_create_req *req, const struct cast *cast, int rc)
 {
 	if (cast->failed_rank == CRT_NO_RANK)
 		snprintf(req->message, sizeof(req->message), "%s: " DF_RC, cast->what, DP_RC(rc));
+	else if (rc == -DER_TIMEDOUT || rc == -DER_UNREACH)
+		snprintf(req->message, sizeof(req->message),
+			 "%s on rank %u: rank %u gets no reply; check that rank and the network with `dmg status`", cast->what,
+			 cast->failed_rank, crt_rank_self(dss_crt(dss_engine())));
 	else
 		snprintf(req->message, sizeof(req->message), "%s on rank %u: " DF_RC, cast->what, cast->failed_rank,
 			 DP_RC(rc));

@@ -28,7 +28,7 @@ struct pool_stall_facts {
 	uint32_t                path_nr;
 	d_rank_t                leader;     /**< Of the pool service. */
 	bool                    may_resign; /**< Another replica could lead. */
-	uint32_t                redun_fac;  /**< So many nodes may be out of service, and every container is still readable. */
+	uint32_t                redun_fac;  /**< So many nodes may be out of service, by the most redundant container. */
 };
 
 struct pool_stall_action {

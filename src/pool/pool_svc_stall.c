@@ -10,6 +10,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "placement/pool_history.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_stall.h"
@@ -297,11 +298,19 @@ causes_change(struct pool_svc *svc, const struct cause_df *removed, const struct
 	return 0;
 }
 
+/** After further failures, an excluded rank may have the last copy of data that the exclusion was meant to keep in service. */
+static bool
+needs_all_ranks(const struct pool_svc *svc)
+{
+	if (svc->ps_verdict.current == POOL_DATA_SERVED)
+		return false;
+	return pool_map_has_history(svc->ps_map) || pool_map_verdict(svc->ps_map, svc->ps_verdict.highest_fac) != POOL_DATA_SERVED;
+}
+
 const struct pool_path *
 pool_stall_cause(const struct pool_svc *svc, d_rank_t rank)
 {
-	/* After further failures, the rank may have the last copy of some data. */
-	if (svc->ps_stalls == NULL || svc->ps_verdict.current != POOL_DATA_SERVED || D_PLANTED(D_PLANTED_STALL_FLAPS))
+	if (svc->ps_stalls == NULL || needs_all_ranks(svc) || D_PLANTED(D_PLANTED_STALL_FLAPS))
 		return NULL;
 	for (uint32_t i = 0; i < svc->ps_stalls->cause_nr; i++)
 		if (svc->ps_stalls->causes[i].rank == rank)
@@ -464,7 +473,7 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 
 	if (!paths_gather(svc, &facts) || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
 		return;
-	facts.redun_fac = (policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0 ? factors.lowest : 0;
+	facts.redun_fac = (policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0 ? factors.highest : 0;
 	facts.may_resign = rdb_status(svc->ps_rsvc.rs_rdb).voter_nr > 1;
 	action = pool_stall_next(&facts);
 	if (action.verb == POOL_STALL_RESIGN) {

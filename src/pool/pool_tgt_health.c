@@ -162,6 +162,8 @@ gauge_add(const struct d_tm_visit *visit, void *arg)
 	};
 	struct d_tm_value gauge;
 
+	if (strstr(visit->path, "net/lossy_client/") != NULL)
+		snprintf(resp->lossy_client, D_TM_NAME_BYTES, "%s", visit->name);
 	for (size_t i = 0; i < ARRAY_NR(wanted); i++) {
 		if (strstr(visit->path, wanted[i].path) == NULL)
 			continue;
@@ -181,7 +183,9 @@ drpc_health(struct engine *eng, struct dss_drpc_call *call)
 	Mgmt__ShardHealthResp resp = MGMT__SHARD_HEALTH_RESP__INIT;
 	size_t                nr;
 	struct finding       *findings = list_findings(eng, &nr);
+	char                  lossy_client[D_TM_NAME_BYTES] = "";
 
+	resp.lossy_client = lossy_client;
 	resp.faults = calloc(nr + 1, sizeof(Mgmt__ShardFault *));
 	if (findings == NULL || resp.faults == NULL || dss_tm(eng) == NULL)
 		resp.status = -DER_NOMEM;

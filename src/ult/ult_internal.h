@@ -6,6 +6,7 @@
 #include "base/spin.h"
 #include "ult/ult_sched.h"
 #include "ult/ult_switch.h"
+#include "ult/ult_wait.h"
 #include "platform/platform.h"
 
 #if defined(__has_feature)
@@ -49,6 +50,8 @@ struct ult {
 	enum ult_pool       pool;
 	enum ult_state      state;
 	bool                detached;
+	bool                is_patient;
+	uint64_t            wait_id;       /**< ult_wait_id() */
 	struct ult         *joiner;        /**< of the same xstream; others wait for ended */
 	uint64_t           *bill;          /**< ult_bill() */
 	struct ult_eventual ended;

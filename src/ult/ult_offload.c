@@ -84,7 +84,7 @@ ult_offload(int (*fn)(void *arg), void *arg)
 		ult_cond_signal(&pool->work);
 	}
 	ult_mutex_unlock(&pool->lock);
-	return rc != 0 ? rc : ult_eventual_wait(&job.done);
+	return rc != 0 ? rc : ult_eventual_wait_patiently(&job.done);
 }
 
 MAY_YIELD void

@@ -211,6 +211,8 @@ ult_create(struct ult_xs *xs, enum ult_pool pool, ult_fn_t fn, void *arg, size_t
 	ult->detached = ret_ult == NULL;
 	ult->joiner = NULL;
 	ult->bill = NULL;
+	ult->is_patient = false;
+	ult->wait_id = 0;
 	ult_eventual_init(&ult->ended);
 	ult_ctx_init(ult);
 	if (ret_ult != NULL)
@@ -265,7 +267,7 @@ ult_join(struct ult *ult)
 
 	D_ASSERT(!ult->detached && ult != self);
 	if (self == NULL || self->xs != xs || xs->accounts || xs->sched.ops != NULL) {
-		ult_eventual_wait(&ult->ended);
+		ult_eventual_wait_patiently(&ult->ended);
 	} else if (ult->state != ULT_ENDED) { /* the same thread: it can't end meanwhile */
 		ult->joiner = self;
 		if (ult->state == ULT_READY && ult->ctx.fctx == NULL && xs->turn_left > 0 && !plat_point())

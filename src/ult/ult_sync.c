@@ -191,8 +191,11 @@ waiter_wait(struct waiter *w, uint64_t ns)
 			w->timer.fn = waiter_timer_fired;
 			w->timer.arg = w;
 			ult_timer_arm(&w->timer, ns);
+		} else if (!w->ult->is_patient) {
+			w->ult->wait_id = atomic_load_explicit(&w->ult->xs->switch_nr, memory_order_relaxed) + 1;
 		}
 		ult_suspend();
+		w->ult->wait_id = 0;
 		ult_timer_cancel(&w->timer);
 	}
 	return w->state == WAITER_TIMEDOUT ? -DER_TIMEDOUT : 0;
@@ -573,4 +576,46 @@ ult_future_timedwait(struct ult_future *f, uint64_t ns)
 	int value;
 
 	return ult_eventual_timedwait(&f->ready, ns, &value);
+}
+
+/* ---- patience ---- */
+
+uint64_t
+ult_wait_id(const struct ult *ult)
+{
+	return ult->wait_id;
+}
+
+static void
+patience_set(bool is_patient)
+{
+	if (ult_self() != NULL)
+		ult_self()->is_patient = is_patient;
+}
+
+MAY_YIELD int
+ult_eventual_wait_patiently(struct ult_eventual *ev)
+{
+	int value;
+
+	patience_set(true);
+	value = ult_eventual_wait(ev);
+	patience_set(false);
+	return value;
+}
+
+MAY_YIELD void
+ult_mutex_lock_patiently(struct ult_mutex *m)
+{
+	patience_set(true);
+	ult_mutex_lock(m);
+	patience_set(false);
+}
+
+MAY_YIELD void
+ult_cond_wait_patiently(struct ult_cond *c, struct ult_mutex *m)
+{
+	patience_set(true);
+	ult_cond_wait(c, m);
+	patience_set(false);
 }

@@ -27,6 +27,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "bio/bio.h"
+#include "ult/ult_wait.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_io.h"
 #include "vos/vos_move.h"
@@ -540,7 +541,7 @@ claim_await(struct vos_pool *pool, uint64_t blk)
 {
 	ult_mutex_lock(&pool->lock);
 	if (*claim_find(pool, blk) != NULL)
-		ult_cond_wait(&pool->damage.claim_ended, &pool->lock);
+		ult_cond_wait_patiently(&pool->damage.claim_ended, &pool->lock);
 	ult_mutex_unlock(&pool->lock);
 }
 

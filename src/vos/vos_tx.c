@@ -18,6 +18,7 @@
 
 #include "base/log.h"
 #include "base/planted.h"
+#include "ult/ult_wait.h"
 #include "vos/vos_internal.h"
 
 #define EPOCH_MAX_STEP         (1ull << 31)   /**< 134 ms of the hybrid clock: how often the root changes for it */
@@ -263,7 +264,7 @@ vos_space_drain(struct vos_pool *pool)
 	ult_mutex_lock(&pool->lock);
 	while ((oldest = d_list_first(&pool->readers, struct vos_reader, link)) != NULL &&
 	       oldest->gen < gen)
-		ult_cond_wait(&pool->reader_gone, &pool->lock);
+		ult_cond_wait_patiently(&pool->reader_gone, &pool->lock);
 	ult_mutex_unlock(&pool->lock);
 	space_settle(pool);
 	return true;

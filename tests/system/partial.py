@@ -9,8 +9,8 @@ PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 0x4206, 0x4207, 0x40000000
 
 @contextlib.contextmanager
 def dropping(host, match):
-    """The host silently drops the arriving packets that fit this match of nftables."""
-    nft = f'nsenter --net=/run/netns/host{host} nft'
+    """The host, which may be CLIENTS, silently drops the arriving packets that fit this match of nftables."""
+    nft = 'nft' if host == CLIENTS else f'nsenter --net=/run/netns/host{host} nft'
     rules = f'table ip fault {{\nchain input {{\ntype filter hook input priority 0;\niifname eth0 {match} drop\n}}\n}}\n'
     subprocess.run([*nft.split(), '-f', '-'], input=rules, text=True, check=True)
     try:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """I/O continues while a host has failed in part (docs/internals/partial-failures.md)."""
-import concurrent.futures, contextlib, mmap, os, signal, time
+import concurrent.futures, contextlib, mmap, os, re, signal, time
 import pytest
 import cluster
 from cluster import wait_until
@@ -9,6 +9,7 @@ from partial import CLIENTS, dropping, losing_packets, stop_thread
 
 PAUSE_LIMIT_S = 30
 HOSTS = range(4)
+FABRIC = 'tcp dport != 10001 tcp sport != 10001'
 FILES = [(f'{kind}/f{n}', size) for kind, sizes in (('replicated', [4096, 4096, 65536] * 4), ('coded', [1 << 20] * 2))
          for n, size in enumerate(sizes)]
 
@@ -48,12 +49,21 @@ class System(Installed):
         self.use_files()
 
 
+class Unsigned(System):
+    def start_again(self, i):
+        self.server_yml(i).write_text(re.sub(r'(?m)^fabric_security:.*\n', '', self.server_yml(i).read_text()) + 'fabric_security: none\n')
+        return super().start_again(i)
+
+
 @cluster.shared
 def system():
-    c = System(hosts=len(HOSTS))
+    return with_files(System(hosts=len(HOSTS)))
+
+
+def with_files(c):
     c.up().pool('tank', '1200MB', '--properties=rd_fac:1')
     c.cont()
-    c.mnt, c.threads = c.mount(), concurrent.futures.ThreadPoolExecutor(len(FILES))
+    c.mnt, c.threads = c.mount(env={'D_LOG_MASK': 'WARN'}), concurrent.futures.ThreadPoolExecutor(len(FILES))
     for kind, oclass in ('replicated', 'RP_2G1'), ('coded', 'EC_2P1G1'):
         (c.mnt / kind).mkdir()
         cluster.store(c.mnt)
@@ -121,18 +131,65 @@ def test_a_client_cannot_reach_a_host():
         c.use_new_container()
 
 
-def test_a_last_copy_stays_and_the_slow_rank_is_named():
-    c, lossy = system(), system().others()[-1]
+@pytest.mark.parametrize('direction', ['requests', 'replies'])
+def test_a_link_of_a_client_loses_packets(direction):
+    c, host = system(), system().others()[direction == 'requests']
+    at, source = (host, CLIENTS) if direction == 'requests' else (CLIENTS, c.address_of(host))
+    before = len((c.dir / 'client.log').read_text())
+
+    def is_avoided_and_named():
+        c.use_files(60)
+        return (re.search(f'rank {host} .* go through', (c.dir / 'client.log').read_text()[before:]) and
+                f'lost between the client {CLIENTS} and rank {host}' in c.dmg('status').out)
+    with excluding(c, 0), dropping(at, f'ip saddr {source} {FABRIC} numgen random mod 100 < 30'):
+        wait_until('the client takes a detour, and the status names the link', is_avoided_and_named)
+        c.use_files()
+
+
+def test_a_container_without_redundancy_does_not_hold_up_the_others():
+    c, (_, a, b) = system(), system().others()
     c.cont('tank', 'scratch', '--properties', 'rd_fac:0')
+    data = os.urandom(8 << 20)
+    (c.dir / 'weak').write_bytes(data)
+    c.daos('fs', 'copy', '--src', c.dir / 'weak', '--dst', 'daos://tank/scratch', check=True)
+    with excluding(c, 1), dropping(a, f'ip saddr {c.address_of(b)}'), dropping(b, f'ip saddr {c.address_of(a)}'):
+        assert await_exclusion(c) in (a, b)
+        c.use_files()
+        assert 'gets no reply from' in c.dmg('status').out
+    c.daos('fs', 'copy', '--src', 'daos://tank/scratch/weak', '--dst', c.dir / 'back', check=True)
+    assert (c.dir / 'back').read_bytes() == data
+    c.daos('cont', 'destroy', 'tank', 'scratch', check=True)
+
+
+def test_a_failed_creation_of_a_pool_leaves_nothing():
+    c = system()
+    leader = c.dmg('-j', 'system', 'leader-query', check=True).json['response']['current_leader']
+    [creator] = (i for i in HOSTS if leader.startswith(f'{c.address_of(i)}:'))
+    cut = max(set(c.others()) - {creator})
+    before = c.dmg('storage', 'query', 'usage', check=True).out
+    with contextlib.ExitStack() as faults:
+        for host in set(HOSTS) - {cut}:  # Any of them may lead by now. The port of SWIM stays open.
+            faults.enter_context(dropping(host, f'ip saddr {c.address_of(cut)} {FABRIC} tcp dport != 31417 tcp sport != 31417'))
+        result = c.dmg('pool', 'create', 'second', '-z', '400MB', timeout=90)
+        assert result.rc != 0 and re.search(f'on rank {cut}: rank . gets no reply', result.err), result
+        wait_until('a clean-up fails', lambda: any(f'stay for now on rank {cut}' in log.read_text() for log in c.dir.glob('*.console')))
+    wait_until('the clean-up is repeated', lambda: '"second"' not in c.db(creator).read_text())
+    c.await_health()
+    wait_until('the space is free', lambda: c.dmg('storage', 'query', 'usage').out == before)
+
+
+def test_a_slow_rank_that_must_stay_is_named():
+    c, lossy = system(), system().others()[-1]
+    c.dmg('pool', 'set-prop', 'tank', 'self_heal:rebuild', check=True)
 
     def is_named():
         c.use_files(300)
         return 'are slow: ' in c.dmg('status').out
     with excluding(c, 0):
-        with dropping(lossy, f'ip saddr != {CLIENTS} tcp dport != 10001 tcp sport != 10001 numgen random mod 100 < 30'):
+        with dropping(lossy, f'ip saddr != {CLIENTS} {FABRIC} numgen random mod 100 < 30'):
             wait_until('the status names the rank', is_named, 90)
         wait_until('the paths are good', lambda: 'are slow: ' not in c.dmg('status').out)
-        c.daos('cont', 'destroy', 'tank', 'scratch', check=True)
+        c.dmg('pool', 'set-prop', 'tank', 'self_heal:exclude;rebuild', check=True)
 
 
 def test_a_host_without_power_is_excluded_before_swim_reports_it():
@@ -153,3 +210,18 @@ def test_a_restarted_engine_returns_after_its_old_leases():
     wait_until('the rank is back', lambda: c.use_files() and c.join_nr()[host] > joins and c.query()['state'] == 'Ready')
     assert time.monotonic() - killed > 5, 'the rank is in service while it has to delay writes'
     c.await_health()
+
+
+def test_an_unsigned_transfer_gives_way_to_a_detour():
+    """The host still gets the writes that it leads, and begins to read their bytes from the client."""
+    with Unsigned(hosts=len(HOSTS)) as c, contextlib.ExitStack() as files:
+        host, data = with_files(c).others()[-1], os.urandom(1 << 20)
+        fds = [os.open(c.mnt / f'replicated/large{n}', os.O_RDWR | os.O_CREAT | os.O_DIRECT) for n in range(len(FILES))]
+        for fd in fds:
+            files.callback(os.close, fd)
+
+        def write_all():
+            list(c.threads.map(lambda fd: (os.pwrite(fd, data, 0), os.fsync(fd)), fds, timeout=PAUSE_LIMIT_S))
+        write_all()
+        with excluding(c, 0), dropping(CLIENTS, f'ip saddr {c.address_of(host)} {FABRIC}'):
+            write_all()

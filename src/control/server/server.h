@@ -262,8 +262,11 @@ int method_pool_replicas(struct server *srv, json_t *req, struct answer *a);
 int method_pool_find(struct server *srv, json_t *req, struct answer *a);
 int method_pool_create(struct server *srv, json_t *req, struct answer *a);
 int method_pool_destroy(struct server *srv, json_t *req, struct answer *a);
-/** Settles abandoned creations, and removes what destroyed pools left on ranks that are back. Without the lock; calls engines. */
-void server_pool_clean(struct server *srv);
+/**
+ * Settles abandoned creations, and removes what destroyed pools left on ranks that are back. Without the lock; calls engines.
+ * Returns false if it should be repeated even though no rank joins.
+ */
+bool server_pool_clean(struct server *srv);
 int method_storage_pools(struct server *srv, json_t *req, struct answer *a);
 int method_storage_usage(struct server *srv, json_t *req, struct answer *a);
 int method_pool_room(struct server *srv, json_t *req, struct answer *a);

@@ -466,6 +466,7 @@ static const struct na_class secure_class = {
 	.mr_create = secure_mr_create,
 	.mr_destroy = secure_mr_destroy,
 	.rma_start = secure_rma_start,
+	.rma_abort = secure_rma_abort,
 };
 
 void

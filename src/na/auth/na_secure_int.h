@@ -259,6 +259,7 @@ int  secure_mr_create(struct na_ep *ep, void *buf, size_t bytes, unsigned access
 		     struct na_mr_remote *ret_remote) MUST_CHECK;
 void secure_mr_destroy(struct na_ep *ep, struct na_mr *mr);
 void secure_rma_start(struct na_ep *ep, struct na_rma *rma);
+void secure_rma_abort(struct na_ep *ep, struct na_rma *rma);
 /** Starts the RMAs that waited for the handshake. After an error the caller ends the channel. */
 int secure_rmas_begin(struct secure_ep *g, struct secure_channel *ch) MUST_CHECK;
 void secure_rma_end(struct secure_ep *g, struct na_rma *rma, int rc);

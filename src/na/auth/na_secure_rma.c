@@ -231,6 +231,23 @@ secure_rma_start(struct na_ep *ep, struct na_rma *rma)
 		secure_channel_end(g, ch, rc);
 }
 
+void
+secure_rma_abort(struct na_ep *ep, struct na_rma *rma)
+{
+	struct secure_ep      *g = secure_ep_of(ep);
+	struct secure_channel *ch;
+	struct na_rma         *other;
+
+	d_list_for_each(ch, &g->watched, watch) {
+		d_list_for_each(other, &ch->rmas, link) {
+			if (other == rma) {
+				secure_channel_end(g, ch, -DER_UNREACH);
+				return;
+			}
+		}
+	}
+}
+
 /** Returns the RMA that a reply belongs to, or NULL. Replies arrive nearly in the order of the rounds, so the search is short. */
 static struct na_rma *
 rma_find(struct secure_channel *ch, enum na_rma_kind kind, const struct secure_piece *piece)

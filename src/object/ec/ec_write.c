@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "object/csum/csum_server.h"
+#include "ult/ult_wait.h"
 #include "vos/vos_sealed.h"
 
 #define OWN_SLOT_MAX 2u
@@ -606,7 +607,7 @@ update_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, stru
 	struct vos_io *io = NULL;
 	int            rc = 0;
 
-	ult_mutex_lock(&up->call->tls->bufs_lock);
+	ult_mutex_lock_patiently(&up->call->tls->bufs_lock);
 	if (up->places.is_replica)
 		rc = keys_begin(up, dtx, flags, &io);
 	for (uint32_t i = 0; i < up->places.nr && rc == 0; i++)

@@ -12,7 +12,8 @@ test('engine/cast', executable('test_cast', 'test_cast.c', include_directories: 
 test('engine/watch', executable('test_engine_watch', 'test_engine_watch.c', include_directories: inc,
   dependencies: engine_testlib_dep), suite: 'engine', protocol: 'exitcode', timeout: 120)
 test('engine/stall', executable('engine_stall_test', 'engine_stall_test.c', include_directories: inc,
-  link_args: '-Wl,--wrap=fdatasync', dependencies: engine_testlib_dep), suite: 'engine', protocol: 'exitcode', timeout: 120)
+  link_args: '-Wl,--wrap=fdatasync,--wrap=plat_thread_look', dependencies: engine_testlib_dep),
+  suite: 'engine', protocol: 'exitcode', timeout: 120)
 test('engine/slow', executable('engine_slow_test', 'engine_slow_test.c', '../../../src/engine/engine_slow.c',
   include_directories: inc, dependencies: [bio_dep, cmocka_dep]), suite: 'engine', protocol: 'exitcode', timeout: 60)
 test('engine/task', executable('test_engine_task', 'test_engine_task.c', include_directories: inc,

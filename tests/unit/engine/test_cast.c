@@ -18,6 +18,7 @@ CRT_RPC_DEFINE(test_add, TEST_ADD_IN, TEST_ADD_OUT)
 #define ADD_OPC CRT_OPC(CRT_MOD_SEC, 1, 0)
 
 static uint32_t ran_nr[ENGINE_NR]; /* by rank; each on its own engine's xstream */
+static _Atomic uint64_t sent_hlcs[ENGINE_NR];
 static _Atomic bool held;              /* rank 5 does not answer while it is set, for up to 30 s */
 
 MAY_YIELD static void
@@ -27,6 +28,7 @@ add_handler(crt_rpc_t *rpc)
 	struct test_add_out *out = rpc->cr_output;
 
 	out->rank = crt_rank_self(dss_crt(dss_engine()));
+	sent_hlcs[out->rank] = crt_req_hlc(rpc);
 	__atomic_fetch_add(&ran_nr[out->rank], 1, __ATOMIC_SEQ_CST);
 	for (uint32_t i = 0; out->rank == 5 && held && i < 3000; i++)
 		ult_sleep_ns(10 * NSEC_PER_MSEC);
@@ -182,6 +184,7 @@ all_answer(void **state)
 		for (uint32_t i = 0; i < ENGINE_NR; i++)
 			assert_int_equal(ran_nr[i], i < nr);
 	}
+	assert_int_equal(sent_hlcs[ENGINE_NR - 1], sent_hlcs[ENGINE_NR - 2]); /* Their relay passes the caller's time on. */
 }
 
 static void

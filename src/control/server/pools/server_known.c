@@ -15,6 +15,8 @@
 #define SILENT_NS (30 * NSEC_PER_SEC)
 
 #define SAVE_PAUSE_S 2 /**< after a save that has failed */
+#define CLEAN_PAUSE_S     2 /**< after an unfinished clean-up; it doubles, because each one delays the other work */
+#define CLEAN_PAUSE_S_MAX 300
 
 #define PATIENCE_MS 3000 /**< with an election, for what is not known */
 
@@ -131,11 +133,36 @@ store_facts(struct server *srv)
 	pthread_cond_clockwait(&srv->tell, &srv->lock, CLOCK_MONOTONIC, &until);
 }
 
+struct cleaning {
+	uint32_t        pause_s; /**< 0: the last clean-up has finished */
+	struct timespec next;
+};
+
+static void
+clean_up(struct server *srv, struct cleaning *cleaning)
+{
+	pthread_mutex_unlock(&srv->lock);
+	cleaning->pause_s = server_pool_clean(srv) ? 0 : MIN_OF(MAX_OF(2 * cleaning->pause_s, CLEAN_PAUSE_S), CLEAN_PAUSE_S_MAX);
+	clock_gettime(CLOCK_MONOTONIC, &cleaning->next);
+	cleaning->next.tv_sec += cleaning->pause_s;
+	pthread_mutex_lock(&srv->lock);
+}
+
+static void
+await_work(struct server *srv, struct cleaning *cleaning)
+{
+	if (cleaning->pause_s == 0)
+		pthread_cond_wait(&srv->tell, &srv->lock);
+	else if (pthread_cond_clockwait(&srv->tell, &srv->lock, CLOCK_MONOTONIC, &cleaning->next) != 0 && server_ms_in_office(srv))
+		clean_up(srv, cleaning);
+}
+
 static void
 teller(void *arg)
 {
 	struct server *srv = arg;
 	json_t        *hosts, *request;
+	struct cleaning cleaning = {0};
 
 	pthread_mutex_lock(&srv->lock);
 	while (!srv->quit) {
@@ -161,9 +188,8 @@ teller(void *arg)
 		}
 		if (srv->rank_joined) {
 			srv->rank_joined = false;
-			pthread_mutex_unlock(&srv->lock);
-			server_pool_clean(srv);
-			pthread_mutex_lock(&srv->lock);
+			cleaning.pause_s = 0;
+			clean_up(srv, &cleaning);
 			continue;
 		}
 		if (server_change_is_due(srv) && !(srv->db->is_unsure && srv->pools_changed)) {
@@ -171,7 +197,7 @@ teller(void *arg)
 			continue;
 		}
 		if (!srv->pools_changed) {
-			pthread_cond_wait(&srv->tell, &srv->lock);
+			await_work(srv, &cleaning);
 			continue;
 		}
 		srv->pools_changed = false;

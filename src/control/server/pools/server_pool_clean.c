@@ -2,6 +2,7 @@
 /**
  * The clean-up of pools: creations that did not end, and shards on ranks that were offline when their pool was destroyed.
  * ms_pool_plan.h decides. A step that fails is repeated when a rank joins, or when the database can be written again.
+ * Nothing announces the repair of a link, so steps on running ranks are also repeated after a pause.
  */
 #include <daos_errno.h>
 #include <string.h>
@@ -137,7 +138,8 @@ leftover_step(struct server *srv, const char *label, struct leftover_facts *fact
 	}
 }
 
-static void
+/** Returns false if the rank is in service, but could not be reached. */
+static bool
 clean_rank(struct server *srv, const struct ms_left *left, uint32_t rank)
 {
 	struct leftover_facts facts = {.uuid = left->uuid, .rank = rank};
@@ -146,9 +148,9 @@ clean_rank(struct server *srv, const struct ms_left *left, uint32_t rank)
 	while (rc == 0)
 		rc = leftover_step(srv, left->label, &facts);
 	if (rc != -DER_ALREADY && !facts.is_erased)
-		server_say("pool %s (%s) does not exist any more: its remaining shards stay, until the next rank joins, on rank "
-			   "%u: %s",
-			   left->label, left->uuid, rank, d_errdesc(rc));
+		server_say("pool %s (%s) does not exist any more: its remaining shards stay for now on rank %u: %s", left->label,
+			   left->uuid, rank, d_errdesc(rc));
+	return rc == -DER_ALREADY ? facts.held.unknown_nr == 0 : rc == -DER_NVME_IO;
 }
 
 /* ---- creations that did not end ---- */
@@ -209,11 +211,12 @@ pool_creation_settle(struct server *srv, const char *uuid)
 	pthread_mutex_unlock(&srv->lock);
 }
 
-void
+bool
 server_pool_clean(struct server *srv)
 {
 	static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER; /* Or a late erasure hits a new pool of the same UUID. */
 	const struct ms_db    *db;
+	bool                   is_done = true;
 
 	pthread_mutex_lock(&one_at_a_time);
 	db = server_db_get(srv);
@@ -221,9 +224,12 @@ server_pool_clean(struct server *srv)
 		pool_creation_settle(srv, pool->uuid);
 	ms_db_release(db);
 	db = server_db_get(srv);
+	MS_EACH(pool, db->pools)
+		is_done &= pool->state != MS_POOL_CREATING;
 	MS_EACH(left, db->left)
 		MS_EACH(rank, left->ranks)
-			clean_rank(srv, left, *rank);
+			is_done &= clean_rank(srv, left, *rank);
 	ms_db_release(db);
 	pthread_mutex_unlock(&one_at_a_time);
+	return is_done;
 }

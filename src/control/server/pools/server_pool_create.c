@@ -366,8 +366,8 @@ create_make(struct server_engine *eng, const json_t *req, struct create *c, stru
 	int rc = server_engine_call(eng, DRPC_METHOD_MGMT_POOL_CREATE, &c->msg.base, &mgmt__pool_create_resp__descriptor, 280,
 				    (ProtobufCMessage **)&resp);
 
-	if (rc == 0)
-		rc = resp->status;
+	if (rc == 0) /* After TIMEDOUT, the caller would repeat the creation through each host, for minutes. */
+		rc = resp->status == -DER_TIMEDOUT ? -DER_CANCELED : resp->status;
 	if (rc != 0) {
 		rc = explain_space(eng->srv, req, c, rc, why, sizeof(why));
 		answer_fail(a, rc, "pool %s cannot be created: %s%s%s%s", c->msg.label, d_errdesc(rc),

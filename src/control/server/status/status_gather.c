@@ -256,6 +256,7 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 	eng->error = db_str(doc, "error");
 	eng->damaged_nr = db_int(doc, "damaged");
 	eng->shards_error = json_string_value(json_object_get(doc, "shards_error"));
+	eng->lossy_client = json_string_value(json_object_get(doc, "lossy_client"));
 	json_array_foreach(json_object_get(doc, "shards"), i, shard)
 		f->shards[f->shard_nr++] = (struct status_shard){.engine = eng,
 								 .pool = db_str(shard, "pool"),

@@ -130,6 +130,8 @@ add_shard_faults(struct server_engine *eng, json_t *doc)
 		add_peer(doc, "silent_peer", resp->silent_peer);
 		add_peer(doc, "lossy_peer", resp->lossy_peer);
 		add_peer(doc, "slow_peer", resp->slow_peer);
+		if (resp->lossy_client[0] != '\0')
+			json_object_set_new(doc, "lossy_client", json_string(resp->lossy_client));
 		mgmt__shard_health_resp__free_unpacked(resp, NULL);
 	}
 	if (rc != 0)

@@ -317,6 +317,16 @@ check_slow_link(struct verdict *v, const struct status_link *link)
 }
 
 static void
+check_client_link(struct verdict *v, const struct status_engine *eng)
+{
+	if (eng->lossy_client == NULL)
+		return;
+	add_problem(v, WARNING, "client_link_lossy", json_sprintf("rank %u", eng->rank),
+		    "Packets are lost between the client %s and rank %u on %s.", eng->lossy_client, eng->rank, eng->host->name);
+	add_advice(v, "Check the cables, switch ports and firewalls between %s and %s.", eng->lossy_client, eng->host->name);
+}
+
+static void
 check_link(struct verdict *v, const struct status_link *link)
 {
 	const char *from = link->from->name, *to = link->to->host->name;
@@ -804,6 +814,8 @@ status_evaluate(const struct status_facts *facts)
 	check_hosts(&v);
 	for (size_t i = 0; i < facts->link_nr; i++)
 		check_link(&v, &facts->links[i]);
+	for (size_t i = 0; i < facts->engine_nr; i++)
+		check_client_link(&v, &facts->engines[i]);
 	for (size_t i = 0; i < facts->engine_nr; i++)
 		check_engine(&v, &facts->engines[i]);
 	for (size_t i = 0; i < facts->disk_nr; i++)

@@ -64,6 +64,7 @@ struct status_engine {
 	bool                      is_awaited; /**< by an import */
 	uint32_t                  target_nr;
 	const char               *shards_error; /**< why it has not reported on its shards, or NULL */
+	const char               *lossy_client; /**< the address of a client that loses packets to it, or NULL */
 };
 
 /** A pool with damaged metadata on one engine. */
