@@ -139,6 +139,7 @@ struct dtx_rewind {
 	uint64_t            receipt_base;   /**< is added to the numbers of transactions */
 	uint64_t            opened_receipt; /**< no receipt from before the shard was opened is higher */
 	uint64_t            last_receipt;
+	uint64_t            shown_receipt; /**< the highest that any peer holds, as far as it has shown it */
 	uint64_t            clock_lead;    /**< of the last read's time over plat_boot_ns(), as an epoch */
 	struct ult_eventual keepers_heard; /**< under the map told_version */
 	uint64_t            keepers_until_ns;

@@ -9,6 +9,7 @@
  * A target raises a peer's receipt only after it has checked a message of that peer. Later work therefore cannot hide a loss.
  *
  * The numbers of a new or rebuilt store begin at the present epoch, which is above all receipts of the store before it.
+ * That store may have had a wrong clock, so they also begin above all that peers have shown.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -18,6 +19,7 @@
 
 #define BASE_KEY    (UINT64_MAX - 1)
 #define RECEIPT_KEY (1ull << 31) /**< no index of a target has this bit */
+#define SHOWN_GAP   (1ull << 40) /**< other peers hold later receipts of the same store */
 
 static uint64_t
 store_key(const struct dtx_peer *peer)
@@ -38,8 +40,11 @@ dtx_receipts_renumber(struct dtx_tgt *tgt)
 {
 	struct vos_pool *vos = tgt->child->spc_vos;
 	uint64_t         first = hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine));
-	uint64_t         base = MAX_OF(first, receipt_now(tgt)) - vos_pool_durable_seq(vos);
+	uint64_t         base;
 
+	if (tgt->rewind.shown_receipt > receipt_now(tgt))
+		first = MAX_OF(first, tgt->rewind.shown_receipt + SHOWN_GAP);
+	base = MAX_OF(first, receipt_now(tgt)) - vos_pool_durable_seq(vos);
 	tgt->rewind.opened_receipt = UINT64_MAX; /* A full store must not be found again and again by the same receipts. */
 	if (vos_peer_set_epoch(vos, BASE_KEY, base) != 0 || vos_dtx_mark_wait(vos, vos_dtx_mark(vos)) != 0)
 		return;
@@ -107,6 +112,7 @@ dtx_receipts_take(struct dtx_peer *peer, struct dtx_receipts theirs)
 	if (peer == NULL)
 		return 0;
 	peer->receipts.held = MAX_OF(peer->receipts.held, theirs.given);
+	peer->tgt->rewind.shown_receipt = MAX_OF(peer->tgt->rewind.shown_receipt, theirs.held);
 	if (UNLIKELY(theirs.held > MAX_OF(peer->receipts.given, peer->tgt->rewind.opened_receipt)))
 		dtx_rewind_proved(peer);
 	return peer->tgt->rewind.state == DTX_REWIND_FOUND ? -DER_AGAIN : 0;

@@ -138,9 +138,12 @@ dtx_rewind_proved(struct dtx_peer *peer)
 	struct dtx_rewind *rw = &tgt->rewind;
 
 	/* Only a map can tell that the loss is known. The first round asks the peer again. */
-	if (rw->state == DTX_REWIND_UNASKED || rw->state == DTX_REWIND_FOUND || rw->told_lost || is_lost_by_map(tgt) ||
-	    is_planted_off())
+	if (rw->state == DTX_REWIND_UNASKED || rw->state == DTX_REWIND_FOUND || is_planted_off())
 		return;
+	if (rw->told_lost || is_lost_by_map(tgt)) {
+		rewind_wake(tgt); /* start_afresh() makes this receipt void too. */
+		return;
+	}
 	D_WARN("pool " DF_UUID ": target %u lacks a write that it has confirmed to rank %u", DP_UUID(tgt->child->spc_pool->sp_uuid),
 	       tgt->child->spc_tgt_idx, peer->who.rank);
 	rw->state = DTX_REWIND_FOUND;
@@ -292,6 +295,13 @@ tell_bound(struct dtx_tgt *tgt)
 	pool_map_decref(map);
 }
 
+/** The store had no room for its new numbers. After a restart, its old receipts would prove the repaired loss again. */
+static bool
+must_renumber(const struct dtx_rewind *rw)
+{
+	return rw->state == DTX_REWIND_TRUSTED && rw->opened_receipt == UINT64_MAX;
+}
+
 MAY_YIELD static void
 renew_ult(void *arg)
 {
@@ -300,6 +310,8 @@ renew_ult(void *arg)
 
 	while (rw->renewal == DTX_RENEWAL_DUE && dtx_pause(tgt->child, RENEW_NS)) {
 		rw->renewal = DTX_RENEWAL_TELLING;
+		if (must_renumber(rw))
+			rewind_wake(tgt);
 		/*
 		 * A higher bound would hide a rewind from the witnesses that have not been asked yet, if the target then restarts.
 		 */
@@ -394,6 +406,8 @@ rewind_ult(void *arg)
 			pause_ns = report_finding(tgt);
 		else if (rw->state != DTX_REWIND_TRUSTED)
 			ask_round(tgt);
+		else if (must_renumber(rw))
+			dtx_receipts_renumber(tgt);
 		if (rw->state == DTX_REWIND_ASKING)
 			rw->state = DTX_REWIND_ASKED;
 		if (!ult_eventual_is_set(&rw->first_round))

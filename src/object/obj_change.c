@@ -45,6 +45,8 @@ member_request(void *arg, const struct dtx_member *to, uint32_t map_version, dao
 	hdr = (*ret_rpc)->cr_input;
 	hdr->flags = (hdr->flags & (OBJ_RF_QUIET | OBJ_RF_CSUM | OBJ_RF_AGGREGATE | OBJ_RF_LATE)) | OBJ_RF_MEMBER |
 		     OBJ_RF_RECEIPTS | (call->cells ? OBJ_RF_CELLS : 0);
+	if (D_PLANTED(D_PLANTED_OLD_LEADER)) /* The member would not know whose receipts these are. */
+		hdr->flags &= ~(uint32_t)OBJ_RF_RECEIPTS;
 	hdr->settled = dtx_write_receipts(call->hdl->sch_pool, to, false).held;
 	hdr->conds = 0;
 	hdr->map_version = map_version;

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A host that starts from an older image of its disk is detected, serves no old data, and is brought up to date."""
-import os
+import json, os
 import pytest
 import cluster
 from cluster import wait_until
 from installed import Installed
+from test_check import write_database
 from test_service_recovery import System
 
 NAMES = [f'f{n}' for n in range(30)]
@@ -130,6 +131,22 @@ def test_the_only_replica_of_the_database_continues_with_a_newer_copy(hosts, nam
         go_back()
         c.start_again(0)
         c.cont()
+
+
+def test_a_running_leader_that_lacks_changes_reports_them():
+    """To the leader, a copy from its own future looks as if its machine had been resumed from a snapshot."""
+    with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
+        c.up()
+        copy = c.dir / 'engine1/daos_system.copy.json'
+        wait_until('the host has a copy', copy.exists)
+        c.stop('server1')
+        assert 'back in time' not in c.dmg('system', 'events', check=True).out
+        doc = json.loads(copy.read_text())['db']
+        write_database(copy, doc | {'serial': doc['serial'] + 1000, 'attrs': {'colour': 'blue'}})
+        c.start_server(1)
+        wait_until('the host reports its file', lambda: 'daos_system.lost-' in c.dmg('system', 'events').out)
+        assert b'blue' in saved_after_a_loss(c, 'engine1/daos_system.lost-*.json')
+        wait_until('it follows the leader', lambda: 'blue' not in copy.read_text())
 
 
 def lose_a_container(c, *ranks):

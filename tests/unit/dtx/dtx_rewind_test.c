@@ -346,6 +346,50 @@ run_replaced_disk(void)
 	assert_int_equal(dw.event_nr, 0);
 }
 
+/** The old store was created while the clock was ahead, so its receipts are above the present epoch. */
+static void
+run_replaced_disk_after_a_wrong_clock(void)
+{
+	dw_be(0);
+	dw.tgts[0].vos.flush_nr += hlc_get(dss_hlc(dw_self()->eng)) + hlc_span_from_ns(3600 * NSEC_PER_SEC);
+	(void)write_led_by(1);
+	dw_down(0);
+	dw_map_set(0, PO_COMP_ST_DOWN | PO_ST_LOST);
+	memset(&dw.tgts[0].vos, 0, sizeof(dw.tgts[0].vos));
+	dw_up(0);
+	dw_be(0);
+	dw_tell(0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw_map_set(0, PO_COMP_ST_UPIN);
+	dw_tell(0);
+	ult_sleep_ns(3 * NSEC_PER_SEC);
+	assert_int_equal(dw.event_nr, 0);
+}
+
+static void
+run_full_store_is_found_once(void)
+{
+	(void)write_led_by(1);
+	image = dw.tgts[0].vos;
+	image.peers.is_full = true;
+	dw.tgts[0].vos.flush_nr += 1000;
+	(void)write_led_by(1);
+	dw_down(0);
+	dw.tgts[0].vos = image;
+	dw_up(0);
+	dw_be(0);
+	dw_tell(0);
+	repair_target();
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw.tgts[0].vos.peers.is_full = false;
+	(void)write_led_by(1);
+	ult_sleep_ns(NSEC_PER_SEC);
+	restart_target(0);
+	dw_be(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), 0);
+	assert_int_equal(dw.event_nr, 1);
+}
+
 /** Power fails at every stage of a write. */
 static void
 run_crashes_are_not_reported(void)
@@ -434,6 +478,8 @@ main(void)
 		WORLD_TEST(run_resumed_target_has_lost_its_witness),
 		WORLD_TEST(run_clock_of_a_reader_ends_the_lease),
 		WORLD_TEST(run_replaced_disk),
+		WORLD_TEST(run_replaced_disk_after_a_wrong_clock),
+		WORLD_TEST(run_full_store_is_found_once),
 		WORLD_TEST(run_crashes_are_not_reported),
 		WORLD_TEST(run_silent_peer_delays_little),
 		WORLD_TEST(run_each_peer_is_asked_once),

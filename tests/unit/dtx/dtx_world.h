@@ -49,6 +49,7 @@ struct vos_pool {
 	struct dw_peers {
 		daos_epoch_t epochs[DW_TGTS_MAX + 1]; /**< by rank; the last is for any other key */
 		uint64_t     receipts[DW_TGTS_MAX + 1];
+		bool         is_full;                 /**< there is no room for a new key */
 	} peers, peers_kept;                          /**< vos_peer_epoch(), at present and after a power failure */
 	uint32_t full_nr;                             /**< so many changes more find no space, */
 	uint32_t commit_full_nr;                      /**< and so many commits */

@@ -227,6 +227,8 @@ vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch)
 MAY_YIELD int
 vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch)
 {
+	if (pool->peers.is_full && *peer_slot(pool, peer) == 0)
+		return -DER_NOSPACE;
 	*peer_slot(pool, peer) = epoch;
 	return 0;
 }
