@@ -96,7 +96,7 @@ enum daos_health {
 	DAOS_HEALTH_HEALTHY,
 	DAOS_HEALTH_UNCLEAN, /**< DAOS_PROP_CO_STATUS says so */
 	DAOS_HEALTH_DAMAGED, /**< the present state has lost blocks, or files that an accepted loss has left unreadable */
-	DAOS_HEALTH_UNKNOWN, /**< a target does not reply soon, the user may not read, or too much would have to be read */
+	DAOS_HEALTH_UNKNOWN, /**< a target does not reply soon, or too much would have to be read, or may not be read */
 };
 #define DAOS_HEALTH_QUICK 2000u
 
@@ -105,6 +105,11 @@ enum daos_health {
  * that exceeded the container's redundancy, it examines up to @name_nr_max names, such as DAOS_HEALTH_QUICK.
  */
 enum daos_health daos_cont_examine(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max);
+/**
+ * Examines all names. If they are intact, it stores the pool map's version in DAOS_PROP_CO_STATUS. Later examinations then read no
+ * names, until a rollback or another loss. Errors: those of daos_cont_set_prop()
+ */
+int daos_cont_confirm_health(daos_handle_t poh, daos_handle_t coh, enum daos_health *ret_health);
 /** Returns the status that tools show: "HEALTHY", "UNCLEAN" or "UNKNOWN". */
 const char *daos_health_str(enum daos_health health);
 

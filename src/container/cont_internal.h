@@ -66,6 +66,8 @@ MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
 /** Records that the container's metadata has changed now (ci_md_mtime). */
 MAY_YIELD int cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont) MUST_CHECK;
+/** Stores that the losses which were accepted up to @map_version have left no unreadable file in the container. */
+MAY_YIELD int cont_intact_since_put(struct rdb_tx *tx, const uuid_t cont, uint32_t map_version) MUST_CHECK;
 /** The snapshots, ascending, and the timeline, in memory of the request. */
 MAY_YIELD int cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps) MUST_CHECK;
 /** Returns the timeline of cont_snaps_get() for a change, which may add one rollback. It creates an empty one if there is none. */

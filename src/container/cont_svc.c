@@ -89,7 +89,9 @@ make_records(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, const d
 		rc = cont_put(tx, cont, &df);
 	if (rc == 0 && cont_is_label(label))
 		rc = cont_label_put(tx, label, cont);
-	return rc != 0 ? rc : pool_props_put(tx, &path, prop);
+	if (rc == 0)
+		rc = pool_props_put(tx, &path, prop);
+	return rc != 0 ? rc : cont_intact_since_put(tx, cont, pool_map_version(svc->ps_map));
 }
 
 /** EXIST: another container has it. */

@@ -6,6 +6,7 @@
 #include "base/prop_table.h"
 #include "container/cont_svc_creation.h"
 #include "container/cont_unfinished.h"
+#include "pool/pool_losses.h"
 
 /* ---- of a new container ---- */
 
@@ -226,7 +227,7 @@ add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t 
 {
 	struct daos_prop_entry *status = daos_prop_entry_get(prop, DAOS_PROP_CO_STATUS);
 	enum pool_verdict       verdict;
-	bool                    is_whole;
+	bool                    is_whole, has_losses;
 	int                     rc;
 
 	if (status == NULL)
@@ -235,11 +236,13 @@ add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t 
 	is_whole = rc == 0;
 	if (rc == 0 || rc == -DER_RF)
 		rc = cont_verdict(svc, tx, cont, &verdict);
+	if (rc == 0)
+		rc = pool_losses_exist(tx, &has_losses);
 	if (rc != 0)
 		return rc;
 	is_whole = is_whole && verdict == POOL_DATA_SERVED;
-	status->dpe_val =
-		DAOS_PROP_CO_STATUS_VAL(is_whole ? DAOS_PROP_CO_HEALTHY : DAOS_PROP_CO_UNCLEAN, 0, pool_map_version(svc->ps_map));
+	status->dpe_val = DAOS_PROP_CO_STATUS_VAL(is_whole ? DAOS_PROP_CO_HEALTHY : DAOS_PROP_CO_UNCLEAN, 0,
+						  has_losses ? (uint32_t)status->dpe_val : pool_map_version(svc->ps_map));
 	return 0;
 }
 
@@ -321,8 +324,21 @@ status_clear(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, struct 
 		return rc;
 	if (verdict != POOL_DATA_SERVED)
 		return verdict == POOL_DATA_LOST ? -DER_DATA_LOSS : -DER_RF;
-	status->dpe_val = DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, pool_map_version(svc->ps_map));
+	status->dpe_val =
+		DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, MIN_OF((uint32_t)status->dpe_val, pool_map_version(svc->ps_map)));
 	return 0;
+}
+
+MAY_YIELD int
+cont_intact_since_put(struct rdb_tx *tx, const uuid_t cont, uint32_t map_version)
+{
+	struct daos_prop_entry status = {.dpe_type = DAOS_PROP_CO_STATUS,
+					 .dpe_val = DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, map_version)};
+	struct rdb_path        path = cont_props_path(cont);
+	bool                   has_losses;
+	int                    rc = pool_losses_exist(tx, &has_losses);
+
+	return rc != 0 || !has_losses ? rc : pool_props_put(tx, &path, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &status});
 }
 
 struct prop_change {

@@ -133,6 +133,8 @@ decide_tx(struct pool_op *op, void *ret_snaps)
 	timeline->rollbacks[nr++] = (struct vos_rollback){.to = in->epoch, .at = snaps->version};
 	snaps->timeline.nr = CONT_TIMELINE_HEAD_NR + 2 * nr;
 	rc = cont_timeline_put(op->tx, in->cont.b, snaps);
+	if (rc == 0) /* Lost files that were deleted can return. */
+		rc = cont_intact_since_put(op->tx, in->cont.b, 0);
 	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
 }
 

@@ -15,6 +15,7 @@ struct facts {
 	struct daos_co_status status;
 	bool                  has_files;
 	daos_epoch_t          lost_at; /**< of the newest accepted loss that exceeded the container's redundancy, or 0 */
+	bool                  is_suspect; /**< it existed then, and nobody has confirmed its health since */
 };
 
 /** The client must have a new pool map, which comes with the losses. */
@@ -31,6 +32,7 @@ facts_query(daos_handle_t coh, struct facts *ret_facts)
 	daos_prop_val_2_co_status(entries[0].dpe_val, &ret_facts->status);
 	ret_facts->has_files = entries[1].dpe_val == DAOS_PROP_CO_LAYOUT_POSIX;
 	ret_facts->lost_at = loss != NULL ? loss->epoch : 0;
+	ret_facts->is_suspect = loss != NULL && ret_facts->status.dcs_pm_ver <= pool_map_version(loss->map);
 	return daos_der2errno(rc);
 }
 
@@ -111,14 +113,30 @@ daos_cont_examine(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max)
 	if (facts.status.dcs_status != DAOS_PROP_CO_HEALTHY)
 		return DAOS_HEALTH_UNCLEAN;
 	rc = client_list_unreadable(coh, TARGET_WAIT_NS, stop_at_object, NULL);
-	if (rc == 0 && facts.lost_at != 0 && facts.has_files)
+	if (rc == 0 && facts.is_suspect && facts.has_files)
 		rc = dfs_damage_walk(poh, coh, name_nr_max, stop_at_lost_file, &(d_iov_t){0});
-	else if (rc == 0 && facts.lost_at != 0)
+	else if (rc == 0 && facts.is_suspect)
 		rc = daos_cont_list_objects(coh, DAOS_TX_NONE, stop_at_lost_cells,
 					    &(struct stripe_search){client_cont_losses(coh).accepted, name_nr_max});
 	if (rc == -DER_CSUM || rc == ENODATA)
 		return DAOS_HEALTH_DAMAGED;
 	return rc == 0 ? DAOS_HEALTH_HEALTHY : DAOS_HEALTH_UNKNOWN;
+}
+
+int
+daos_cont_confirm_health(daos_handle_t poh, daos_handle_t coh, enum daos_health *ret_health)
+{
+	struct daos_prop_entry status = {.dpe_type = DAOS_PROP_CO_STATUS};
+	daos_pool_info_t       before = {0};
+	int                    rc = ret_health == NULL ? -DER_INVAL : daos_pool_query(poh, NULL, &before, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	*ret_health = daos_cont_examine(poh, coh, UINT64_MAX);
+	if (*ret_health != DAOS_HEALTH_HEALTHY || client_cont_losses(coh).accepted == NULL)
+		return 0;
+	status.dpe_val = DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, before.pi_map_ver);
+	return daos_cont_set_prop(coh, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &status}, NULL);
 }
 
 const char *

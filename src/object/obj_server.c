@@ -128,6 +128,8 @@ check_access(const struct obj_call *call, enum obj_access access)
 {
 	uint64_t need = access == OBJ_CHANGES ? SEC_CONT_CAPA_WRITE_DATA : SEC_CONT_CAPA_READ_DATA;
 
+	if (UNLIKELY(CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_DAMAGE)) /* An empty list shows only that the status is healthy. */
+		need |= SEC_CONT_CAPA_GET_PROP;
 	/* As in public DAOS, reintegration:no_data_sync makes a pool read-only. Members follow their leader's decision. */
 	if (access == OBJ_CHANGES && !(call->in->flags & OBJ_RF_MEMBER) &&
 	    call->hdl->sch_pool->spc_pool->sp_reint_mode == DAOS_REINT_MODE_NO_DATA_SYNC && !d_compat_3480b63())

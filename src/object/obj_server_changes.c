@@ -163,7 +163,7 @@ damage_list(struct obj_call *call, const struct obj_changes_in *in, struct obj_c
 			     .oid.id_pub = key->oid, .scope = DAOS_CHANGE_AKEY, .dkey = key->dkey, .akey = key->akey};
 
 		if (uuid_compare(key->cont, in->hdr.cont.b) == 0)
-			rc = reply_add(&entry, &reply);
+			rc = call->hdl->sch_sec_capas & SEC_CONT_CAPA_READ_DATA ? reply_add(&entry, &reply) : -DER_NO_PERM;
 	}
 	out->stage = is_partial || out->seq < keys->nr;
 	out->epoch = keys->epoch;

@@ -36,3 +36,7 @@ int    pool_losses_learn(struct accepted_loss *_Atomic *list, const void *buf, s
 /** Returns the length of the records of @list, and writes them unless @buf, which must be zeroed, is NULL. */
 size_t pool_losses_pack(const struct accepted_loss *list, void *buf);
 void   pool_losses_free(struct accepted_loss *list);
+
+struct rdb_tx;
+/** In the pool's service: has any loss been accepted? */
+MAY_YIELD int pool_losses_exist(struct rdb_tx *tx, bool *ret_exist) MUST_CHECK;

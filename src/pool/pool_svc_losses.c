@@ -25,6 +25,16 @@ losses_get(struct rdb_tx *tx, d_iov_t *ret_value)
 }
 
 MAY_YIELD int
+pool_losses_exist(struct rdb_tx *tx, bool *ret_exist)
+{
+	d_iov_t stored;
+	int     rc = losses_get(tx, &stored);
+
+	*ret_exist = stored.iov_len > 0;
+	return rc;
+}
+
+MAY_YIELD int
 pool_losses_add(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map)
 {
 	struct pool_loss_df head = {hlc_get(dss_hlc(svc->ps_rsvc.rs_engine)), pool_map_packed_bytes(map)}, oldest;

@@ -43,6 +43,25 @@ def follow(c, name, *options):
     return verdict
 
 
+def statuses_of_large_containers(c):
+    """A query examines only 2,000 names."""
+    for cont in 'home', 'clone':
+        m = c.mount('tank', cont)
+        for n in range(2000):
+            os.symlink('f0', m / f'link{n}')
+        c.umount(m)
+    found = {'new': status(c, 'clone'), 'repaired': status(c)}
+    c.daos('cont', 'set-prop', 'tank', 'home', 'status:healthy', check=True)
+    found['confirmed'] = status(c)
+    c.daos('cont', 'rollback', 'tank', 'home', '--snap=damaged', '--force', check=True)
+    found['rolled back'] = status(c)
+    c.daos('cont', 'set-prop', 'tank', 'home', 'status:healthy', check=True)
+    c.cont('tank', 'closed')
+    c.daos('cont', 'update-acl', 'tank', 'closed', '--entry=A::OWNER@:t', check=True)
+    unread = c.daos('cont', 'get-prop', 'tank', 'closed', 'status', check=True).out.split()[-1]
+    return {**found, 'only declared': status(c), 'without the right to read': unread}
+
+
 def listed(c, kind):
     return {row['path'][1:] for row in damaged(c) if row['type'] == kind}
 
@@ -119,6 +138,7 @@ def seen():
         s.copies.append(c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/past', '--snap=damaged'))
         c.daos(*clone, check=True)
         s.cloned = read_all(c, 'clone')
+        s.large = statuses_of_large_containers(c)
     return s
 
 
@@ -138,6 +158,11 @@ def test_an_accepted_loss_stays_listed_and_gives_errors(seen):
     assert seen.kept == seen.lost and seen.accepted == expected(seen.lost, 'EIO')
     assert seen.on_old_mount == {'EIO'} and seen.copied == [] and seen.by_gateway == (expected(seen.lost, 'refused'), None)
     assert seen.statuses == ['UNCLEAN', 'HEALTHY', 'HEALTHY']
+
+
+def test_a_large_container_is_healthy_if_it_is_new_or_was_examined(seen):
+    assert seen.large == {'new': 'HEALTHY', 'repaired': 'UNKNOWN', 'confirmed': 'HEALTHY', 'rolled back': 'UNCLEAN',
+                          'only declared': 'UNCLEAN', 'without the right to read': 'HEALTHY'}
 
 
 def test_restored_and_new_files_are_not_affected(seen):

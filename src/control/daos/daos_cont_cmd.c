@@ -461,7 +461,7 @@ reach_text(const struct cont_facts *f, char *buf, size_t bytes)
 		snprintf(buf, bytes, has_all ? "all data, without %s" : "all except data stored only on %s; see `dmg pool query`",
 			 lost);
 	else if (f->health == DAOS_HEALTH_UNKNOWN)
-		snprintf(buf, bytes, "not examined completely; see `daos container list-damaged`");
+		snprintf(buf, bytes, "not examined completely; `daos container set-prop POOL CONT status:healthy` does that");
 	else if (f->health != DAOS_HEALTH_HEALTHY)
 		snprintf(buf, bytes, "not all data; see `daos container list-damaged`");
 	return buf;

@@ -313,6 +313,7 @@ set_prop(struct cli *cli)
 {
 	struct daos_cli *s = cli->data;
 	daos_prop_t     *props = NULL;
+	enum daos_health health = DAOS_HEALTH_HEALTHY;
 	int              rc, err;
 
 	if (prop_arg(cli) == NULL)
@@ -321,9 +322,10 @@ set_prop(struct cli *cli)
 	if (rc != CLI_OK)
 		return rc;
 	err = daos_cont_set_prop(s->coh, props, NULL);
+	if (err == 0 && daos_prop_entry_get(props, DAOS_PROP_CO_STATUS) != NULL)
+		err = daos_cont_confirm_health(s->poh, s->coh, &health);
 	/* This is no error, because recovery scripts set the status before they restore the files. */
-	if (err == 0 && daos_prop_entry_get(props, DAOS_PROP_CO_STATUS) != NULL &&
-	    daos_cont_examine(s->poh, s->coh, DAOS_HEALTH_QUICK) == DAOS_HEALTH_DAMAGED)
+	if (health == DAOS_HEALTH_DAMAGED)
 		fprintf(stderr, "Container %s stays UNCLEAN until you restore or delete what `daos container list-damaged` names\n",
 			s->cont);
 	if (err != 0 && history_is_named(props)) {
