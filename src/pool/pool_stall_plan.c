@@ -105,6 +105,13 @@ blame_of(const struct pool_stall_facts *facts, struct pool_end end, d_rank_t opp
 	return (trouble_nr > 0 && !works ? BLAME_ISOLATED : trouble_nr * BLAME_PER_RANK) + (loses ? BLAME_LOSS : 0);
 }
 
+/** Only containers without redundancy give way to the others. One with rd_fac 1 must survive a dead node beside a broken link. */
+uint32_t
+pool_stall_limit(uint32_t lowest, uint32_t highest)
+{
+	return lowest == 0 ? MIN_OF(highest, 1u) : MIN_OF(lowest, highest);
+}
+
 struct candidate {
 	struct pool_stall_action action;
 	uint32_t                 costs[4]; /**< The first one that differs decides. */

@@ -28,7 +28,7 @@ struct pool_stall_facts {
 	uint32_t                path_nr;
 	d_rank_t                leader;     /**< Of the pool service. */
 	bool                    may_resign; /**< Another replica could lead. */
-	uint32_t                redun_fac;  /**< So many nodes may be out of service, by the most redundant container. */
+	uint32_t                redun_fac;  /**< So many nodes may be out of service: pool_stall_limit(). */
 };
 
 struct pool_stall_action {
@@ -41,5 +41,7 @@ struct pool_stall_action {
 bool pool_end_serves(const struct pool_map *map, struct pool_end end);
 /** Do requests depend on the path? That holds between targets in service, and between them and the service's @leader. */
 bool pool_path_matters(const struct pool_map *map, const struct pool_path *path, d_rank_t leader);
+/** How many nodes may be out of service, if the containers have an rd_fac from @lowest to @highest. */
+uint32_t pool_stall_limit(uint32_t lowest, uint32_t highest);
 /** Returns one step. The caller asks again under the new map. */
 struct pool_stall_action pool_stall_next(const struct pool_stall_facts *facts);

@@ -232,7 +232,7 @@ change_map(struct pool_op *op, const struct pool_tgt_ids *ids, uint32_t change)
 	if (change == POOL_MAP_EXCLUDE)
 		rc = check_exclusion(op, map, MAX_OF(facs.pool, facs.highest));
 	else if (change == POOL_MAP_DRAIN)
-		rc = check_drain(op, map, facs.pool);
+		rc = check_drain(op, map, MAX_OF(facs.pool, facs.highest));
 	if (rc == 0 && gives_up_bypassed(before, map))
 		rc = loss_remember(op, ids);
 	return map_take(op, map, rc);

@@ -302,9 +302,11 @@ causes_change(struct pool_svc *svc, const struct cause_df *removed, const struct
 static bool
 needs_all_ranks(const struct pool_svc *svc)
 {
+	uint32_t limit = pool_stall_limit(svc->ps_verdict.lowest_fac, svc->ps_verdict.highest_fac);
+
 	if (svc->ps_verdict.current == POOL_DATA_SERVED)
 		return false;
-	return pool_map_has_history(svc->ps_map) || pool_map_verdict(svc->ps_map, svc->ps_verdict.highest_fac) != POOL_DATA_SERVED;
+	return pool_map_has_history(svc->ps_map) || pool_map_verdict(svc->ps_map, limit) != POOL_DATA_SERVED;
 }
 
 const struct pool_path *
@@ -473,7 +475,7 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 
 	if (!paths_gather(svc, &facts) || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
 		return;
-	facts.redun_fac = (policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0 ? factors.highest : 0;
+	facts.redun_fac = (policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0 ? pool_stall_limit(factors.lowest, factors.highest) : 0;
 	facts.may_resign = rdb_status(svc->ps_rsvc.rs_rdb).voter_nr > 1;
 	action = pool_stall_next(&facts);
 	if (action.verb == POOL_STALL_RESIGN) {

@@ -72,6 +72,7 @@ def test_a_pool_from_one_host_gets_redundancy():
         c.cont('tank', 'home', '--properties=rd_fac:1')
         files = write_files(c, 'home', 10, 5000)
         assert status() == (0, 0)
+        assert 'too few nodes' in c.dmg('pool', 'drain', 'tank', '--ranks=1,2').err
         c.daos('cont', 'destroy', 'tank', 'old', check=True)
         wait_until('the pool survives a host', lambda: status() == (1, 1))
         power_off(c, 0)

@@ -97,10 +97,19 @@ decisions(void **state)
 	}
 }
 
+static void
+redundant_containers_stay_available(void **state)
+{
+	assert_int_equal(pool_stall_limit(1, 2), 1);
+	assert_int_equal(pool_stall_limit(2, 2), 2);
+	assert_int_equal(pool_stall_limit(0, 2), 1); /* A third container may have rd_fac 1. */
+	assert_int_equal(pool_stall_limit(0, 0), 0);
+}
+
 int
 main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(decisions)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(decisions), cmocka_unit_test(redundant_containers_stay_available)};
 
 	return cmocka_run_group_tests_name("pool stalls", tests, NULL, NULL);
 }
