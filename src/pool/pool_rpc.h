@@ -224,11 +224,11 @@ CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 /**
  * The test of `dmg status`, which a client with a ticket for POOL_PROBE_USER sends to each context of an engine. Context 0 checks
  * @cred and looks the pool up, as for a connect. A target writes to its shard and reads from it, and returns @data.
- * Without @cred, context 0 runs pool_svc_probe() if it leads the service.
+ * With @of_service, context 0 instead runs pool_svc_probe() if it leads the service.
  * Errors: NO_PERM | NONEXIST the pool is not open there | AGAIN it has no map | those of vos_pool_probe() and of the credential
  */
 #define POOL_PROBE_USER       "daos_server" /**< It lacks the @ of a principal, so no agent gives a user this ticket. */
-#define POOL_TGT_PROBE_IN(F)  F(uuid, pool) F(iov, cred) F(iov, data)
+#define POOL_TGT_PROBE_IN(F)  F(uuid, pool) F(iov, cred) F(iov, data) F(bool, of_service)
 #define POOL_TGT_PROBE_OUT(F) F(int32_t, rc) F(iov, data)
 CRT_RPC_DECLARE(pool_tgt_probe, POOL_TGT_PROBE_IN, POOL_TGT_PROBE_OUT)
 

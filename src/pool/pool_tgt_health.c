@@ -86,7 +86,7 @@ pool_tgt_probe_handler(crt_rpc_t *rpc)
 	if (!crt_req_may_be_of(rpc, POOL_PROBE_USER))
 		out->rc = -DER_NO_PERM;
 	else if (dss_self()->dx_id == DSS_TAG_SYS)
-		out->rc = in->cred.iov_len > 0 ? probe_connect(in) : probe_service(in);
+		out->rc = in->of_service ? probe_service(in) : probe_connect(in);
 	else
 		out->rc = dss_self()->dx_tgt_id >= 0 ? probe_target(in) : -DER_BAD_TARGET;
 	if (out->rc == 0)

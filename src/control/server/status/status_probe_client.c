@@ -29,7 +29,6 @@ note_failure(struct prober *p, const crt_rpc_t *rpc, int rc, bool replied)
 {
 	const struct pool_tgt_probe_in *in = rpc->cr_input;
 	char                            pool[UUID_STR_LEN], key[UUID_STR_LEN + 16];
-	bool                            of_service = rpc->cr_ep.ep_tag == 0 && in->cred.iov_len == 0;
 	const json_t                   *known;
 
 	uuid_unparse_lower(in->pool.b, pool);
@@ -39,7 +38,7 @@ note_failure(struct prober *p, const crt_rpc_t *rpc, int rc, bool replied)
 		json_object_set_new(p->failures, key,
 				    json_pack("{s:s, s:I, s:i, s:b, s:b}", "pool", pool, "rank", (json_int_t)rpc->cr_ep.ep_rank,
 					      "status", rc, "of_shard", replied && rpc->cr_ep.ep_tag >= MS_OWN_TAG_NR, "of_service",
-					      of_service));
+					      in->of_service));
 }
 
 static void
@@ -62,7 +61,7 @@ on_reply(const struct crt_cb_info *info)
 static int
 send_probe(struct prober *p, const struct ms_pool *pool, uint32_t rank, uint32_t tag, d_iov_t cred)
 {
-	struct pool_tgt_probe_in in = {.cred = cred};
+	struct pool_tgt_probe_in in = {.cred = cred, .of_service = tag == 0 && cred.iov_len == 0};
 	crt_rpc_t               *rpc;
 	int                      rc;
 
