@@ -42,7 +42,7 @@ crt_paths_enable(struct crt *crt, const struct crt_path_config *config)
 void
 crt_probe_handler(crt_rpc_t *rpc)
 {
-	const struct crt_probe_in *in = rpc->cr_input;
+	const struct crt_probe_in    *in = rpc->cr_input;
 	const struct crt_path_config *config = &rpc->cr_ctx->crt->path_config;
 	char                          host[NA_HOST_BYTES];
 

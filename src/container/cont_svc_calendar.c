@@ -221,8 +221,8 @@ MAY_YIELD static int
 load(struct rdb_tx *tx, struct cont_calendar *keeper)
 {
 	struct rdb_path conts = pool_path(CONT_KVS_CONTS);
-	d_iov_t key, value = {0};
-	int     rc;
+	d_iov_t         key, value = {0};
+	int             rc;
 
 	d_iov_set(&key, KEY, strlen(KEY));
 	rc = rdb_tx_lookup(tx, &(struct rdb_path){0}, &key, &value);

@@ -14,7 +14,7 @@
 struct facts {
 	struct daos_co_status status;
 	bool                  has_files;
-	daos_epoch_t          lost_at; /**< of the newest accepted loss that exceeded the container's redundancy, or 0 */
+	daos_epoch_t          lost_at;    /**< of the newest accepted loss that exceeded the container's redundancy, or 0 */
 	bool                  is_suspect; /**< it existed then, and nobody has confirmed its health since */
 };
 

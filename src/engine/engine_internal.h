@@ -95,10 +95,10 @@ struct engine_dev {
 /** engine_stall.c */
 enum engine_client_state { ENGINE_CLIENT_NONE, ENGINE_CLIENT_WRITING, ENGINE_CLIENT_WRITTEN };
 struct engine_stall {
-	_Atomic(dss_paths_fn_t) paths_fn;
-	_Atomic uint64_t        slow_peer; /**< 1 + the rank of dss_request_is_slow(), until that is published */
-	uint64_t                stuck_tick_nr;
-	struct d_tm_node       *tm_silent, *tm_lossy, *tm_slow;
+	_Atomic(dss_paths_fn_t)          paths_fn;
+	_Atomic uint64_t                 slow_peer; /**< 1 + the rank of dss_request_is_slow(), until that is published */
+	uint64_t                         stuck_tick_nr;
+	struct d_tm_node                *tm_silent, *tm_lossy, *tm_slow;
 	_Atomic enum engine_client_state client_state;
 	char                             lossy_client[D_TM_NAME_BYTES]; /**< an address that is to be published */
 	char                             shown_client[D_TM_NAME_BYTES]; /**< the one that is published, */

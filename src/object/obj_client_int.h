@@ -21,7 +21,7 @@
 struct obj_client {
 	uuid_t          uuid;     /**< names this client in its changes */
 	uint64_t        retry_ns; /**< how long an operation is retried */
-	uint64_t        resend_ns; /**< OBJ_RESEND_NS_MAX, except in tests */
+	uint64_t         resend_ns; /**< OBJ_RESEND_NS_MAX, except in tests */
 	pthread_mutex_t lock;     /**< guards changes, which several contexts use, and the split maps here and of handles */
 	d_list_t        changes;  /**< struct obj_part that were sent and have no answer, oldest first */
 	_Atomic uint32_t advised_at; /**< the version of the last pool map under which the log has named --salvage */

@@ -198,7 +198,7 @@ MAY_YIELD static void
 record(struct pool_scrub *s)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(s->child->spc_pool->sp_engine)->cont_ops;
-	struct vos_damage_stat stat;
+	struct vos_damage_stat         stat;
 
 	vos_pool_damage(s->child->spc_vos, &stat);
 	s->recorded_version = stat.version;

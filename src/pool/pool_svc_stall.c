@@ -30,9 +30,9 @@
 struct trial {
 	struct pool_path path;
 	uint64_t         begun_ns, wanted_ns, result_ns;
-	uint64_t         reported_ns;   /**< Of the last report; 0: there was none lately. */
-	uint64_t         heard_ns;      /**< By then its witnesses have been heard. */
-	bool             is_untestable; /**< Its engine is of an earlier release. */
+	uint64_t         reported_ns;     /**< Of the last report; 0: there was none lately. */
+	uint64_t         heard_ns;        /**< By then its witnesses have been heard. */
+	bool             is_untestable;   /**< Its engine is of an earlier release. */
 	bool             rank_is_suspect; /**< POOL_PATH_RANK_SUSPECT */
 };
 
@@ -167,8 +167,8 @@ static void
 trials_expire(struct pool_svc *svc)
 {
 	struct pool_stalls *stalls = svc->ps_stalls;
-	uint64_t now_ns = plat_now_ns();
-	uint32_t nr = 0;
+	uint64_t            now_ns = plat_now_ns();
+	uint32_t            nr = 0;
 
 	for (struct trial *trial = stalls->trials; trial < stalls->trials + stalls->trial_nr; trial++) {
 		if (now_ns >= trial->result_ns + FRESH_NS)

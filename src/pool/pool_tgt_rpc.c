@@ -99,8 +99,8 @@ verify_on(void *arg, uint32_t tgt)
 {
 	struct verify                  *verify = arg;
 	const struct pool_tgt_query_in *in = verify->rpc->cr_input;
-	struct ds_pool_child *child;
-	uint32_t              result = POOL_VERIFIED_DAMAGED, worst = verify->worst;
+	struct ds_pool_child           *child;
+	uint32_t                        result = POOL_VERIFIED_DAMAGED, worst = verify->worst;
 
 	if (tgt >= verify->pool->sp_tgt_nr || (verify->pool->sp_tgt_status[tgt] & PO_ST_SERVES) == 0)
 		return 0;

@@ -18,8 +18,8 @@
  */
 #include "raft/raft_internal.h"
 
-#define LISTEN_PARTS       5 /**< of an election's time */
-#define GIVE_WAY_ELECTIONS 3 /**< until a server with a newer log counts as silent */
+#define LISTEN_PARTS       5             /**< of an election's time */
+#define GIVE_WAY_ELECTIONS 3             /**< until a server with a newer log counts as silent */
 #define TERM_ORIGIN_S      1767225600ull /**< the start of 2026 */
 #define TERM_JUMP_MAX      (1ull << 31)  /**< a wrong clock leaves half of an epoch's terms */
 

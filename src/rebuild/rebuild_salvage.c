@@ -64,9 +64,9 @@ MAY_YIELD static int
 is_outdated(struct rebuild_round *round, const struct rebuild_item *item, bool *ret_is)
 {
 	const struct rebuild_entry *entry = &item->entry;
-	daos_epoch_t     newest = 0, theirs = entry->newest;
-	struct vos_cont *vos;
-	int              rc = uoid_has_cells(entry->from) ? -DER_NONEXIST : vos_cont_open(round->child->spc_vos, entry->cont, &vos);
+	daos_epoch_t                newest = 0, theirs = entry->newest;
+	struct vos_cont            *vos;
+	int rc = uoid_has_cells(entry->from) ? -DER_NONEXIST : vos_cont_open(round->child->spc_vos, entry->cont, &vos);
 
 	if (rc == 0) {
 		rc = vos_obj_query_key(vos, entry->oid, 0, DAOS_EPOCH_MAX, NULL, NULL, NULL, NULL, &newest);

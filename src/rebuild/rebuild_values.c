@@ -162,7 +162,7 @@ MAY_YIELD static int
 lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 {
 	char *stand_in;
-	int rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
+	int   rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
 
 	if (akey->copy->round->salvages && akey->own.nr > 0) /* A bad block of an old copy must not hide readable bytes. */
 		return rc;

@@ -14,7 +14,7 @@
 /** So long a management service that did not answer is left alone, for what is known anyway. */
 #define SILENT_NS (30 * NSEC_PER_SEC)
 
-#define SAVE_PAUSE_S 2 /**< after a save that has failed */
+#define SAVE_PAUSE_S      2 /**< after a save that has failed */
 #define CLEAN_PAUSE_S     2 /**< after an unfinished clean-up; it doubles, because each one delays the other work */
 #define CLEAN_PAUSE_S_MAX 300
 

@@ -81,7 +81,7 @@ struct status_probe {
 	const char *pool; /**< its UUID */
 	uint32_t    rank;
 	int         status;
-	bool        of_shard; /**< a target has received it, and has replied with @status */
+	bool        of_shard;   /**< a target has received it, and has replied with @status */
 	bool        of_service; /**< it has tested whether the pool's service stores a connection */
 };
 

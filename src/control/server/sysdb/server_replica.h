@@ -21,8 +21,8 @@ struct server_ms {
 	struct server       *srv;
 	char                 path[4200];
 	json_t              *alone; /**< what was here when this host kept it alone; NULL: nothing */
-	json_t              *committed; /**< a copy that was newer than the replica at its start, or NULL: server_rewind.h */
-	json_t              *learned;   /**< the newest committed document that this host knows: server_fork.h; under `lock` */
+	json_t              *committed;    /**< a copy that was newer than the replica at its start, or NULL: server_rewind.h */
+	json_t              *learned;      /**< the newest committed document that this host knows: server_fork.h; under `lock` */
 	uint64_t             led_since_ms; /**< 0: it has changed nothing as the present leader; under the server's lock */
 	struct server_log    log;   /**< of a replica that has begun, until `raft` has it */
 	struct server_raft  *raft;  /**< of MS_REPLICA, else NULL; atomic */
