@@ -17,7 +17,7 @@
 #include "dtx/dtx_internal.h"
 #include "vos/vos_peers.h"
 
-#define BASE_KEY    (UINT64_MAX - 1)
+#define BASE_KEY    VOS_PEER_OWN
 #define RECEIPT_KEY (1ull << 31) /**< no index of a target has this bit */
 #define SHOWN_GAP   (1ull << 40) /**< other peers hold later receipts of the same store */
 

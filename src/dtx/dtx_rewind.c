@@ -42,7 +42,7 @@
 #define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
 #define RETRY_NS       (1 * NSEC_PER_SEC)
 /** Takes the place of a peer in the store. A stored epoch other than 0 means that this target was found to have gone back. */
-#define FINDING_KEY UINT64_MAX
+#define FINDING_KEY (VOS_PEER_OWN + 1)
 
 static uint64_t
 store_key(const struct dtx_member *who)

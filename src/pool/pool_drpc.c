@@ -429,6 +429,8 @@ drpc_query(struct engine *eng, struct dss_drpc_call *call)
 		return;
 	}
 	in.bits = req->health_only ? POOL_QUERY_HEALTH : DPI_SPACE;
+	if (req->with_standbys)
+		in.bits |= POOL_QUERY_STANDBYS;
 	resp.status = target_of(req->uuid, req->svc_ranks, req->n_svc_ranks, &target);
 	if (resp.status == 0)
 		resp.status = svc_call(&target, POOL_QUERY, &in, sizeof(in), &rpc);

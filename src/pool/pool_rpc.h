@@ -135,6 +135,7 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
  *  the lowest rd_fac of a container is below the pool's. @redun_surplus: for the control plane, how far it is above. */
 #define POOL_QUERY_HEALTH (1ull << 63)
 #define POOL_QUERY_EXTRAS (1ull << 62) /**< of the control plane: all @props, and the prop_extras() that are not 0 */
+#define POOL_QUERY_STANDBYS (1ull << 61) /**< of the control plane: @svc_ranks has not only the voters */
 #define POOL_QUERY_IN(F)                                                                           \
 	POOL_IN_HEAD(F) F(uint64_t, bits) F(uint32_t, map_version) F(bool, prop_all) F(u32s, prop_types)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \

@@ -252,7 +252,7 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);
-	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)) && uuid_is_null(in->hdl.b))
+	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)) && !(in->bits & POOL_QUERY_STANDBYS) && uuid_is_null(in->hdl.b))
 		keep_voters(svc, out->svc_ranks);
 	return rc == 0 && (in->bits & DPI_SPACE) ? query_targets(svc, out) : rc;
 }

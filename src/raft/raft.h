@@ -69,7 +69,10 @@ enum {
 	RAFT_BY_HANDOVER = 8, /**< vote: the leader itself wants another one */
 	RAFT_UNSURE = 16,     /**< result of a question: raft.is_unsure */
 	RAFT_AHEAD = 32,      /**< result of a question: the log here is newer, and this server can take over */
+	RAFT_FORKED = 64,     /**< append: raft_peer.is_forked */
 };
+/** The other flags of an append to a copy are the checksum of the entry before. Earlier releases send 0, which means unknown. */
+#define RAFT_SUM_MASK 0xffffff00u
 
 /**
  * One shape for all. What the fields mean:
@@ -121,6 +124,7 @@ struct raft_opts {
 	uint64_t msg_bytes_max;    /**< in a message of more than one entry */
 	uint64_t flight_bytes_max; /**< sent to a server and not stored there yet; one message always may be */
 	uint64_t wall_offset_ns;   /**< turns the time of inputs into time since 1970; 0: unknown */
+	bool     sums_entries;     /**< entries come with their real bytes, so copies can compare them */
 };
 
 /** What was stored. */
@@ -142,6 +146,7 @@ enum raft_state { RAFT_FOLLOWER, RAFT_PRE_CANDIDATE, RAFT_CANDIDATE, RAFT_LEADER
 struct raft_slot {
 	uint64_t term;
 	uint64_t end_bytes; /**< of all entries up to here, modulo 2^64 */
+	uint32_t sum;       /**< within RAFT_SUM_MASK; 0: unknown */
 };
 
 /** Terms and sizes of the entries in the log. */
@@ -162,6 +167,8 @@ struct raft_peer {
 	uint64_t sent_stamp; /**< when entries were sent last */
 	uint64_t snap_index; /**< a snapshot is on its way; 0: none */
 	uint64_t snap_sent_ns;
+	uint64_t sent_max;  /**< it cannot have a later entry from us */
+	bool     is_forked; /**< a copy that acknowledges a later one */
 	bool     probing; /**< where its log and ours part is not known */
 	bool     granted; /**< to a candidate */
 	bool     is_sure; /**< likewise, and not RAFT_UNSURE */

@@ -6,6 +6,7 @@
  */
 #include <daos_errno.h>
 #include <string.h>
+#include "base/crc32c.h"
 #include "base/invariants.h"
 #include "raft/raft_internal.h"
 
@@ -127,12 +128,18 @@ raft_conf_set(struct raft *r, const struct raft_conf *conf, uint64_t index)
 		raft_peers_move(r, &from);
 }
 
+uint32_t
+raft_entry_sum(const struct raft *r, const struct raft_entry *e)
+{
+	return r->opts.sums_entries && e->len > 0 ? d_crc32c(e->type, e->data, e->len) & RAFT_SUM_MASK : 0;
+}
+
 static void
 note_entry(struct raft *r, const struct raft_entry *e)
 {
 	struct raft_conf conf;
 
-	raft_log_add(&r->log, e->term, e->len);
+	raft_log_add(&r->log, e->term, e->len, raft_entry_sum(r, e));
 	if (e->type != RAFT_CHANGE || r->log.last <= r->conf_index)
 		return;
 	if (raft_conf_decode(e->data, e->len, &conf) != 0)

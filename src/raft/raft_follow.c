@@ -10,6 +10,9 @@
  *
  * Older images can elect a leader that lacks committed entries, while all who know of them are silent. A follower that returns with
  * such entries *diverges*. It refuses all entries, so its log stays as it is until the caller lets a snapshot replace it.
+ *
+ * A single voter that is resumed from a snapshot of its machine commits new entries under the term and index of forgotten ones. So
+ * a copy also compares checksums, and diverges if they differ.
  */
 #include <daos_errno.h>
 #include "raft/raft_internal.h"
@@ -83,9 +86,32 @@ contradicts(const struct raft *r, uint64_t index, uint64_t term)
 	return own != 0 ? own != term : term > r->log.snap_term;
 }
 
+/** Does this log have another entry under the same @index and @term? */
+static bool
+differs(const struct raft *r, uint64_t index, uint64_t term, uint32_t sum)
+{
+	uint32_t own = raft_log_sum(&r->log, index);
+
+	return index > 1 && raft_log_term(&r->log, index) == term && own != 0 && sum != 0 && own != sum;
+}
+
+static bool
+is_forked_copy(const struct raft *r, const struct raft_msg *m)
+{
+	int32_t self = raft_conf_find(&r->conf, r->id);
+
+	if (self < 0 || r->conf.servers[self].role != RAFT_COPY)
+		return false;
+	for (uint32_t i = 0; i < m->entry_nr && m->index + i < r->log.last; i++)
+		if (differs(r, m->index + 1 + i, m->entries[i].term, raft_entry_sum(r, &m->entries[i])))
+			return true;
+	return (m->flags & RAFT_FORKED) || differs(r, m->index, m->log_term, m->flags & RAFT_SUM_MASK);
+}
+
 static void
 note_divergence(struct raft *r, const struct raft_msg *m)
 {
+	r->diverges |= is_forked_copy(r, m);
 	r->diverges |= contradicts(r, m->index, m->log_term);
 	for (uint32_t i = 0; i < m->entry_nr && m->index + i < raft_known_commit(r).index; i++)
 		r->diverges |= m->entries[i].term <= m->term && contradicts(r, m->index + 1 + i, m->entries[i].term);

@@ -25,7 +25,8 @@ enum raft_planted {
 void     raft_log_init(struct raft_log *log, uint64_t first, uint64_t snap_index, uint64_t snap_term);
 void     raft_log_fini(struct raft_log *log);
 int      raft_log_reserve(struct raft_log *log, uint64_t nr) MUST_CHECK; /**< NOMEM */
-void     raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes); /**< there is room */
+void     raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes, uint32_t sum); /**< there is room */
+uint32_t raft_log_sum(const struct raft_log *log, uint64_t index); /**< 0: not known */
 void     raft_log_truncate(struct raft_log *log, uint64_t index);
 void     raft_log_drop(struct raft_log *log, uint64_t first);
 /** Entries from @index on can be sent, with the term of the one before. */
@@ -54,6 +55,9 @@ void raft_store(struct raft *r, const struct raft_entry *entries, uint32_t nr);
 void raft_conf_set(struct raft *r, const struct raft_conf *conf, uint64_t index);
 void raft_commit_set(struct raft *r, uint64_t index);
 void raft_forget(struct raft *r, uint64_t index); /**< entries from @index on */
+
+/** 0: not known. */
+uint32_t raft_entry_sum(const struct raft *r, const struct raft_entry *e);
 
 /* raft_vote.c */
 void raft_ask_votes(struct raft *r, uint64_t now_ns, bool by_handover);

@@ -87,19 +87,30 @@ send_append(struct raft *r, uint32_t i, uint64_t index)
 	m->log_term = raft_log_term(&r->log, index);
 	m->extra = r->commit;
 	m->stamp = r->stamp;
+	if (r->conf.servers[i].role == RAFT_COPY)
+		m->flags = raft_log_sum(&r->log, index) | (r->peers[i].is_forked ? RAFT_FORKED : 0);
 	return m;
 }
 
-/** To all: we lead. Says nothing about the log, but to those that are probed. */
+/** A heartbeat names an entry only as a probe, or for a copy to compare what it has acknowledged. */
+static uint64_t
+beat_index(const struct raft *r, uint32_t i)
+{
+	const struct raft_peer *p = &r->peers[i];
+
+	if (p->probing)
+		return raft_log_reaches(&r->log, p->next) ? p->next - 1 : 0;
+	return r->conf.servers[i].role == RAFT_COPY && raft_log_reaches(&r->log, p->match + 1) ? p->match : 0;
+}
+
+/** To all: we lead. */
 static void
 beat(struct raft *r, uint64_t now_ns)
 {
 	r->beat_ns = now_ns;
 	for (uint32_t i = 0; i < r->conf.nr; i++) {
-		const struct raft_peer *p = &r->peers[i];
-
 		if (is_fed(r, i))
-			(void)send_append(r, i, p->probing && raft_log_reaches(&r->log, p->next) ? p->next - 1 : 0);
+			(void)send_append(r, i, beat_index(r, i));
 	}
 }
 
@@ -120,6 +131,7 @@ feed_snapshot(struct raft *r, uint32_t i, uint64_t now_ns)
 	D_ASSERT(r->log.snap_index > 0);
 	p->snap_index = r->log.snap_index;
 	p->snap_sent_ns = now_ns;
+	p->sent_max = r->log.last; /* The caller may have a newer snapshot. */
 	raft_send(r, r->conf.servers[i].id, RAFT_SNAPSHOT)->stamp = r->stamp;
 }
 
@@ -143,6 +155,7 @@ feed(struct raft *r, uint32_t i, uint64_t now_ns)
 		return;
 	send_append(r, i, p->next - 1)->entry_nr = nr;
 	p->next += nr;
+	p->sent_max = MAX_OF(p->sent_max, p->next - 1);
 	p->sent_stamp = r->stamp;
 }
 
@@ -351,6 +364,10 @@ raft_on_append_result(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 			r->peers[i].next = r->log.last + 1;
 		return -DER_PROTO;
 	}
+	r->peers[i].is_forked =
+		r->conf.servers[i].role == RAFT_COPY && !(m->flags & RAFT_REFUSED) && m->extra > r->peers[i].sent_max;
+	if (r->peers[i].is_forked) /* The next heartbeat tells it. */
+		return 0;
 	r->peers[i].stamp = MAX_OF(r->peers[i].stamp, m->stamp);
 	if (m->flags & RAFT_REFUSED)
 		refused(r, i, m);
@@ -367,7 +384,7 @@ raft_on_append_result(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 static void
 peer_new(struct raft *r, struct raft_peer *p)
 {
-	*p = (struct raft_peer){.next = r->log.last + 1, .probing = true};
+	*p = (struct raft_peer){.next = r->log.last + 1, .sent_max = r->log.last, .probing = true};
 }
 
 /** Appends @conf to the leader's log, without the checks of raft_propose(). */

@@ -66,14 +66,20 @@ log_end(const struct raft_log *log, uint64_t index)
 }
 
 void
-raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes)
+raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes, uint32_t sum)
 {
 	uint64_t before = log_end(log, log->last);
 
 	D_ASSERT(log->last + 1 - log->first < log->size);
 	D_ASSERT(term >= raft_log_term(log, log->last));
 	log->last++;
-	*slot_at(log, log->last) = (struct raft_slot){.term = term, .end_bytes = before + bytes};
+	*slot_at(log, log->last) = (struct raft_slot){.term = term, .end_bytes = before + bytes, .sum = sum};
+}
+
+uint32_t
+raft_log_sum(const struct raft_log *log, uint64_t index)
+{
+	return index >= log->first && index <= log->last ? slot_at(log, index)->sum : 0;
 }
 
 void

@@ -145,9 +145,10 @@ stand_or_hesitate(struct raft *r, uint64_t now_ns)
 {
 	if (r->hesitates_ns == 0)
 		r->hesitates_ns = MAX_OF(now_ns, (uint64_t)1);
-	if (raft_is_outdated(r))
+	/* The defense against older images would hide the planted vote of an empty replica from the model. */
+	if (raft_is_outdated(r) && !D_PLANTED(RAFT_BUG_EMPTY_VOTES))
 		return;
-	if (is_beyond_doubt(r))
+	if (is_beyond_doubt(r) || D_PLANTED(RAFT_BUG_EMPTY_VOTES))
 		stand(r, now_ns, r->term + 1, 0);
 	else if (!raft_gives_way(r, now_ns) && now_ns >= r->hesitates_ns + patience_ns(r))
 		stand(r, now_ns, term_in_doubt(r, now_ns), 0);

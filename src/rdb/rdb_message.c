@@ -333,6 +333,9 @@ ev_received(struct rdb *db, struct rdb_event *ev)
 		if (db->raft.diverges && db->raft.installing == 0) /* The leader may have no snapshot, so it gets a new replica. */
 			rdb_fence(db);
 		(void)rdb_act(db, &r->msg.snap);
+		/* After a restart, the term and index may not show the fork. After a failure, the replacement tries again. */
+		if (db->raft.diverges && db->fenced)
+			(void)!rdb_fork_admit(db, db->root);
 	}
 	ult_eventual_set(&r->done, rc);
 }

@@ -416,6 +416,7 @@ load(struct rdb *db)
 
 	db->tick_ms = MAX_OF(db->mod->election_ms / TICKS_PER_ELECTION, 1u);
 	opts.wall_offset_ns = plat_system_ns() - plat_now_ns();
+	opts.sums_entries = true;
 	opts.msg_bytes_max = MSG_BYTES_MAX;
 	opts.flight_bytes_max = FLIGHT_BYTES_MAX;
 	opts.heartbeat_ns = db->tick_ms * NSEC_PER_MSEC * 3 / 4; /* due at each tick */

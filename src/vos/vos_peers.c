@@ -56,6 +56,8 @@ vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch)
 	ent = vos_btree_find(&tree, &peer);
 	if (ent == NULL) {
 		vos_change_begin(pool);
+		if (peer >= VOS_PEER_OWN)
+			umem_tx_leave_free(pool->umem, pool->commit_need.bytes);
 		rc = vos_change_check(pool, vos_btree_insert(&tree, &peer, &(struct vos_peer_df){peer, epoch}));
 		return vos_tx_end_settled(pool, NULL, rc, &seq);
 	}

@@ -4,6 +4,9 @@
 
 #include "vos/vos.h"
 
+/** This key and the next are about the target itself. They may use the headroom of a full pool. */
+#define VOS_PEER_OWN (UINT64_MAX - 1)
+
 /** Sets *@ret_epoch to 0 if nothing is stored for @peer. */
 MAY_YIELD int vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Does not wait for the log: the epoch becomes durable with the next flush. NOSPACE: there is no room for a new peer. */

@@ -149,3 +149,26 @@ def test_a_discard_whose_record_was_lost_succeeds_again():
             db['check']['reports'] = list(reports.values())
         discard_all()
         assert [report['action'] for report in c.dmg('-j', 'check', 'query').json['response']['reports']] == [DISCARD] * 2
+
+
+class LastLogIsFull(Cluster):
+    """A replica on rank 2 stores no entry, so it never gets its vote."""
+
+    def start(self, name, *args, env=None, **kw):
+        faults = {'DAOS_FAULTS': 'rdb_append=error:-1007,prob=1000000'} if name == 'server2' else {}
+        return super().start(name, *args, env={**(env or {}), **faults}, **kw)
+
+
+def test_a_replica_that_is_being_filled_is_known():
+    with LastLogIsFull(engines=3, targets=1, disk='256MiB') as c:
+        c.up()
+        c.pool('tank', '80MB', '--ranks=0,1')
+        c.dmg('pool', 'extend', 'tank', '--ranks=2', check=True)
+
+        def recorded():
+            return c.dmg('-j', 'pool', 'list', '--no-query', check=True).json['response']['pools'][0]['svc_reps']
+        wait_until('the system database lists the new replica', lambda: sorted(recorded()) == [0, 1, 2])
+        assert 2 not in c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_reps']
+        c.dmg('check', 'enable', check=True)
+        assert check(c) == {}
+        assert 2 in recorded()

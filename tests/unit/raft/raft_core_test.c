@@ -5,6 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 #include <daos_errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "raft/raft_internal.h"
@@ -629,6 +630,7 @@ begin_with_copy(enum raft_role role)
 	struct raft_conf conf = {.nr = 2, .servers = {{1, RAFT_VOTER}, {2, role}}};
 
 	begin_led(1, 1);
+	nodes[1].raft.opts.sums_entries = nodes[2].raft.opts.sums_entries = true;
 	assert_int_equal(change(1, &conf), 0);
 	settle();
 	assert_int_equal(propose(1, 1), 0);
@@ -673,6 +675,61 @@ test_resumed_leader_steps_down(void **state)
 	pass(4 * E_NS);
 	assert_true(raft_leads(&nodes[2].raft));
 	assert_int_equal(nodes[1].raft.commit, 4);
+}
+
+/** Each letter is an entry. */
+static void
+propose_letters(const char *letters)
+{
+	for (; *letters != '\0'; letters++) {
+		struct raft_entry e = {.type = RAFT_COMMAND, .len = 1, .data = letters};
+		uint64_t          index;
+
+		assert_int_equal(raft_propose(&nodes[1].raft, now_ns, &e, 1, &index), 0);
+		act(&nodes[1]);
+	}
+}
+
+enum resumed { COPY_LISTENS, ENTRIES_ARE_LOST, NOTHING_IS_SENT, VOTER_RESTARTS, COPY_RESTARTS, RESUMED_NR };
+
+/** The only voter forgets the entries @lost, and commits @fresh before its copy answers. */
+static bool
+copy_diverges(enum resumed how, const char *lost, const char *fresh)
+{
+	static struct raft snapshot;
+
+	(void)end(NULL);
+	begin_with_copy(RAFT_COPY);
+	snapshot = nodes[1].raft;
+	propose_letters(lost);
+	pass(E_NS / 4);
+	nodes[1].raft = snapshot;
+	nodes[2].deaf = how != COPY_LISTENS;
+	if (how == NOTHING_IS_SENT)
+		pass(2 * E_NS);
+	propose_letters(fresh);
+	if (how == VOTER_RESTARTS)
+		restart_with(1, nodes[1].raft.log.last);
+	if (how == COPY_RESTARTS)
+		restart_with(2, nodes[2].raft.log.last);
+	nodes[2].deaf = false;
+	pass(4 * E_NS);
+	assert_true(raft_leads(&nodes[1].raft));
+	assert_true(nodes[2].raft.diverges || nodes[2].raft.commit == nodes[1].raft.commit);
+	return nodes[2].raft.diverges;
+}
+
+static void
+test_resumed_voter_is_found_by_its_copy(void **state)
+{
+	for (enum resumed how = 0; how < RESUMED_NR; how++) {
+		assert_false(copy_diverges(how, "", "cd"));
+		assert_true(copy_diverges(how, "ab", "cd"));
+		assert_true(copy_diverges(how, "ab", "cde"));
+	}
+	assert_true(copy_diverges(COPY_LISTENS, "ab", "cb"));
+	assert_true(copy_diverges(NOTHING_IS_SENT, "ab", "cb"));
+	assert_true(copy_diverges(COPY_RESTARTS, "ab", "cb"));
 }
 
 /* ---- snapshots ---- */
@@ -935,7 +992,7 @@ test_bad_store(void **state)
 }
 
 int
-main(void)
+main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_conf_bytes),
@@ -958,6 +1015,7 @@ main(void)
 		cmocka_unit_test_teardown(test_copy_proves_a_lost_entry, end),
 		cmocka_unit_test_teardown(test_newer_mirror_is_awaited_until_it_concedes, end),
 		cmocka_unit_test_teardown(test_resumed_leader_steps_down, end),
+		cmocka_unit_test_teardown(test_resumed_voter_is_found_by_its_copy, end),
 		cmocka_unit_test_teardown(test_snapshot_of_what_is_here, end),
 		cmocka_unit_test_teardown(test_handover_lost, end),
 		cmocka_unit_test_teardown(test_leader_ended, end),
@@ -969,5 +1027,7 @@ main(void)
 		cmocka_unit_test_teardown(test_bad_store, end),
 	};
 
+	if (argc == 3) /* for tests/system/test_defects_hosts.py */
+		return puts(copy_diverges(VOTER_RESTARTS, argv[1], argv[2]) ? "found" : "missed") < 0 || end(NULL);
 	return cmocka_run_group_tests_name("raft/core", tests, NULL, NULL);
 }

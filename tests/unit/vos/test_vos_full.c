@@ -3,7 +3,9 @@
 #include "vos_test_util.h"
 #include "base/util.h"
 #include "vos/vos_dtx.h"
+#include "vos/vos_headroom.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_peers.h"
 
 #define KEY_BYTES_MAX 700000u
 
@@ -195,6 +197,33 @@ a_container_is_destroyed_without_a_free_byte(void **state)
 	rig_fini(&rig);
 }
 
+/** Without them, a target that was repaired is found to have gone back in time again at its next start. */
+static void
+own_records_of_a_target_fit(void **state)
+{
+	struct rig   rig;
+	umem_off_t   off;
+	daos_epoch_t epoch;
+
+	rig_init(&rig, RIG_VOLATILE, &heap_size);
+	(void)fill_with_punches(&rig, fill_with_updates(&rig, 1, 1000));
+	vos_change_begin(rig.pool);
+	for (size_t bytes = 1024; bytes > 0; bytes -= 16)
+		while (umem_alloc(rig.pool->umem, bytes, &off) == 0)
+			;
+	assert_int_equal(vos_tx_end(rig.pool, NULL, 0), 0);
+	assert_int_equal(vos_peer_set_epoch(rig.pool, 0, 1), -DER_NOSPACE);
+	assert_int_equal(vos_peer_set_epoch(rig.pool, VOS_PEER_OWN + 1, 1), 0);
+	assert_int_equal(vos_peer_set_epoch(rig.pool, VOS_PEER_OWN, 7), 0);
+	assert_int_equal(vos_peer_epoch(rig.pool, VOS_PEER_OWN, &epoch), 0);
+	assert_int_equal(epoch, 7);
+	vos_cont_close(rig.cont);
+	rig.cont = NULL;
+	assert_int_equal(vos_cont_destroy(rig.pool, rig.cont_uuid), 0);
+	assert_mostly_free(&rig);
+	rig_fini(&rig);
+}
+
 static int
 run_group(void)
 {
@@ -204,6 +233,7 @@ run_group(void)
 		cmocka_unit_test(space_comes_back_after_punches_used_the_reserve),
 		cmocka_unit_test(prepared_punches_can_be_committed),
 		cmocka_unit_test(a_container_is_destroyed_without_a_free_byte),
+		cmocka_unit_test(own_records_of_a_target_fit),
 	};
 
 	return cmocka_run_group_tests_name("vos/full", tests, NULL, NULL);

@@ -79,6 +79,7 @@ query(struct pool_call *c, bool health_only, struct answer *a)
 	msg.n_svc_ranks = c->svc.n;
 	msg.svc_ranks = c->svc.v;
 	msg.health_only = health_only;
+	msg.with_standbys = true;
 	return pool_call_send(c, DRPC_METHOD_MGMT_POOL_QUERY, &msg.base, &mgmt__pool_query_resp__descriptor, a);
 }
 
