@@ -115,8 +115,8 @@ struct sim_engine {
 	uint32_t              node;
 	enum sim_engine_state state;
 	struct bio_ram       *disk;
-	struct bio_ram       *second_disk;       /**< only with the event `disk` of a disaster */
-	bool                  lacks_second_disk; /**< it is absent when the engine starts */
+	struct bio_ram       *second_disk; /**< only in the profile `cable`, and with the event `disk` of a disaster */
+	struct bio_ram       *absent_disk; /**< one of the two that the engine does not find when it starts, or NULL */
 	struct engine        *eng;  /**< of its node; NULL: none */
 	char                  name[16], uri[NA_URI_BYTES_MAX];
 	struct psim_thread   *main; /**< waits for jobs */
@@ -353,6 +353,7 @@ bool sim_profile_exists(const char *profile);
 /** Disks are lost again and again, for days. */
 bool sim_profile_is_years(const char *profile);
 bool sim_faults_init(const char *profile);
+bool sim_profile_unplugs(const char *profile);
 void sim_faults_start(void);
 /** No more, and what is broken is mended: engines come back, links and disks are whole. */
 void sim_faults_stop(void);

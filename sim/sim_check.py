@@ -171,6 +171,8 @@ for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120
                                 ('outage', '1..8', '150'), ('wear', '1..4', '60')):
     code, out = sim('--faults', profile, '--seeds', seeds, '--seconds', seconds, '--jobs', jobs)
     say(code == 0, f'faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
+code, out = sim(*'--faults cable --nodes 3 --rf 1 --clients 2 --work turns,tree,cached --seconds 45 --seeds 1..8'.split(), '--jobs', jobs)
+say(code == 0, f'disks are absent and return under mounts, seeds 1..8: {last(out)}', out[-3000:])
 for profile, seeds in (('storm', '1..4'), ('rot', '1..2')):
     code, out = sim('--seal', '--faults', profile, '--seeds', seeds, '--seconds', '100', '--jobs', jobs)
     say(code == 0, f'checksums, faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])

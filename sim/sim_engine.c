@@ -117,10 +117,11 @@ __typeof__(engine_devs_find) __real_engine_devs_find, __wrap_engine_devs_find;
 int
 __wrap_engine_devs_find(const struct engine_attr *attr, uint32_t timeout_s, struct engine_found **ret_found, uint32_t *ret_nr)
 {
-	int rc = __real_engine_devs_find(attr, timeout_s, ret_found, ret_nr);
+	const struct sim_engine *se = &sim.engines[attr->instance_idx];
+	int                      rc = __real_engine_devs_find(attr, timeout_s, ret_found, ret_nr);
 
-	if (rc == 0 && sim.engines[attr->instance_idx].lacks_second_disk)
-		(*ret_found)[1].result = ENGINE_FOUND_ABSENT;
+	if (rc == 0 && se->absent_disk != NULL)
+		(*ret_found)[se->absent_disk == se->disk ? 0 : 1].result = ENGINE_FOUND_ABSENT;
 	return rc;
 }
 
@@ -141,7 +142,8 @@ sim_engines_init(void)
 		se->node = 1 + i;
 		snprintf(se->name, sizeof(se->name), "engine %u", i);
 		se->disk = disk_create(se, disk_bytes);
-		if (sim.opts.scenario == SIM_SCENARIO_DISASTERS && (sim.opts.event_mask >> DISASTER_DISK & 1) != 0)
+		if (sim_profile_unplugs(sim.opts.faults) ||
+		    (sim.opts.scenario == SIM_SCENARIO_DISASTERS && (sim.opts.event_mask >> DISASTER_DISK & 1) != 0))
 			se->second_disk = disk_create(se, disk_bytes);
 	}
 }
@@ -274,7 +276,7 @@ engine_main(void *arg)
 		return;
 	}
 	SIM_CHECK(rc == 0, "%s does not start: " DF_RC, se->name, DP_RC(rc));
-	for (uint32_t i = 0; i < attr.bdev_nr - se->lacks_second_disk && sim.opts.scenario != SIM_SCENARIO_NONE; i++)
+	for (uint32_t i = 0; i < attr.bdev_nr - (se->absent_disk != NULL) && sim.opts.scenario != SIM_SCENARIO_NONE; i++)
 		bio_dev_set_time_limit(eng->devs[i].dev, ENGINE_IO_TIMEOUT_S); /* as under daos_server */
 	dss_rank_set(eng, se->rank);
 	sim_seal_garble(eng);

@@ -118,7 +118,7 @@ static void
 second_disks_return(uint32_t engines)
 {
 	FOR_EACH_ENGINE(se, engines)
-		se->lacks_second_disk = false;
+		se->absent_disk = NULL;
 	hosts.partial &= ~engines;
 }
 
@@ -267,7 +267,8 @@ strike_disk(void)
 	engines &= -engines;
 	FOR_EACH_ENGINE(se, engines) {
 		(void)!sim_engine_do(se, second_disk_look, &hosts.absent_tgts[se->rank]);
-		se->lacks_second_disk = hosts.has_hung = true;
+		se->absent_disk = se->second_disk;
+		hosts.has_hung = true;
 		hosts.partial |= engines;
 		if (psim_below(2) == 0)
 			(void)!sim_engine_do(se, second_disk_fail, NULL);

@@ -36,6 +36,7 @@ struct profile {
 	bool        fills;            /**< the pool is small, and a workload fills it */
 	bool        years;            /**< sim_years.c */
 	bool        members;          /**< sim_members.c */
+	bool        unplugs;          /**< engines have two disks, and may start without one */
 };
 #define CRASHES(kill, power, stop, io) [SIM_F_KILL] = kill, [SIM_F_POWER] = power, [SIM_F_STOP] = stop, [SIM_F_CRASH_IO] = io
 /* Of the whole network, and where it hurts most: replicas of a service without their leader, clients with either. */
@@ -57,6 +58,7 @@ static const struct profile profiles[] = {
 	 {CRASHES(40, 40, 0, 0),
 	  LINKS(0, 60, 0, 0, 0), [SIM_F_CLOCK] = 60, [SIM_F_LOSE] = 40, [SIM_F_STALL] = 15, [SIM_F_BLACKOUT] = 60}},
 	{"members", {CRASHES(50, 80, 0, 0)}, .members = true},
+	{"cable", {CRASHES(25, 25, 0, 0), [SIM_F_CLIENT_KILL] = 30}, .unplugs = true},
 	{"partial", {0}}, /* sim_partial.c */
 	{"memory", {CRASHES(60, 0, 0, 0), [SIM_F_NO_MEMORY] = 8}},
 	{"full", {CRASHES(60, 60, 0, 0), [SIM_F_CLIENT_KILL] = 60}, .fills = true},
@@ -311,13 +313,41 @@ down_nr(void)
 	return sim.opts.engine_nr - sim_engines_up_nr();
 }
 
+/** Returns the engine that lacks a disk, or NULL. */
+static struct sim_engine *
+unplugged(void)
+{
+	for (uint32_t i = 0; i < sim.opts.engine_nr && weather.profile->unplugs; i++)
+		if (sim.engines[i].absent_disk != NULL)
+			return &sim.engines[i];
+	return NULL;
+}
+
 /** An engine that runs while not too many are down; NULL: none. */
 static struct sim_engine *
 victim(void)
 {
 	struct sim_engine *se = &sim.engines[psim_below(sim.opts.engine_nr)];
 
+	if (unplugged() != NULL)
+		se = unplugged();
 	return se->state == SIM_ENGINE_UP && down_nr() < DOWN_MAX ? se : NULL;
+}
+
+/** The next start of @se finds its absent disk again, or lacks one. Half of these starts come before anybody misses the engine. */
+static void
+cable_move(struct sim_engine *se)
+{
+	if (se->absent_disk != NULL)
+		se->absent_disk = NULL;
+	else if (unplugged() == NULL && !weather.over)
+		se->absent_disk = psim_below(2) == 0 ? se->disk : se->second_disk;
+	sim_log("%s will lack %s disk", se->name,
+		se->absent_disk == NULL       ? "no"
+		: se->absent_disk == se->disk ? "its first"
+					      : "its second");
+	if (psim_below(2) == 0)
+		mend_after(SIM_F_KILL, se->rank, 0, psim_between(10 * SIM_MS, 2 * SIM_SEC));
 }
 
 void
@@ -328,6 +358,8 @@ sim_engine_died(struct sim_engine *se)
 	memory_mend(se->rank); /* or it could not start */
 	if (weather.disks_bad[se->rank])
 		disk_mend(se->rank);
+	if (weather.profile->unplugs)
+		cable_move(se);
 	mend_after(SIM_F_KILL, se->rank, 0, sim_away_ns());
 }
 
@@ -771,6 +803,14 @@ sim_profile_is_years(const char *name)
 }
 
 bool
+sim_profile_unplugs(const char *name)
+{
+	const struct profile *profile = profile_find(name);
+
+	return profile != NULL && profile->unplugs;
+}
+
+bool
 sim_faults_init(const char *name)
 {
 	weather.profile = profile_find(name);
@@ -800,7 +840,13 @@ sim_faults_start(void)
 void
 sim_faults_stop(void)
 {
+	struct sim_engine *lacking = unplugged();
+
 	weather.over = true;
+	if (lacking != NULL) {
+		power_cut(lacking);
+		lacking->absent_disk = NULL;
+	}
 	weather.split = false;
 	for (uint32_t n = 1; n < weather.node_nr; n++)
 		psim_node_pause(n, 0);

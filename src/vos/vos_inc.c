@@ -48,11 +48,13 @@ vos_inc_punches(const struct umem *u, const struct vos_inc_df *inc, uint32_t *re
 struct vos_ver
 vos_inc_punch_at(const struct umem *u, const struct vos_inc_df *inc, uint64_t epoch)
 {
-	uint32_t n = inc->punch_nr == 0 ? 0 : punch_bound(u, inc, epoch);
+	uint32_t                   n = inc->punch_nr == 0 ? 0 : punch_bound(u, inc, epoch);
+	const struct vos_punch_df *punch;
 
 	if (n == 0)
 		return VOS_VER_NONE;
-	return (struct vos_ver){punches_of(u, inc)[n - 1].epoch, punches_of(u, inc)[n - 1].seq};
+	punch = &punches_of(u, inc)[n - 1];
+	return (struct vos_ver){punch->epoch, punch->seq, punch->seq == VOS_SEQ_FIRST};
 }
 
 struct vos_ver

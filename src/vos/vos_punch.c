@@ -77,12 +77,18 @@ punch_cond_check(const struct vos_punch *p)
 	return p->flags & DAOS_COND_PUNCH ? akeys_exist(p, dkey, punch) : 0;
 }
 
-/** A copy does not repeat a punch. That would hide the values that the same transaction wrote after it. */
+/**
+ * A copied punch must not hide the values that its transaction wrote after it. So a punch that is here keeps its place. If it is
+ * not here, aggregation may have dropped it with all that it hid, so any values of its epoch came after it.
+ */
 static int
 punch_note(const struct vos_punch *p, struct vos_inc_df *inc, struct vos_ver ver)
 {
-	if ((p->flags & VOS_UPDATE_COPY) != 0 && vos_inc_punch_at(p->cont->pool->umem, inc, ver.epoch).epoch == ver.epoch)
-		return 0;
+	if (p->flags & VOS_UPDATE_COPY) {
+		if (vos_inc_punch_at(p->cont->pool->umem, inc, ver.epoch).epoch == ver.epoch)
+			return 0;
+		ver.seq = VOS_SEQ_FIRST;
+	}
 	return vos_inc_punch_add(p->cont->pool->umem, inc, ver);
 }
 

@@ -12,8 +12,12 @@ struct vea;
 struct vos_ver {
 	uint64_t epoch;
 	uint32_t seq;
+	bool     is_first; /**< a punch with VOS_SEQ_FIRST */
 };
 #define VOS_VER_NONE ((struct vos_ver){0, 0})
+
+/** No operation gets this number. A punch that has it precedes all operations of its epoch. */
+#define VOS_SEQ_FIRST 0u
 
 /** Is @a later than @b? Sequence numbers wrap. */
 static inline bool
@@ -21,6 +25,8 @@ vos_ver_after(struct vos_ver a, struct vos_ver b)
 {
 	if (a.epoch != b.epoch)
 		return a.epoch > b.epoch;
+	if (a.is_first || b.is_first)
+		return !a.is_first;
 	return (int32_t)(a.seq - b.seq) > 0;
 }
 

@@ -91,7 +91,9 @@ vos_tx_ver(struct vos_cont *cont, daos_epoch_t epoch, struct vos_ver *ret_ver)
 		rc = umem_tx_add(cont->pool->umem, &cont->df->op_seq, sizeof(cont->df->op_seq));
 	if (rc != 0)
 		return rc;
-	*ret_ver = (struct vos_ver){epoch, ++cont->df->op_seq};
+	if (++cont->df->op_seq == VOS_SEQ_FIRST)
+		cont->df->op_seq++;
+	*ret_ver = (struct vos_ver){epoch, cont->df->op_seq};
 	return 0;
 }
 

@@ -3,6 +3,7 @@
 #include "vos_test_util.h"
 #include "base/util.h"
 #include "vos/vos_dtx.h"
+#include "vos/vos_internal.h"
 
 #define FIRST  10u /**< The epoch of the values '1'. */
 #define SECOND 20u /**< The epoch of the values '2'. */
@@ -194,6 +195,45 @@ a_copied_punch_is_not_repeated(void **state)
 	}
 }
 
+static void
+op_seq_set(struct rig *rig, uint32_t seq)
+{
+	struct vos_cont *cont = rig->cont;
+
+	vos_tx_begin(cont->pool);
+	assert_int_equal(umem_tx_add(cont->pool->umem, &cont->df->op_seq, sizeof(seq)), 0);
+	cont->df->op_seq = seq;
+	assert_int_equal(vos_tx_end(cont->pool, NULL, 0), 0);
+}
+
+/** The receiver has reclaimed such a punch, and the source has not. The copy skips the value, because the receiver has it. */
+static void
+a_reclaimed_punch_returns_before_its_values(void **state)
+{
+	static const struct {
+		const char *punched, *values;
+	} rows[] = {{"1", "3--2"}, {"1x", "3-22"}, {"1xa", "3222"}};
+	static const uint32_t op_seqs[] = {100, INT32_MAX, UINT32_MAX - 2, UINT32_MAX - 1};
+	struct rig            rig;
+
+	for (size_t k = 0; k < ARRAY_NR(op_seqs); k++) {
+		for (size_t i = 0; i < ARRAY_NR(rows); i++) {
+			rig_fill(&rig);
+			op_seq_set(&rig, op_seqs[k]);
+			value_put(&rig, "1xb", PUNCH, 0, "2"); /* A punch hides what its transaction wrote before. */
+			path_punch(&rig, rows[i].punched, PUNCH, 0);
+			value_put(&rig, "1xa", PUNCH, 0, "3");
+			assert_int_equal(vos_aggregate(rig.cont, PUNCH + 1, NULL, NULL), 0);
+			path_punch(&rig, rows[i].punched, PUNCH, VOS_UPDATE_COPY);
+			assert_values(&rig, rows[i].values);
+			assert_int_equal(vos_aggregate(rig.cont, PUNCH + 2, NULL, NULL), 0);
+			rig_reopen(&rig);
+			assert_values(&rig, rows[i].values);
+			rig_fini(&rig);
+		}
+	}
+}
+
 /** Writes @text into the array "1xa" from @idx on, as a rebuild does. With @is_hole, it punches as many records. */
 static void
 extent_copy(struct rig *rig, daos_epoch_t epoch, uint64_t idx, const char *text, bool is_hole)
@@ -272,6 +312,7 @@ group_run(void)
 		cmocka_unit_test(aggregated_versions_go_too),
 		cmocka_unit_test(prepared_writes_stay),
 		cmocka_unit_test(a_copied_punch_is_not_repeated),
+		cmocka_unit_test(a_reclaimed_punch_returns_before_its_values),
 		cmocka_unit_test(a_copy_arrives_where_nothing_is_live),
 		cmocka_unit_test(a_copied_value_stays_below_a_kept_one),
 	};
