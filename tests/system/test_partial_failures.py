@@ -161,6 +161,10 @@ def test_a_container_without_redundancy_does_not_hold_up_the_others():
     c.daos('cont', 'destroy', 'tank', 'scratch', check=True)
 
 
+def a_server_says(c, text):
+    return any(text in log.read_text() for log in c.dir.glob('*.console'))
+
+
 def test_a_failed_creation_of_a_pool_leaves_nothing():
     c = system()
     leader = c.dmg('-j', 'system', 'leader-query', check=True).json['response']['current_leader']
@@ -172,8 +176,8 @@ def test_a_failed_creation_of_a_pool_leaves_nothing():
             faults.enter_context(dropping(host, f'ip saddr {c.address_of(cut)} {FABRIC} tcp dport != 31417 tcp sport != 31417'))
         result = c.dmg('pool', 'create', 'second', '-z', '400MB', timeout=90)
         assert result.rc != 0 and re.search(f'on rank {cut}: rank . gets no reply', result.err), result
-        wait_until('a clean-up fails', lambda: any(f'stay for now on rank {cut}' in log.read_text() for log in c.dir.glob('*.console')))
-    wait_until('the clean-up is repeated', lambda: '"second"' not in c.db(creator).read_text())
+        wait_until('a clean-up fails', lambda: a_server_says(c, f'stay for now on rank {cut}'))
+    wait_until('the clean-up is repeated', lambda: a_server_says(c, f'were removed from rank {cut}'))
     c.await_health()
     wait_until('the space is free', lambda: c.dmg('storage', 'query', 'usage').out == before)
 
