@@ -11,6 +11,7 @@
 #include "control/server/keys/keys_int.h"
 #include "control/server/setup/server_tls.h"
 #include "control/server/sysdb/server_db_copy.h"
+#include "control/server/sysdb/server_fork.h"
 #include "control/server/sysdb/server_lead.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform_time.h"
@@ -194,7 +195,7 @@ list_install(struct server *srv, json_t *doc, char *why)
 int
 keys_adopt_db(struct server *srv, char *why)
 {
-	static const char *const fields[] = {"uuid", "recovered_at", "map_version", "serial", "trust"};
+	static const char *const fields[] = {"uuid", "recovered_at", "map_version", "serial", SERVER_DB_LEADERS, "trust"};
 	json_t                  *doc = json_object();
 	const struct ms_db      *db;
 	int                      rc = 0;

@@ -45,7 +45,9 @@ server_db_is_newer(const json_t *a, const json_t *b)
 		return a != NULL;
 	if (db_int(a, "recovered_at") != db_int(b, "recovered_at"))
 		return db_int(a, "recovered_at") > db_int(b, "recovered_at");
-	if (server_fork_wins(a, b) || server_fork_wins(b, a))
+	/* A summary of a document can lack the leaders, and is no fork for that reason. */
+	if (json_object_get(a, SERVER_DB_LEADERS) != NULL && json_object_get(b, SERVER_DB_LEADERS) != NULL &&
+	    (server_fork_wins(a, b) || server_fork_wins(b, a)))
 		return server_fork_wins(a, b);
 	if (db_int(a, "map_version") != db_int(b, "map_version"))
 		return db_int(a, "map_version") > db_int(b, "map_version");
