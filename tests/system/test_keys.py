@@ -242,7 +242,10 @@ def test_a_server_returns_when_all_hosts_that_it_knew_are_gone():
 
 def test_a_full_list_drops_a_client_that_is_gone():
     with Site(hosts=1) as c:
-        db = json.loads((c.up().state_of(0) / 'engine0/daos_system.json').read_text())['db']
+        c.up()
+        wait_until('the host has reported its keys',
+                   lambda: 'server' in {key['role'] for key in c.dmg('-j', 'key', 'list', check=True).json['response']['keys']})
+        db = json.loads((c.state_of(0) / 'engine0/daos_system.json').read_text())['db']
         trust, gone = db['trust'], f'{7:032x}'
         for key in trust['keys'].values():
             key['last_day'] = 100
