@@ -461,22 +461,29 @@ dtx_rewind_open(struct dtx_tgt *tgt)
 	return dtx_receipts_open(tgt);
 }
 
-void
-dtx_rewind_told(struct dtx_tgt *tgt)
+static void
+map_note(struct dtx_tgt *tgt, bool needs_keepers)
 {
 	struct dtx_rewind *rw = &tgt->rewind;
 	uint32_t           version = tgt->child->spc_pool->sp_map_version;
 
 	rw->told_lost = rw->told_lost || is_lost_by_map(tgt);
-	if (version != rw->told_version) {
+	if (needs_keepers && version != rw->told_version) {
+		rw->told_version = version;
 		rw->must_tell = true;
 		rw->keepers_until_ns = plat_now_ns() + FIRST_ROUND_NS;
 		if (ult_eventual_is_set(&rw->keepers_heard))
 			ult_eventual_reset(&rw->keepers_heard);
 	}
-	rw->told_version = version;
 	if (rw->state != DTX_REWIND_TRUSTED || rw->told_lost || rw->must_tell)
 		rewind_wake(tgt);
+}
+
+/** An empty store has nothing to tell, so it hears its keepers only when a request needs that. */
+void
+dtx_rewind_told(struct dtx_tgt *tgt)
+{
+	map_note(tgt, vos_pool_epoch_max(tgt->child->spc_vos) != 0);
 }
 
 void
@@ -504,7 +511,7 @@ keepers_await(struct dtx_tgt *tgt)
 	int                value;
 
 	if (rw->told_version != tgt->child->spc_pool->sp_map_version)
-		dtx_rewind_told(tgt);
+		map_note(tgt, true);
 	if (!ult_eventual_is_set(&rw->keepers_heard) && (now_ns = plat_now_ns()) < rw->keepers_until_ns)
 		(void)!ult_eventual_timedwait(&rw->keepers_heard, rw->keepers_until_ns - now_ns, &value);
 }
