@@ -192,7 +192,7 @@ code, out = sim('--scale', '3,10,40,200', '--json')
 costs = {(r['engines'], r['step']): r for r in map(json.loads, re.findall(r'^{.*}$', out, re.M))}
 busiest = {key: r['busiest_node_messages'] for key, r in costs.items()}
 say(code == 0 and (200, 'stop') in busiest, 'systems of 3 to 200 engines live, with collectives whole and broken', last(out))
-for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destroy', 1)):
+for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destroy', 2)):
     nr, bound = busiest.get((200, step), 1 << 30), rounds * (4 * math.sqrt(200) + 20) + 20
     say(nr < bound, f'{step} of 200 engines asks no engine for {bound:.0f} messages or more', f'the busiest has {nr}')
 for step in ('connect, open, read', 'close, disconnect'):

@@ -130,7 +130,7 @@ struct dtx_rewind {
 	uint64_t              asking_until_ns;
 	struct ult_eventual   first_round;    /**< set when that round has ended */
 	bool                  running, woken; /**< the ULT exists; it has to take another step */
-	uint32_t              told_version;   /**< of the last map that the service has sent */
+	uint32_t              told_version;   /**< of the last map under which the keepers were told */
 	bool                  told_lost;      /**< a map has recorded a loss, and the bound has not been raised since */
 	bool                  must_tell;      /**< others have not been told the bound under that map */
 	bool                  finding_stored;
