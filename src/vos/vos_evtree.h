@@ -40,7 +40,7 @@ int  vos_ext_list_add(struct vos_ext_list *l, const struct vos_ext *ext) MUST_CH
 static inline struct vos_ver
 vos_ext_ver(const struct vos_ext *e)
 {
-	return (struct vos_ver){e->epoch, e->seq};
+	return (struct vos_ver){.epoch = e->epoch, .seq = e->seq};
 }
 
 static inline uint64_t

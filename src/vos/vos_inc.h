@@ -40,7 +40,7 @@ int vos_inc_check(const struct umem *u, const struct vos_inc_df *inc) MUST_CHECK
 static inline struct vos_ver
 vos_inc_change(const struct vos_inc_df *inc)
 {
-	return (struct vos_ver){inc->change_epoch, inc->change_seq};
+	return (struct vos_ver){.epoch = inc->change_epoch, .seq = inc->change_seq};
 }
 
 /** At or after the newest change below, quiet ones included. */

@@ -14,7 +14,7 @@ struct vos_ver {
 	uint32_t seq;
 	bool     is_first; /**< a punch with VOS_SEQ_FIRST */
 };
-#define VOS_VER_NONE ((struct vos_ver){0, 0})
+#define VOS_VER_NONE ((struct vos_ver){0})
 
 /** No operation gets this number. A punch that has it precedes all operations of its epoch. */
 #define VOS_SEQ_FIRST 0u
