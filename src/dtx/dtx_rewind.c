@@ -468,7 +468,7 @@ map_note(struct dtx_tgt *tgt, bool needs_keepers)
 	uint32_t           version = tgt->child->spc_pool->sp_map_version;
 
 	rw->told_lost = rw->told_lost || is_lost_by_map(tgt);
-	if (needs_keepers && version != rw->told_version) {
+	if ((needs_keepers || rw->told_lost) && version != rw->told_version) { /* A new store must learn its old receipts. */
 		rw->told_version = version;
 		rw->must_tell = true;
 		rw->keepers_until_ns = plat_now_ns() + FIRST_ROUND_NS;
