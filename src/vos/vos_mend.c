@@ -42,7 +42,7 @@ struct vos_claim {
 	struct vos_claim *next;
 };
 
-struct mend {
+struct repair {
 	struct vos_pool         *pool;
 	const struct vos_mender *mender;
 	uuid_t                   cont;
@@ -61,7 +61,7 @@ struct mend {
 /* ---- where the walk stands; NULL: it is gone ---- */
 
 static struct vos_cont_df *
-cont_at(const struct mend *m)
+cont_at(const struct repair *m)
 {
 	struct vos_btree        tree = vos_cont_tree(m->pool);
 	struct vos_cont_ent_df *ent = vos_btree_find(&tree, m->cont);
@@ -70,7 +70,7 @@ cont_at(const struct mend *m)
 }
 
 static struct vos_obj_df *
-obj_at(const struct mend *m)
+obj_at(const struct repair *m)
 {
 	struct vos_cont_df *cont = cont_at(m);
 
@@ -78,7 +78,7 @@ obj_at(const struct mend *m)
 }
 
 static struct vos_key_df *
-dkey_at(const struct mend *m)
+dkey_at(const struct repair *m)
 {
 	struct vos_obj_df *obj = obj_at(m);
 
@@ -86,7 +86,7 @@ dkey_at(const struct mend *m)
 }
 
 static struct vos_key_df *
-akey_at(const struct mend *m)
+akey_at(const struct repair *m)
 {
 	struct vos_key_df *dkey = dkey_at(m);
 
@@ -133,7 +133,7 @@ parts_add(const struct vos_ext *x, void *arg)
 
 /** All that share the block with @x: they were cut from one write, so they are its neighbours. */
 static int
-parts_find(const struct mend *m, const struct vos_ext *x, struct parts *parts)
+parts_find(const struct repair *m, const struct vos_ext *x, struct parts *parts)
 {
 	struct vos_ext part = part_in(x, parts->blk);
 	uint64_t       reach = BIO_BLOCK_BYTES / x->rsize + 1;
@@ -146,7 +146,7 @@ parts_find(const struct mend *m, const struct vos_ext *x, struct parts *parts)
 /* ---- reading a piece elsewhere ---- */
 
 static struct vos_wanted
-wanted_of(const struct mend *m, const struct vos_ext *x, daos_recx_t *recx)
+wanted_of(const struct repair *m, const struct vos_ext *x, daos_recx_t *recx)
 {
 	struct vos_wanted w = {.cont = m->cont, .oid = m->oid, .epoch = x->epoch, .written = x->epoch};
 
@@ -169,7 +169,7 @@ is_seen_at(struct vos_cont *cont, const struct vos_wanted *w, daos_epoch_t epoch
 
 /** An epoch at which @x is read: @first, that of a snapshot or a moment, or its own. 0: none of these. */
 static daos_epoch_t
-reader_of(const struct mend *m, const struct vos_wanted *w, const struct vos_ext *x, daos_epoch_t first)
+reader_of(const struct repair *m, const struct vos_wanted *w, const struct vos_ext *x, daos_epoch_t first)
 {
 	struct vos_cont *cont;
 	daos_epoch_t     epoch, moment;
@@ -192,7 +192,7 @@ reader_of(const struct mend *m, const struct vos_wanted *w, const struct vos_ext
 
 /** Does @buf get the bytes that @x was written with, for sure? */
 MAY_YIELD static bool
-exact_read(const struct mend *m, struct vos_wanted *w, const struct vos_ext *x, char *buf)
+exact_read(const struct repair *m, struct vos_wanted *w, const struct vos_ext *x, char *buf)
 {
 	const struct vos_mender *mender = m->mender;
 
@@ -206,7 +206,7 @@ exact_read(const struct mend *m, struct vos_wanted *w, const struct vos_ext *x, 
 
 /** Put its bytes into both images of the block, if they are to be had. True: they were read exactly. */
 MAY_YIELD static bool
-part_get(struct mend *m, const struct vos_ext *x, uint64_t blk)
+part_get(struct repair *m, const struct vos_ext *x, uint64_t blk)
 {
 	const struct vos_mender *mender = m->mender;
 	uint64_t                 start = blk * BIO_BLOCK_BYTES;
@@ -247,7 +247,7 @@ block_write(struct vos_pool *pool, uint64_t blk, char *image)
 
 /** Into m->patched. 1: it is sound; a read had failed, not the block. */
 MAY_YIELD static int
-block_read(struct mend *m, uint64_t blk)
+block_read(struct repair *m, uint64_t blk)
 {
 	/* Then the log neither carries the block, nor would replay compare it with what it was. */
 	int rc = umem_wait_proven(m->pool->umem, umem_last_seq(m->pool->umem));
@@ -261,7 +261,7 @@ block_read(struct mend *m, uint64_t blk)
 
 /** DATA_LOSS: the other copies do not help. */
 MAY_YIELD static int
-block_restore(struct mend *m, const struct parts *parts)
+block_restore(struct repair *m, const struct parts *parts)
 {
 	bool exact = true;
 	int  rc = block_read(m, parts->blk);
@@ -281,7 +281,7 @@ block_restore(struct mend *m, const struct parts *parts)
 
 /** Checks, at the end of a block's repair, that @reader has held back the reuse of freed blocks. */
 static void
-mend_check_invariants(const struct mend *m, const struct vos_reader *reader)
+mend_check_invariants(const struct repair *m, const struct vos_reader *reader)
 {
 	const struct vos_reader *oldest = d_list_first(&m->pool->readers, struct vos_reader, link);
 
@@ -292,7 +292,7 @@ mend_check_invariants(const struct mend *m, const struct vos_reader *reader)
 
 /** @x was found since the last yield. */
 MAY_YIELD static int
-block_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
+block_mend(struct repair *m, const struct vos_ext *x, uint64_t blk)
 {
 	struct parts      parts = {.blk = blk};
 	struct vos_ext    part = part_in(x, blk);
@@ -316,7 +316,7 @@ block_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 
 /** DATA_LOSS: the other copies do not help, or the heap has no room. */
 MAY_YIELD static int
-packed_restore(struct mend *m, struct vos_wanted *w, const struct vos_ext *x, uint64_t blk)
+packed_restore(struct repair *m, struct vos_wanted *w, const struct vos_ext *x, uint64_t blk)
 {
 	struct vos_key_df *akey;
 	int                rc = block_read(m, blk);
@@ -340,7 +340,7 @@ packed_restore(struct mend *m, struct vos_wanted *w, const struct vos_ext *x, ui
 
 /** @x was found since the last yield, and has bytes in @blk. */
 MAY_YIELD static int
-packed_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
+packed_mend(struct repair *m, const struct vos_ext *x, uint64_t blk)
 {
 	daos_recx_t       recx;
 	struct vos_wanted w = wanted_of(m, x, &recx);
@@ -358,7 +358,7 @@ packed_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 
 /** @x was found since the last yield. */
 MAY_YIELD static int
-parcel_mend(struct mend *m, const struct vos_ext *x)
+parcel_mend(struct repair *m, const struct vos_ext *x)
 {
 	daos_recx_t       recx;
 	struct vos_wanted w = wanted_of(m, x, &recx);
@@ -465,7 +465,7 @@ vos_extent_correct(struct vos_cont *cont, const struct vos_wanted *wanted, const
 static void
 slice_look(void *arg)
 {
-	struct mend        *m = arg;
+	struct repair      *m = arg;
 	struct vos_cont_df *cont = cont_at(m);
 
 	if (cont != NULL)
@@ -477,7 +477,7 @@ slice_look(void *arg)
  * CANCELED: there is no need to go on.
  */
 MAY_YIELD static int
-step(struct mend *m, umem_look_t look)
+step(struct repair *m, umem_look_t look)
 {
 	int rc = umem_sight(m->pool->umem);
 
@@ -493,14 +493,14 @@ step(struct mend *m, umem_look_t look)
 }
 
 static bool
-is_in_scope(const struct mend *m, struct vos_ext part)
+is_in_scope(const struct repair *m, struct vos_ext part)
 {
 	return m->only == NULL || (part.hi > m->only->rx_idx && part.lo < m->only->rx_idx + m->only->rx_nr);
 }
 
 /** The first block of a parcel stands for all of them. */
 static bool
-parcel_is_damaged(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
+parcel_is_damaged(const struct repair *m, const struct vos_ext *x, uint64_t *blk)
 {
 	struct vos_parcel parcel = vos_parcel_at(m->pool->umem, x->addr);
 	uint64_t          i = 0;
@@ -515,7 +515,7 @@ parcel_is_damaged(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
 
 /** The first damaged block of @x from *@blk on; false: none. */
 static bool
-damaged_next(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
+damaged_next(const struct repair *m, const struct vos_ext *x, uint64_t *blk)
 {
 	if (vos_media_is(x->flags, VOS_MEDIA_PARCEL))
 		return parcel_is_damaged(m, x, blk);
@@ -546,7 +546,7 @@ claim_await(struct vos_pool *pool, uint64_t blk)
 }
 
 MAY_YIELD static int
-claim_and_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
+claim_and_mend(struct repair *m, const struct vos_ext *x, uint64_t blk)
 {
 	struct vos_claim *claim = calloc(1, sizeof(*claim));
 	int               rc;
@@ -570,7 +570,7 @@ claim_and_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 static void
 piece_look(void *arg)
 {
-	const struct mend   *m = arg;
+	const struct repair *m = arg;
 	struct vos_key_df   *akey = akey_at(m);
 	struct vos_piece_pos next = m->piece;
 	struct vos_ext       x;
@@ -582,7 +582,7 @@ piece_look(void *arg)
 
 /** What is missed since pieces moved meanwhile stays for the next walk. */
 MAY_YIELD static int
-akey_walk(struct mend *m)
+akey_walk(struct repair *m)
 {
 	uint64_t             blk = 0;
 	int                  rc = 0;
@@ -610,7 +610,7 @@ akey_walk(struct mend *m)
 
 /** A lost page or a failed write ends only the part of the walk that has returned @rc. */
 static int
-skip_on_error(struct mend *m, int rc)
+skip_on_error(struct repair *m, int rc)
 {
 	m->has_skipped |= rc == -DER_IO;
 	return rc == -DER_IO ? 0 : rc;
@@ -629,15 +629,15 @@ next_key_look(struct vos_pool *pool, struct vos_btree_df *keys, const struct vos
 static void
 akey_look(void *arg)
 {
-	const struct mend *m = arg;
-	struct vos_key_df *dkey = dkey_at(m);
+	const struct repair *m = arg;
+	struct vos_key_df   *dkey = dkey_at(m);
 
 	if (dkey != NULL)
 		next_key_look(m->pool, &dkey->akeys, &m->akey);
 }
 
 MAY_YIELD static int
-dkey_walk(struct mend *m)
+dkey_walk(struct repair *m)
 {
 	struct vos_key_df *dkey, *akey;
 	int                rc = 0;
@@ -654,15 +654,15 @@ dkey_walk(struct mend *m)
 static void
 dkey_look(void *arg)
 {
-	const struct mend *m = arg;
-	struct vos_obj_df *obj = obj_at(m);
+	const struct repair *m = arg;
+	struct vos_obj_df   *obj = obj_at(m);
 
 	if (obj != NULL)
 		next_key_look(m->pool, &obj->dkeys, &m->dkey);
 }
 
 MAY_YIELD static int
-obj_walk(struct mend *m)
+obj_walk(struct repair *m)
 {
 	struct vos_obj_df *obj;
 	struct vos_key_df *dkey;
@@ -678,7 +678,7 @@ obj_walk(struct mend *m)
 }
 
 static struct vos_obj_ent_df *
-obj_next(const struct mend *m)
+obj_next(const struct repair *m)
 {
 	struct vos_cont_df *cont = cont_at(m);
 	struct vos_btree    tree;
@@ -696,7 +696,7 @@ obj_look(void *arg)
 }
 
 MAY_YIELD static int
-cont_walk(struct mend *m)
+cont_walk(struct repair *m)
 {
 	struct vos_obj_ent_df *ent;
 	int                    rc = 0;
@@ -709,7 +709,7 @@ cont_walk(struct mend *m)
 }
 
 static struct vos_cont_ent_df *
-cont_next(const struct mend *m)
+cont_next(const struct repair *m)
 {
 	struct vos_btree tree = vos_cont_tree(m->pool);
 
@@ -725,7 +725,7 @@ cont_look(void *arg)
 MAY_YIELD int
 vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 {
-	struct mend m = {.pool = pool, .mender = mender, .patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES)};
+	struct repair m = {.pool = pool, .mender = mender, .patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES)};
 	struct vos_cont_ent_df *ent;
 	int              rc = 0;
 
@@ -763,9 +763,9 @@ span_of(const daos_iod_t *iod)
 MAY_YIELD int
 vos_value_mend(struct vos_cont *cont, const struct vos_wanted *wanted, const struct vos_mender *mender)
 {
-	daos_recx_t span = span_of(&wanted->iod);
-	struct mend m = {.pool = cont->pool, .mender = mender, .oid = wanted->oid, .only = &span};
-	int         rc = vos_key_probe_init(&m.dkey.probe, vos_dkey_kind(m.oid), &wanted->dkey);
+	daos_recx_t   span = span_of(&wanted->iod);
+	struct repair m = {.pool = cont->pool, .mender = mender, .oid = wanted->oid, .only = &span};
+	int           rc = vos_key_probe_init(&m.dkey.probe, vos_dkey_kind(m.oid), &wanted->dkey);
 
 	if (rc == 0)
 		rc = vos_key_probe_init(&m.akey.probe, vos_akey_kind(m.oid), &wanted->iod.iod_name);
