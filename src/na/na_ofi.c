@@ -160,6 +160,8 @@ hints_make(const struct ofi_na *n, const char *prov, const char *domain)
 		h->domain_attr->mr_mode &= ~FI_MR_PROV_KEY;
 	if (n->revoke == OFI_REVOKE_DISCONNECT) /* no thread of the provider may start a transfer unseen */
 		h->domain_attr->data_progress = FI_PROGRESS_MANUAL;
+	if (strcmp(prov, "sockets") == 0) /* its thread would use the memory of an endpoint while fi_close() frees it */
+		h->domain_attr->data_progress = FI_PROGRESS_MANUAL;
 	h->domain_attr->threading     = FI_THREAD_DOMAIN;
 	h->domain_attr->resource_mgmt = FI_RM_ENABLED;
 	h->fabric_attr->prov_name     = strdup(prov);
@@ -326,7 +328,7 @@ ofi_open(const struct na_attr *attr, struct na **ret_na)
 	if (rc == 0) {
 		n->info->domain_attr->threading = FI_THREAD_DOMAIN;
 		n->shm   = strcmp(prov, "shm") == 0;
-		n->fd_ok = !n->shm && strcmp(prov, "net") != 0;
+		n->fd_ok = !n->shm && strcmp(prov, "net") != 0 && strcmp(prov, "sockets") != 0;
 		if (n->shm)
 			ofi_shm_sweep();
 		rc = ofi_rc(ofi_lib.fabric(n->info->fabric_attr, &n->fabric, NULL));

@@ -567,6 +567,24 @@ transfer_to_a_closed_peer_ends(void **state)
 	free(near);
 }
 
+/** The acknowledgments of these messages arrive while their endpoint is freed. A thread of the provider must not process them. */
+static void
+close_with_messages_in_flight(void **state)
+{
+	if (strcmp(provider, "ofi+sockets") != 0) /* only this one can have such a thread */
+		skip();
+	for (uint32_t round = 0; round < 500; round++) {
+		struct pair p;
+
+		pair_open(&p);
+		deliver_one(&p, 0);
+		for (int i = 0; i < 60; i++)
+			send_bytes(&p, 0, 10);
+		until(&p, &p.s[1].recv_nr, p.s[1].recv_nr + 1 + round % 10);
+		pair_close(&p);
+	}
+}
+
 static uint64_t
 random_or(unsigned *seed, uint64_t valid)
 {
@@ -691,6 +709,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(late_write_is_refused),
 		cmocka_unit_test(revoking_loses_no_message),
 		cmocka_unit_test(transfer_to_a_closed_peer_ends),
+		cmocka_unit_test(close_with_messages_in_flight),
 		cmocka_unit_test(random_control_messages),
 	};
 	int rc;
