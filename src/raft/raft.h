@@ -71,7 +71,7 @@ enum {
 	RAFT_AHEAD = 32,      /**< result of a question: the log here is newer, and this server can take over */
 	RAFT_FORKED = 64,     /**< append: raft_peer.is_forked */
 };
-/** The other flags of an append to a copy are the checksum of the entry before. Earlier releases send 0, which means unknown. */
+/** The other flags of a snapshot, and of an append to a copy, are raft_log_sum() of `index`. Earlier releases send 0. */
 #define RAFT_SUM_MASK 0xffffff00u
 
 /**
@@ -133,6 +133,7 @@ struct raft_saved {
 	uint64_t                start_index;                            /**< of the first entry in the log; 1 without a snapshot */
 	uint64_t                snap_index, snap_term, snap_conf_index; /**< 0: no snapshot */
 	const struct raft_conf *snap_conf;
+	uint32_t                snap_sum; /**< raft_log_sum() of snap_index */
 	uint64_t                commit; /**< an earlier raft_known_commit(), or 0 */
 };
 
@@ -146,7 +147,7 @@ enum raft_state { RAFT_FOLLOWER, RAFT_PRE_CANDIDATE, RAFT_CANDIDATE, RAFT_LEADER
 struct raft_slot {
 	uint64_t term;
 	uint64_t end_bytes; /**< of all entries up to here, modulo 2^64 */
-	uint32_t sum;       /**< within RAFT_SUM_MASK; 0: unknown */
+	uint32_t sum;       /**< raft_log_sum() */
 };
 
 /** Terms and sizes of the entries in the log. */
@@ -156,6 +157,7 @@ struct raft_log {
 	uint64_t          first, last; /**< last + 1 == first: there is none */
 	uint64_t          first_bytes; /**< where `first` begins, as end_bytes */
 	uint64_t          snap_index, snap_term;
+	uint32_t          snap_sum;
 };
 
 /** What a leader knows of a server. */
@@ -215,6 +217,7 @@ struct raft {
 	uint64_t         ack_stamp;   /**< the newest time of this leader */
 	uint64_t         installing;  /**< a snapshot's index; 0: none */
 	uint64_t         installing_term, installing_conf_index;
+	uint32_t         installing_sum;
 	struct raft_conf installing_conf;
 
 	/* as a leader */
@@ -298,6 +301,10 @@ const struct raft_act *raft_next_act(struct raft *r);
 
 /** 0: not known, or index 0. */
 uint64_t raft_log_term(const struct raft_log *log, uint64_t index);
+/** A checksum of this entry and of all earlier ones of its term, within RAFT_SUM_MASK. Snapshots store it. 0: not known. */
+uint32_t raft_log_sum(const struct raft_log *log, uint64_t index);
+/** Is this a copy or the mirror of a single voter? Only such a voter can commit two entries under one term and index. */
+bool     raft_copies_one_voter(const struct raft *r);
 /** The term of the last entry in the log; 0 if the replica is empty. */
 uint64_t raft_last_term(const struct raft *r);
 /** The last stored entry that is known to be committed, also from before a restart. */

@@ -128,10 +128,17 @@ raft_conf_set(struct raft *r, const struct raft_conf *conf, uint64_t index)
 		raft_peers_move(r, &from);
 }
 
+/** Each term begins a new chain, because the snapshots of earlier releases have no checksum to continue. */
 uint32_t
-raft_entry_sum(const struct raft *r, const struct raft_entry *e)
+raft_entry_sum(const struct raft *r, uint64_t term, uint32_t sum, const struct raft_entry *e)
 {
-	return r->opts.sums_entries && e->len > 0 ? d_crc32c(e->type, e->data, e->len) & RAFT_SUM_MASK : 0;
+	bool begins_term = term != 0 && term != e->term;
+
+	if (!r->opts.sums_entries || (!begins_term && sum == 0))
+		return 0;
+	/* The odd factor keeps a difference through any number of equal entries. A shortened CRC of the last sum would lose it. */
+	sum = (begins_term ? 0 : sum * 0x9e3779b1u) + (e->len > 0 ? d_crc32c(e->type, e->data, e->len) : 0);
+	return (sum & RAFT_SUM_MASK) != 0 ? sum & RAFT_SUM_MASK : RAFT_SUM_MASK;
 }
 
 static void
@@ -139,7 +146,7 @@ note_entry(struct raft *r, const struct raft_entry *e)
 {
 	struct raft_conf conf;
 
-	raft_log_add(&r->log, e->term, e->len, raft_entry_sum(r, e));
+	raft_log_add(&r->log, e->term, e->len, raft_entry_sum(r, raft_last_term(r), raft_log_sum(&r->log, r->log.last), e));
 	if (e->type != RAFT_CHANGE || r->log.last <= r->conf_index)
 		return;
 	if (raft_conf_decode(e->data, e->len, &conf) != 0)
@@ -213,7 +220,7 @@ raft_init(struct raft *r, uint64_t id, const struct raft_opts *opts, const struc
 	r->term = saved->term;
 	r->vote = saved->vote;
 	r->saved_commit = saved->commit;
-	raft_log_init(&r->log, saved->start_index, saved->snap_index, saved->snap_term);
+	raft_log_init(&r->log, saved->start_index, saved->snap_index, saved->snap_term, saved->snap_sum & RAFT_SUM_MASK);
 	if (saved->snap_index != 0) {
 		r->conf = *saved->snap_conf;
 		r->conf_index = saved->snap_conf_index;
@@ -245,6 +252,9 @@ raft_start(struct raft *r, uint64_t now_ns, bool fresh)
 	if ((r->conf.nr == 0) != (r->log.last == 0) || r->log.last < r->log.snap_index)
 		return -DER_DF_INVAL;
 	r->stored = r->log.last;
+	/* The entries before the snapshot have no checksums now. A copy that ends there must not continue unchecked. */
+	if (r->opts.sums_entries && raft_conf_voter_nr(&r->conf) == 1 && raft_conf_votes(&r->conf, r->id))
+		raft_log_drop(&r->log, r->log.snap_index + 1);
 	/* The first configuration is no leader's: the first replicas are made with it, and others get it before all else. */
 	r->commit = r->log.snap_index != 0 ? r->log.snap_index : MIN_OF(r->log.last, (uint64_t)1);
 	r->alike = r->commit;
@@ -371,6 +381,7 @@ raft_compacted(struct raft *r, uint64_t now_ns, uint64_t snap_index, uint64_t st
 	raft_begin(r, now_ns);
 	if (snap_index > r->log.snap_index) {
 		r->log.snap_term = raft_log_term(&r->log, snap_index);
+		r->log.snap_sum = raft_log_sum(&r->log, snap_index);
 		r->log.snap_index = snap_index;
 		raft_log_drop(&r->log, MAX_OF(start_index, r->log.first));
 	}
@@ -407,6 +418,15 @@ uint64_t
 raft_last_term(const struct raft *r)
 {
 	return raft_log_term(&r->log, r->log.last);
+}
+
+bool
+raft_copies_one_voter(const struct raft *r)
+{
+	int32_t self = raft_conf_find(&r->conf, r->id);
+
+	return self >= 0 && raft_conf_voter_nr(&r->conf) == 1 &&
+	       (r->conf.servers[self].role == RAFT_COPY || r->conf.servers[self].role == RAFT_MIRROR);
 }
 
 struct raft_point

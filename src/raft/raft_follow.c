@@ -12,7 +12,7 @@
  * such entries *diverges*. It refuses all entries, so its log stays as it is until the caller lets a snapshot replace it.
  *
  * A single voter that is resumed from a snapshot of its machine commits new entries under the term and index of forgotten ones. So
- * a copy also compares checksums, and diverges if they differ.
+ * a copy also compares a chain of checksums, and diverges if they differ.
  */
 #include <daos_errno.h>
 #include "raft/raft_internal.h"
@@ -86,7 +86,7 @@ contradicts(const struct raft *r, uint64_t index, uint64_t term)
 	return own != 0 ? own != term : term > r->log.snap_term;
 }
 
-/** Does this log have another entry under the same @index and @term? */
+/** Does this log have other entries of @term, up to @index? */
 static bool
 differs(const struct raft *r, uint64_t index, uint64_t term, uint32_t sum)
 {
@@ -95,17 +95,24 @@ differs(const struct raft *r, uint64_t index, uint64_t term, uint32_t sum)
 	return index > 1 && raft_log_term(&r->log, index) == term && own != 0 && sum != 0 && own != sum;
 }
 
+/** The leader's flags say that this server is a copy. A released mirror has yet to get the entry that says so. */
 static bool
 is_forked_copy(const struct raft *r, const struct raft_msg *m)
 {
-	int32_t self = raft_conf_find(&r->conf, r->id);
+	uint64_t term = m->log_term;
+	uint32_t sum = m->flags & RAFT_SUM_MASK;
 
-	if (self < 0 || r->conf.servers[self].role != RAFT_COPY)
+	if (m->flags == 0 || raft_conf_find(&r->conf, r->id) < 0 || raft_conf_votes(&r->conf, r->id))
 		return false;
-	for (uint32_t i = 0; i < m->entry_nr && m->index + i < r->log.last; i++)
-		if (differs(r, m->index + 1 + i, m->entries[i].term, raft_entry_sum(r, &m->entries[i])))
+	if ((m->flags & RAFT_FORKED) || differs(r, m->index, term, sum))
+		return true;
+	for (uint32_t i = 0; i < m->entry_nr && m->index + i < r->log.last; i++) {
+		sum = raft_entry_sum(r, term, sum, &m->entries[i]);
+		term = m->entries[i].term;
+		if (differs(r, m->index + 1 + i, term, sum))
 			return true;
-	return (m->flags & RAFT_FORKED) || differs(r, m->index, m->log_term, m->flags & RAFT_SUM_MASK);
+	}
+	return false;
 }
 
 static void
@@ -207,6 +214,8 @@ raft_on_append(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 		return 0;
 	}
 	rc = check_entries(r, m);
+	if (rc == 0 && m->index == r->log.last && raft_log_sum(&r->log, m->index) == 0) /* after an earlier release's snapshot */
+		raft_log_set_last_sum(&r->log, m->flags & RAFT_SUM_MASK);
 	if (rc == 0)
 		rc = take_entries(r, m);
 	if (rc != 0)
@@ -247,6 +256,7 @@ raft_on_snapshot(struct raft *r, uint64_t now_ns, const struct raft_msg *m)
 	} else if (r->installing == 0) {
 		r->installing = m->index;
 		r->installing_term = m->log_term;
+		r->installing_sum = m->flags & RAFT_SUM_MASK;
 		r->installing_conf = *m->conf;
 		r->installing_conf_index = m->extra;
 		raft_act_new(r, RAFT_DO_INSTALL)->index = m->index;
@@ -265,7 +275,7 @@ raft_installed(struct raft *r, uint64_t now_ns, bool ok)
 	raft_begin(r, now_ns);
 	r->installing = 0;
 	if (ok) {
-		raft_log_init(&r->log, index + 1, index, r->installing_term);
+		raft_log_init(&r->log, index + 1, index, r->installing_term, r->installing_sum);
 		r->epoch++;
 		r->stored = r->commit = index;
 		r->alike = index;

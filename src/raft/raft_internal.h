@@ -22,11 +22,11 @@ enum raft_planted {
 };
 
 /* raft_log.c */
-void     raft_log_init(struct raft_log *log, uint64_t first, uint64_t snap_index, uint64_t snap_term);
+void     raft_log_init(struct raft_log *log, uint64_t first, uint64_t snap_index, uint64_t snap_term, uint32_t snap_sum);
 void     raft_log_fini(struct raft_log *log);
 int      raft_log_reserve(struct raft_log *log, uint64_t nr) MUST_CHECK; /**< NOMEM */
 void     raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes, uint32_t sum); /**< there is room */
-uint32_t raft_log_sum(const struct raft_log *log, uint64_t index); /**< 0: not known */
+void     raft_log_set_last_sum(struct raft_log *log, uint32_t sum);
 void     raft_log_truncate(struct raft_log *log, uint64_t index);
 void     raft_log_drop(struct raft_log *log, uint64_t first);
 /** Entries from @index on can be sent, with the term of the one before. */
@@ -56,8 +56,8 @@ void raft_conf_set(struct raft *r, const struct raft_conf *conf, uint64_t index)
 void raft_commit_set(struct raft *r, uint64_t index);
 void raft_forget(struct raft *r, uint64_t index); /**< entries from @index on */
 
-/** 0: not known. */
-uint32_t raft_entry_sum(const struct raft *r, const struct raft_entry *e);
+/** raft_log_sum() of @e, if it follows an entry with @term and @sum. */
+uint32_t raft_entry_sum(const struct raft *r, uint64_t term, uint32_t sum, const struct raft_entry *e);
 
 /* raft_vote.c */
 void raft_ask_votes(struct raft *r, uint64_t now_ns, bool by_handover);

@@ -19,13 +19,14 @@ slot_at(const struct raft_log *log, uint64_t index)
 }
 
 void
-raft_log_init(struct raft_log *log, uint64_t first, uint64_t snap_index, uint64_t snap_term)
+raft_log_init(struct raft_log *log, uint64_t first, uint64_t snap_index, uint64_t snap_term, uint32_t snap_sum)
 {
 	D_ASSERT(first > 0 && first <= snap_index + 1);
 	log->first = first;
 	log->last = first - 1;
 	log->snap_index = snap_index;
 	log->snap_term = snap_term;
+	log->snap_sum = snap_sum;
 }
 
 void
@@ -79,7 +80,18 @@ raft_log_add(struct raft_log *log, uint64_t term, uint64_t bytes, uint32_t sum)
 uint32_t
 raft_log_sum(const struct raft_log *log, uint64_t index)
 {
+	if (index == log->snap_index)
+		return log->snap_sum;
 	return index >= log->first && index <= log->last ? slot_at(log, index)->sum : 0;
+}
+
+void
+raft_log_set_last_sum(struct raft_log *log, uint32_t sum)
+{
+	if (log->last == log->snap_index)
+		log->snap_sum = sum;
+	else
+		slot_at(log, log->last)->sum = sum;
 }
 
 void

@@ -3,6 +3,9 @@
  * A database *forks* when it continues without committed entries: older images have elected a leader while all other replicas were
  * silent, or a copy has seized an epoch. The term jumps at such a place (raft/raft_vote.c). Leaders list the jumps in the state,
  * where they outlast the log. A returning replica can so tell that it has lost changes, and saves them before it is replaced.
+ *
+ * A single voter that is resumed from a snapshot of its machine forks without a jump. Its copies find that by checksums. If the
+ * voter has compacted the entries to compare, nobody can tell. The copy then saves its state too, and says that it is unchecked.
  */
 #define D_LOGFAC LOG_FAC_RDB
 #include "rdb/rdb_fork.h"
@@ -121,14 +124,18 @@ rdb_forks_record(struct rdb *db, uint64_t term)
 }
 
 int
-rdb_fork_answer(struct rdb *db, struct raft_point entry)
+rdb_fork_answer(struct rdb *db, struct raft_point entry, uint32_t sum)
 {
 	uint64_t term = raft_log_term(&db->raft.log, entry.index);
+	uint32_t own = raft_log_sum(&db->raft.log, entry.index);
 
 	if (!rdb_is_leader(db, NULL) || entry.term > db->raft.term)
 		return -DER_NOTLEADER;
-	return entry.index > db->raft.log.last || (term != 0 ? term != entry.term : state_lacks(db->root, entry)) ? -DER_NONEXIST
-														  : 0;
+	if (entry.index > db->raft.log.last || (term != 0 ? term != entry.term : state_lacks(db->root, entry)))
+		return -DER_NONEXIST;
+	if (sum == 0 || sum == own)
+		return 0;
+	return own == 0 ? -DER_STALE : -DER_NONEXIST;
 }
 
 /* ---- keeping ---- */
@@ -173,32 +180,44 @@ write_blocking(void *arg)
 
 	if (fd >= 0 && close(fd) == 0 && ok && d_file_sync_name(kept->path) == 0)
 		return 0;
-	D_ERROR("%s cannot be written, so a replica with lost changes is not replaced. Check the free space there", kept->path);
+	D_ERROR("%s cannot be written, so a replica that may have lost changes is not replaced. Check the free space there",
+		kept->path);
 	return -DER_IO;
 }
 
+/** Saves the committed state as the file @name in the engine's folder. */
 MAY_YIELD static int
-keep_state(struct rdb *db)
+state_save(struct rdb *db, const char *name, struct kept *kept)
+{
+	const char *dir = dss_storage_path(db->engine);
+	int         rc = state_encode(db, raft_known_commit(&db->raft).index, kept);
+
+	if (rc != 0)
+		return rc;
+	if (dir != NULL && dir[0] != '\0') {
+		snprintf(kept->path, sizeof(kept->path), "%s/%s", dir, name);
+		rc = ult_offload(write_blocking, kept);
+	} else {
+		snprintf(kept->path, sizeof(kept->path), "no file, because the engine has no folder");
+	}
+	free(kept->data);
+	return rc;
+}
+
+MAY_YIELD static int
+keep_lost(struct rdb *db)
 {
 	struct dss_ras    event = {.id = "pool_service_lost_changes", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = db->uuid};
 	struct raft_point known = raft_known_commit(&db->raft);
-	const char       *dir = dss_storage_path(db->engine);
-	struct kept       kept = {.path = "no file, because the engine has no folder"};
-	char              uuid[37];
+	struct kept       kept;
+	char              uuid[37], name[NAME_MAX];
 	int               rc;
 
 	if (db->kept_index == known.index)
 		return 0;
-	rc = state_encode(db, known.index, &kept);
-	if (rc != 0)
-		return rc;
-	if (dir != NULL && dir[0] != '\0') {
-		uuid_unparse_lower(db->uuid, uuid);
-		snprintf(kept.path, sizeof(kept.path), "%s/lost-%s-%lu-%lu", dir, uuid, (unsigned long)known.term,
-			 (unsigned long)known.index);
-		rc = ult_offload(write_blocking, &kept);
-	}
-	free(kept.data);
+	uuid_unparse_lower(db->uuid, uuid);
+	snprintf(name, sizeof(name), "lost-%s-%lu-%lu", uuid, (unsigned long)known.term, (unsigned long)known.index);
+	rc = state_save(db, name, &kept);
 	if (rc != 0)
 		return rc;
 	db->kept_index = known.index;
@@ -207,10 +226,30 @@ keep_state(struct rdb *db)
 	return 0;
 }
 
+/** This also follows a long, harmless absence, so a pool has only one such file. */
+MAY_YIELD static int
+keep_unchecked(struct rdb *db)
+{
+	struct dss_ras event = {.id = "pool_service_copy_unchecked", .sev = DSS_RAS_NOTICE, .of_rank = true, .pool = db->uuid};
+	struct kept    kept;
+	char           uuid[37], name[NAME_MAX];
+	int            rc;
+
+	uuid_unparse_lower(db->uuid, uuid);
+	snprintf(name, sizeof(name), "unchecked-%s", uuid);
+	rc = state_save(db, name, &kept);
+	if (rc == 0)
+		dss_ras(db->engine, &event,
+			"the pool service's copy was too old to compare. If the voter's machine was reverted, see %s", kept.path);
+	return rc;
+}
+
 MAY_YIELD int
 rdb_fork_admit(struct rdb *db, struct rdb_kvs *root)
 {
-	return db->raft.diverges || state_lacks(root, raft_known_commit(&db->raft)) ? keep_state(db) : 0;
+	if (db->raft.diverges || state_lacks(root, raft_known_commit(&db->raft)))
+		return keep_lost(db);
+	return raft_copies_one_voter(&db->raft) ? keep_unchecked(db) : 0;
 }
 
 MAY_YIELD static int
@@ -226,6 +265,7 @@ ask_leader(struct rdb *db, d_rank_t leader)
 		return rc;
 	in = rpc->cr_input;
 	*in = (struct rdb_msg_in){.from = db->raft.id, .index = known.index, .log_term = known.term};
+	in->flags = raft_copies_one_voter(&db->raft) ? raft_log_sum(&db->raft.log, known.index) : 0;
 	uuid_copy(in->db.b, db->uuid);
 	rc = crt_req_set_timeout(rpc, db->mod->request_s);
 	if (rc == 0)
@@ -244,7 +284,9 @@ rdb_keep_lost_changes(struct rdb *db, d_rank_t leader)
 	rdb_get(db);
 	rc = db->raft.diverges ? -DER_NONEXIST : ask_leader(db, leader);
 	if (rc == -DER_NONEXIST && !db->stopping)
-		rc = keep_state(db);
+		rc = keep_lost(db);
+	else if (rc == -DER_STALE && !db->stopping)
+		rc = keep_unchecked(db);
 	if (db->stopping)
 		rc = -DER_AGAIN;
 	rdb_put(db);

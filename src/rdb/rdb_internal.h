@@ -163,8 +163,8 @@ bool           rdb_is_fork_key(const d_iov_t *key);
 MAY_YIELD int  rdb_forks_record(struct rdb *db, uint64_t term) MUST_CHECK;
 /** Before the leader's state @root replaces this replica's. Errors: IO | NOMEM lost changes could not be saved */
 MAY_YIELD int  rdb_fork_admit(struct rdb *db, struct rdb_kvs *root) MUST_CHECK;
-/** Serves RDB_OPC_HAS. Errors: NOTLEADER | NONEXIST */
-int            rdb_fork_answer(struct rdb *db, struct raft_point entry) MUST_CHECK;
+/** Serves RDB_OPC_HAS. Errors: NOTLEADER | NONEXIST | STALE the checksum to compare with @sum is gone */
+int            rdb_fork_answer(struct rdb *db, struct raft_point entry, uint32_t sum) MUST_CHECK;
 
 /* rdb_io.c */
 MAY_YIELD int  rdb_load(struct rdb *db, const struct raft_opts *opts) MUST_CHECK;

@@ -55,6 +55,7 @@ rdb_load(struct rdb *db, const struct raft_opts *opts)
 	saved.commit = rdb_store_commit(db->store);
 	saved.snap_index = meta.index;
 	saved.snap_term = meta.term;
+	saved.snap_sum = meta.sum;
 	saved.snap_conf_index = meta.conf_index;
 	if (rc == 0)
 		rc = raft_init(&db->raft, RDB_ID_OF_RANK(crt_rank_self(dss_crt(db->engine))), opts, &saved);
@@ -289,6 +290,7 @@ snap_take(struct rdb *db)
 		return;
 	put->db = db;
 	put->meta = (struct rdb_snap_meta){.index = db->applied, .term = db->applied_term, .conf_index = conf_index, .conf = *conf};
+	put->meta.sum = raft_log_sum(&db->raft.log, db->applied);
 	rc = d_fault_error(dss_faults(db->engine), D_FAULT_RDB_SNAPSHOT);
 	if (rc == 0)
 		rc = rdb_snap_encode(db->root, &put->data, &put->len);
@@ -315,6 +317,7 @@ install(struct rdb *db, const d_iov_t *snap)
 		put->len = snap->iov_len;
 		put->meta = (struct rdb_snap_meta){.index = db->raft.installing, .term = db->raft.installing_term};
 		put->meta.conf_index = db->raft.installing_conf_index;
+		put->meta.sum = db->raft.installing_sum;
 		put->meta.conf = db->raft.installing_conf;
 		rc = rdb_snap_decode(put->data, put->len, &put->root);
 	}

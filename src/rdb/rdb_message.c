@@ -239,6 +239,7 @@ load_snapshot(struct rdb *db, struct rdb_msg *msg)
 		return rc;
 	msg->m.index = meta.index;
 	msg->m.log_term = meta.term;
+	msg->m.flags = meta.sum;
 	msg->m.extra = meta.conf_index;
 	msg->conf = meta.conf;
 	d_iov_set(&msg->snap, data, len);
@@ -383,7 +384,7 @@ msg_handler(crt_rpc_t *rpc)
 		       rpc->cr_ep.ep_rank, RDB_RANK_OF_ID(in->from));
 		out->rc = -DER_NO_PERM;
 	} else if (rpc->cr_opc == RDB_OPC_HAS) {
-		out->rc = rdb_fork_answer(db, (struct raft_point){in->index, in->log_term});
+		out->rc = rdb_fork_answer(db, (struct raft_point){in->index, in->log_term}, in->flags);
 	} else {
 		rdb_get(db);
 		out->rc = receive(db, in, CRT_OPC_IDX(rpc->cr_opc) + 1, crt_req_life(rpc));

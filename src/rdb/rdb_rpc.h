@@ -13,7 +13,7 @@
 #include "cart/crt.h"
 
 #define RDB_PROTO_VERSION 2
-/** To the leader: does its history have the committed entry `index` of `log_term`? */
+/** To the leader: does its history have the committed entry `index` of `log_term`? `flags` is its checksum, or 0. */
 #define RDB_OPC_HAS CRT_OPC(CRT_MOD_RDB, RDB_PROTO_VERSION, 6)
 
 #define RDB_MSG_IN(F)                                                                              \

@@ -57,7 +57,8 @@ struct store_snap_df {
 	uint64_t   index, term, conf_index;
 	uint64_t   bytes;
 	umem_off_t first, last; /**< chunks */
-	uint32_t   server_nr, reserved;
+	uint32_t   server_nr;
+	uint32_t   sum; /**< raft_log_sum(); earlier releases store 0 */
 	uint64_t   server_ids[RDB_REPLICA_MAX];
 	uint32_t   server_roles[RDB_REPLICA_MAX];
 };
@@ -805,6 +806,7 @@ work_begin(struct rdb_store *store, const struct rdb_snap_meta *meta)
 		snap = umem_ptr(store->heap, off);
 		snap->index = meta->index;
 		snap->term = meta->term;
+		snap->sum = meta->sum;
 		snap->conf_index = meta->conf_index;
 		snap->server_nr = meta->conf.nr;
 		for (uint32_t i = 0; i < meta->conf.nr; i++) {
@@ -906,6 +908,7 @@ snap_meta(const struct store_snap_df *snap, struct rdb_snap_meta *meta)
 {
 	meta->index = snap->index;
 	meta->term = snap->term;
+	meta->sum = snap->sum;
 	meta->conf_index = snap->conf_index;
 	meta->conf.nr = MIN_OF(snap->server_nr, (uint32_t)RDB_REPLICA_MAX);
 	for (uint32_t i = 0; i < meta->conf.nr; i++)

@@ -10,6 +10,7 @@ struct rdb_store;
 /** Which entries a snapshot stands for, and who the replicas were. */
 struct rdb_snap_meta {
 	uint64_t index, term, conf_index;
+	uint32_t         sum; /**< raft_log_sum() */
 	struct raft_conf conf;
 };
 #define RDB_REPLICA_MAX RAFT_SERVER_MAX

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
-import mmap, os, shutil, subprocess, sys
+import mmap, os, shutil, sys
 import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
@@ -11,13 +11,6 @@ from test_scrub import turn_bits_of_small_values
 
 
 # ---- disks ----
-
-@pytest.mark.known_defect('copy-cannot-compare-its-log')
-def test_a_copy_finds_a_fork_before_its_last_entry():
-    """Only the unit test can resume a voter. It loses the entries a and b, and commits c and b."""
-    verdict = subprocess.check_output([cluster.build / 'tests/unit/raft/raft_core_test', 'ab', 'cb'], text=True)
-    expect_right(verdict == 'found\n', 'the copy keeps a lost entry')
-
 
 @pytest.mark.known_defect('damaged-shard-unread')
 def test_lost_pages_on_two_hosts_cost_no_value():

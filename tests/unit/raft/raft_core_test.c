@@ -25,6 +25,7 @@ static struct raft_msg   queue[1000];
 static struct raft_entry queued[1000][8];
 static uint32_t          queue_nr, sent_nr[RAFT_MSG_TYPE_NR + 1];
 static uint32_t          lost_type; /**< messages of this kind don't arrive */
+static bool              sums_entries;
 static uint64_t          now_ns;
 static char              conf_bytes[RAFT_CONF_BYTES_MAX];
 static struct raft_conf  first_conf;
@@ -113,7 +114,8 @@ begin(uint32_t voter_nr, uint32_t standby_nr)
 				  .heartbeat_ns = E_NS / 10,
 				  .msg_entries_max = 8,
 				  .msg_bytes_max = 100,
-				  .flight_bytes_max = 150};
+				  .flight_bytes_max = 150,
+				  .sums_entries = sums_entries};
 	struct raft_saved saved = {.term = 1, .start_index = 1};
 	struct raft_entry e = {.term = 1, .type = RAFT_CHANGE, .data = conf_bytes};
 
@@ -142,6 +144,7 @@ end(void **state)
 	for (uint32_t id = 1; id <= NODE_MAX; id++)
 		raft_fini(&nodes[id].raft);
 	memset(nodes, 0, sizeof(nodes));
+	sums_entries = false;
 	return 0;
 }
 
@@ -629,8 +632,8 @@ begin_with_copy(enum raft_role role)
 {
 	struct raft_conf conf = {.nr = 2, .servers = {{1, RAFT_VOTER}, {2, role}}};
 
+	sums_entries = true;
 	begin_led(1, 1);
-	nodes[1].raft.opts.sums_entries = nodes[2].raft.opts.sums_entries = true;
 	assert_int_equal(change(1, &conf), 0);
 	settle();
 	assert_int_equal(propose(1, 1), 0);
@@ -690,7 +693,17 @@ propose_letters(const char *letters)
 	}
 }
 
-enum resumed { COPY_LISTENS, ENTRIES_ARE_LOST, NOTHING_IS_SENT, VOTER_RESTARTS, COPY_RESTARTS, RESUMED_NR };
+enum resumed {
+	COPY_LISTENS,
+	ENTRIES_ARE_LOST,
+	NOTHING_IS_SENT,
+	VOTER_RESTARTS,
+	COPY_RESTARTS,
+	COPY_COMPACTS,
+	COPY_WAS_UPGRADED,
+	MIRROR_IS_RELEASED,
+	RESUMED_NR
+};
 
 /** The only voter forgets the entries @lost, and commits @fresh before its copy answers. */
 static bool
@@ -699,12 +712,20 @@ copy_diverges(enum resumed how, const char *lost, const char *fresh)
 	static struct raft snapshot;
 
 	(void)end(NULL);
-	begin_with_copy(RAFT_COPY);
+	begin_with_copy(how == MIRROR_IS_RELEASED ? RAFT_MIRROR : RAFT_COPY);
+	if (how == COPY_WAS_UPGRADED)
+		raft_log_set_last_sum(&nodes[2].raft.log, 0);
 	snapshot = nodes[1].raft;
 	propose_letters(lost);
 	pass(E_NS / 4);
+	if (how == COPY_COMPACTS)
+		raft_compacted(&nodes[2].raft, now_ns, nodes[2].raft.log.last, nodes[2].raft.log.last + 1);
 	nodes[1].raft = snapshot;
 	nodes[2].deaf = how != COPY_LISTENS;
+	if (how == MIRROR_IS_RELEASED) {
+		assert_int_equal(raft_drop_mirror(&nodes[1].raft, now_ns), 0);
+		act(&nodes[1]);
+	}
 	if (how == NOTHING_IS_SENT)
 		pass(2 * E_NS);
 	propose_letters(fresh);
@@ -726,10 +747,9 @@ test_resumed_voter_is_found_by_its_copy(void **state)
 		assert_false(copy_diverges(how, "", "cd"));
 		assert_true(copy_diverges(how, "ab", "cd"));
 		assert_true(copy_diverges(how, "ab", "cde"));
+		assert_true(copy_diverges(how, "ab", "cb"));
+		assert_true(copy_diverges(how, "abbbbbbbbbbb", "cbbbbbbbbbbbb"));
 	}
-	assert_true(copy_diverges(COPY_LISTENS, "ab", "cb"));
-	assert_true(copy_diverges(NOTHING_IS_SENT, "ab", "cb"));
-	assert_true(copy_diverges(COPY_RESTARTS, "ab", "cb"));
 }
 
 /* ---- snapshots ---- */
@@ -992,7 +1012,7 @@ test_bad_store(void **state)
 }
 
 int
-main(int argc, char **argv)
+main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_conf_bytes),
@@ -1027,7 +1047,5 @@ main(int argc, char **argv)
 		cmocka_unit_test_teardown(test_bad_store, end),
 	};
 
-	if (argc == 3) /* for tests/system/test_defects_hosts.py */
-		return puts(copy_diverges(VOTER_RESTARTS, argv[1], argv[2]) ? "found" : "missed") < 0 || end(NULL);
 	return cmocka_run_group_tests_name("raft/core", tests, NULL, NULL);
 }

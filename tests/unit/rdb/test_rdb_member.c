@@ -2,8 +2,10 @@
 /** Replicas come and go: filled by log and by snapshot, lost, made anew, while others lead. */
 #include "engine_testlib.h"
 #include <daos_errno.h>
+#include <unistd.h>
 #include "platform/platform.h"
-#include "rdb/rdb.h"
+#include "rdb/rdb_fork.h"
+#include "rdb/rdb_internal.h"
 
 #define ENGINE_NR 5
 #define DEV_BYTES (192u << 20)
@@ -582,6 +584,107 @@ test_mirror_takes_over_with_every_commit(void **state)
 	do_lead(f, (struct job){.fn = check_all});
 }
 
+MAY_YIELD static int
+await_copy_level(struct job *job, struct replica *r)
+{
+	return raft_is_behind(&r->db->raft, RDB_ID_OF_RANK(1)) ? -DER_BUSY : 0;
+}
+
+MAY_YIELD static int
+await_compaction(struct job *job, struct replica *r)
+{
+	return r->db->snap_put != NULL ? -DER_BUSY : 0;
+}
+
+MAY_YIELD static int
+last_sum_ult(void *arg)
+{
+	const struct raft_log *log = &((struct replica *)arg)->db->raft.log;
+
+	return (int)(raft_log_sum(log, log->last) >> 8);
+}
+
+static int
+last_sum(struct fixture *f, int i)
+{
+	return et_run(f->r[i].eng, 0, last_sum_ult, &f->r[i]);
+}
+
+static void
+make_copied(struct fixture *f)
+{
+	run_on(f, 0, first_ult);
+	write_some(f, 40);
+	do_lead(f, (struct job){.fn = await_compaction});
+	run_on(f, 1, empty_ult);
+	do_lead(f, (struct job){.fn = add_copy, .rank = 1});
+	do_lead(f, (struct job){.fn = await_copy_level});
+}
+
+/** The voter is stopped, so the copy can have the checksum only from its own store. */
+static void
+test_checksums_outlast_snapshots_and_restarts(void **state)
+{
+	struct fixture *f = *state;
+
+	make_copied(f);
+	for (int round = 0; round < 3; round++) {
+		int sum = last_sum(f, 0);
+
+		assert_int_not_equal(sum, 0);
+		stop(f, 0);
+		stop(f, 1);
+		run_on(f, 1, start_ult);
+		assert_int_equal(last_sum(f, 1), sum);
+		run_on(f, 0, start_ult);
+		write_some(f, 50);
+		do_lead(f, (struct job){.fn = await_copy_level});
+	}
+}
+
+/** Removes the file, too. */
+static bool
+saved_unchecked_state(struct fixture *f)
+{
+	char name[37], path[128];
+
+	uuid_unparse_lower(uuid, name);
+	snprintf(path, sizeof(path), "%s/unchecked-%s", f->w.dir, name);
+	return unlink(path) == 0;
+}
+
+MAY_YIELD static int
+keep_lost_changes_ult(void *arg)
+{
+	return rdb_keep_lost_changes(((struct replica *)arg)->db, 0);
+}
+
+static void
+leave_copy_behind(struct fixture *f)
+{
+	stop(f, 1);
+	write_some(f, 100);
+	do_lead(f, (struct job){.fn = await_compaction});
+}
+
+static void
+test_copy_saves_what_it_cannot_compare(void **state)
+{
+	struct fixture *f = *state;
+
+	make_copied(f);
+	assert_false(saved_unchecked_state(f));
+	leave_copy_behind(f);
+	run_on(f, 1, start_ult);
+	do_lead(f, (struct job){.fn = await_copy_level});
+	assert_true(saved_unchecked_state(f));
+	leave_copy_behind(f);
+	remove_at(f, 1);
+	run_on(f, 1, start_ult);
+	run_on(f, 1, keep_lost_changes_ult);
+	assert_true(saved_unchecked_state(f));
+}
+
 /** Ranks 0 to 2 vote, and rank 3 has a copy, from which the database is recovered. */
 static void
 make_recovered(struct fixture *f)
@@ -646,6 +749,8 @@ main(int argc, char **argv)
 		cmocka_unit_test_setup_teardown(test_interrupted, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_leader_commits_nothing_without_its_mirror, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_mirror_takes_over_with_every_commit, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_checksums_outlast_snapshots_and_restarts, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_copy_saves_what_it_cannot_compare, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_old_majority_is_fenced_by_the_new_leader, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_old_majority_starts_fenced, setup, teardown),
 	};
