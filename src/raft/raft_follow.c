@@ -95,7 +95,7 @@ differs(const struct raft *r, uint64_t index, uint64_t term, uint32_t sum)
 	return index > 1 && raft_log_term(&r->log, index) == term && own != 0 && sum != 0 && own != sum;
 }
 
-/** The leader's flags say that this server is a copy. A released mirror has yet to get the entry that says so. */
+/** The leader's flags say that this server may be a copy. A released mirror has yet to get the entry that says so. */
 static bool
 is_forked_copy(const struct raft *r, const struct raft_msg *m)
 {

@@ -78,6 +78,15 @@ is_fed(const struct raft *r, uint32_t i)
 	return r->conf.servers[i].id != r->id;
 }
 
+/** A copy can be made a standby or the mirror before it has compared its log. */
+static bool
+may_be_copy(const struct raft *r, uint32_t i)
+{
+	enum raft_role role = r->conf.servers[i].role;
+
+	return role == RAFT_MIRROR ? r->peers[i].match < r->conf_index : role != RAFT_VOTER;
+}
+
 static struct raft_msg *
 send_append(struct raft *r, uint32_t i, uint64_t index)
 {
@@ -87,7 +96,7 @@ send_append(struct raft *r, uint32_t i, uint64_t index)
 	m->log_term = raft_log_term(&r->log, index);
 	m->extra = r->commit;
 	m->stamp = r->stamp;
-	if (r->conf.servers[i].role == RAFT_COPY)
+	if (may_be_copy(r, i))
 		m->flags = raft_log_sum(&r->log, index) | (r->peers[i].is_forked ? RAFT_FORKED : 0);
 	return m;
 }
@@ -415,8 +424,13 @@ lead_begin(struct raft *r, uint64_t now_ns)
 void
 raft_lead(struct raft *r, uint64_t now_ns)
 {
+	uint32_t sum = raft_log_sum(&r->log, r->log.last);
+
 	lead_begin(r, now_ns);
-	r->own_entry = (struct raft_entry){.term = r->term, .type = RAFT_BARRIER, .data = ""};
+	/* The barrier's bytes link the checksums of this term to the earlier ones. Nothing else reads them. */
+	memcpy(r->own_conf, &sum, sizeof(sum));
+	r->own_entry = (struct raft_entry){.term = r->term, .type = RAFT_BARRIER, .data = r->own_conf};
+	r->own_entry.len = sum != 0 ? sizeof(sum) : 0;
 	raft_store(r, &r->own_entry, 1);
 	beat(r, now_ns);
 	raft_lead_on(r, now_ns);

@@ -98,6 +98,18 @@ jumps_store(struct rdb *db, uint64_t term, struct raft_point *jumps, size_t nr)
 	return rc == -DER_NOSPACE || rc == -DER_REC2BIG ? 0 : rc; /* Only a service that is up can free space. */
 }
 
+/** The store can have older entries than raft, see raft_start(). 0: not known. */
+static uint64_t
+stored_term(struct rdb *db, uint64_t index)
+{
+	uint64_t          term = raft_log_term(&db->raft.log, index);
+	struct raft_entry entry;
+
+	if (term != 0 || index < rdb_store_start_index(db->store))
+		return term;
+	return rdb_store_entry(db->store, index, &entry) == 0 ? entry.term : 0;
+}
+
 /** It reads the whole log, because an earlier leader may have ended before its record. */
 MAY_YIELD int
 rdb_forks_record(struct rdb *db, uint64_t term)
@@ -105,15 +117,16 @@ rdb_forks_record(struct rdb *db, uint64_t term)
 	const struct raft_log *log = &db->raft.log;
 	struct rdb_node       *node = rdb_kvs_find(db->root, &jumps_key);
 	size_t                 old_nr = jump_nr(node), nr = old_nr;
-	struct raft_point     *jumps = malloc((old_nr + log->last - log->first + 2) * sizeof(*jumps));
+	uint64_t               first = MIN_OF(log->first, rdb_store_start_index(db->store));
+	struct raft_point     *jumps = malloc((old_nr + log->last - first + 2) * sizeof(*jumps));
 	int                    rc;
 
 	if (jumps == NULL)
 		return -DER_NOMEM;
 	for (size_t i = 0; i < old_nr; i++)
 		jumps[i] = jump_at(node, i);
-	for (uint64_t index = log->first; index <= db->applied; index++) {
-		uint64_t before = raft_log_term(log, index - 1), at = raft_log_term(log, index);
+	for (uint64_t index = first; index <= db->applied; index++) {
+		uint64_t before = stored_term(db, index - 1), at = stored_term(db, index);
 
 		if (before != 0 && at > before + 1 && (nr == 0 || at > jumps[nr - 1].term))
 			jumps[nr++] = (struct raft_point){index, at};
@@ -139,6 +152,9 @@ rdb_fork_answer(struct rdb *db, struct raft_point entry, uint32_t sum)
 }
 
 /* ---- keeping ---- */
+
+/** Per pool. A long, harmless absence also leaves such a file, and they must not fill the engine's folder. */
+#define UNCHECKED_FILE_MAX 8u
 
 struct kept {
 	char   path[PATH_MAX];
@@ -185,18 +201,38 @@ write_blocking(void *arg)
 	return -DER_IO;
 }
 
+/** Appends the first free number to the path. An earlier file may be the only record of lost changes. */
+static int
+write_numbered_blocking(void *arg)
+{
+	struct kept *kept = arg;
+	size_t       len = strlen(kept->path);
+	int          rc;
+
+	for (uint32_t nr = 1; nr <= UNCHECKED_FILE_MAX; nr++) {
+		snprintf(kept->path + len, sizeof(kept->path) - len, "-%u", nr);
+		if (access(kept->path, F_OK) != 0)
+			break;
+	}
+	rc = write_blocking(kept);
+	if (rc != 0)
+		(void)unlink(kept->path);
+	return rc;
+}
+
 /** Saves the committed state as the file @name in the engine's folder. */
 MAY_YIELD static int
-state_save(struct rdb *db, const char *name, struct kept *kept)
+state_save(struct rdb *db, const char *name, int (*write_fn)(void *arg), struct kept *kept)
 {
 	const char *dir = dss_storage_path(db->engine);
-	int         rc = state_encode(db, raft_known_commit(&db->raft).index, kept);
+	/* A single voter commits without its copy, which hears of that only with the next message. */
+	int rc = state_encode(db, raft_copies_one_voter(&db->raft) ? db->raft.stored : raft_known_commit(&db->raft).index, kept);
 
 	if (rc != 0)
 		return rc;
 	if (dir != NULL && dir[0] != '\0') {
 		snprintf(kept->path, sizeof(kept->path), "%s/%s", dir, name);
-		rc = ult_offload(write_blocking, kept);
+		rc = ult_offload(write_fn, kept);
 	} else {
 		snprintf(kept->path, sizeof(kept->path), "no file, because the engine has no folder");
 	}
@@ -217,7 +253,7 @@ keep_lost(struct rdb *db)
 		return 0;
 	uuid_unparse_lower(db->uuid, uuid);
 	snprintf(name, sizeof(name), "lost-%s-%lu-%lu", uuid, (unsigned long)known.term, (unsigned long)known.index);
-	rc = state_save(db, name, &kept);
+	rc = state_save(db, name, write_blocking, &kept);
 	if (rc != 0)
 		return rc;
 	db->kept_index = known.index;
@@ -226,22 +262,26 @@ keep_lost(struct rdb *db)
 	return 0;
 }
 
-/** This also follows a long, harmless absence, so a pool has only one such file. */
 MAY_YIELD static int
 keep_unchecked(struct rdb *db)
 {
 	struct dss_ras event = {.id = "pool_service_copy_unchecked", .sev = DSS_RAS_NOTICE, .of_rank = true, .pool = db->uuid};
+	uint64_t       index = raft_known_commit(&db->raft).index;
 	struct kept    kept;
 	char           uuid[37], name[NAME_MAX];
 	int            rc;
 
+	if (db->unchecked_index == index)
+		return 0;
 	uuid_unparse_lower(db->uuid, uuid);
 	snprintf(name, sizeof(name), "unchecked-%s", uuid);
-	rc = state_save(db, name, &kept);
-	if (rc == 0)
-		dss_ras(db->engine, &event,
-			"the pool service's copy was too old to compare. If the voter's machine was reverted, see %s", kept.path);
-	return rc;
+	rc = state_save(db, name, write_numbered_blocking, &kept);
+	if (rc != 0)
+		return rc;
+	db->unchecked_index = index;
+	dss_ras(db->engine, &event, "the pool service's copy was too old to compare. If the voter's machine was reverted, see %s",
+		kept.path);
+	return 0;
 }
 
 MAY_YIELD int

@@ -93,6 +93,7 @@ struct rdb {
 
 	/* rdb_fork.c */
 	uint64_t kept_index;    /**< the state at this entry was saved to a file */
+	uint64_t unchecked_index; /**< the same for a state that could not be compared */
 	uint64_t outdated_term; /**< in which the event was raised */
 
 	/* rdb_scrub.c */

@@ -17,6 +17,7 @@
 static struct node {
 	struct raft       raft;
 	struct raft_entry log[LOG_MAX];
+	uint32_t          barrier_data[LOG_MAX];
 	uint64_t          stored_index, stored_epoch; /**< of the write under way; 0: none */
 	bool              slow, deaf;
 } nodes[NODE_MAX + 1]; /* by id */
@@ -58,6 +59,15 @@ send_one(struct node *n, const struct raft_msg *m)
 	queue_nr++;
 }
 
+/** A leader reuses the buffer of its barrier. */
+static void
+store_one(struct node *n, uint64_t index, const struct raft_entry *e)
+{
+	n->log[index] = *e;
+	if (e->type == RAFT_BARRIER && e->len == sizeof(n->barrier_data[0]))
+		n->log[index].data = memcpy(&n->barrier_data[index], e->data, e->len);
+}
+
 /** Carry out what the last input left. */
 static void
 act(struct node *n)
@@ -68,7 +78,8 @@ act(struct node *n)
 		const struct raft_act *a = &n->raft.acts[i];
 
 		if (a->type == RAFT_DO_STORE) {
-			memcpy(&n->log[a->index], a->entries, a->entry_nr * sizeof(n->log[0]));
+			for (uint32_t k = 0; k < a->entry_nr; k++)
+				store_one(n, a->index + k, &a->entries[k]);
 			n->stored_index = a->index + a->entry_nr - 1;
 			n->stored_epoch = a->epoch;
 			wrote = true;
@@ -702,6 +713,8 @@ enum resumed {
 	COPY_COMPACTS,
 	COPY_WAS_UPGRADED,
 	MIRROR_IS_RELEASED,
+	COPY_IS_PROMOTED,
+	COPY_BECOMES_MIRROR,
 	RESUMED_NR
 };
 
@@ -729,6 +742,10 @@ copy_diverges(enum resumed how, const char *lost, const char *fresh)
 	if (how == NOTHING_IS_SENT)
 		pass(2 * E_NS);
 	propose_letters(fresh);
+	if (how == COPY_IS_PROMOTED)
+		assert_int_equal(change(1, &(struct raft_conf){.nr = 2, .servers = {{1, RAFT_VOTER}, {2, RAFT_STANDBY}}}), 0);
+	if (how == COPY_BECOMES_MIRROR)
+		assert_int_equal(change(1, &(struct raft_conf){.nr = 2, .servers = {{1, RAFT_VOTER}, {2, RAFT_MIRROR}}}), 0);
 	if (how == VOTER_RESTARTS)
 		restart_with(1, nodes[1].raft.log.last);
 	if (how == COPY_RESTARTS)
@@ -750,6 +767,41 @@ test_resumed_voter_is_found_by_its_copy(void **state)
 		assert_true(copy_diverges(how, "ab", "cb"));
 		assert_true(copy_diverges(how, "abbbbbbbbbbb", "cbbbbbbbbbbbb"));
 	}
+}
+
+/** The voter commits @letters, and begins @term_nr terms while its copy is away. */
+static void
+commit_and_restart(const char *letters, uint32_t term_nr)
+{
+	nodes[2].deaf = true;
+	propose_letters(letters);
+	while (term_nr-- > 0) {
+		restart_with(1, nodes[1].raft.log.last);
+		pass(20 * E_NS);
+	}
+	nodes[2].deaf = false;
+	pass(4 * E_NS);
+}
+
+static void
+test_fork_is_found_behind_an_equal_term(void **state)
+{
+	struct raft *voter = &nodes[1].raft, *copy = &nodes[2].raft;
+	struct raft  snapshot;
+
+	begin_with_copy(RAFT_COPY);
+	snapshot = *voter;
+	snapshot.log.slots = calloc(voter->log.size, sizeof(struct raft_slot));
+	assert_non_null(snapshot.log.slots);
+	memcpy(snapshot.log.slots, voter->log.slots, voter->log.size * sizeof(struct raft_slot));
+	commit_and_restart("a", 1);
+	assert_false(copy->diverges);
+	raft_compacted(copy, now_ns, copy->log.last, copy->log.last + 1);
+	raft_fini(voter);
+	*voter = snapshot;
+	commit_and_restart("c", 2);
+	assert_int_equal(raft_log_term(&voter->log, copy->log.snap_index), copy->log.snap_term);
+	assert_true(copy->diverges);
 }
 
 /* ---- snapshots ---- */
@@ -1036,6 +1088,7 @@ main(void)
 		cmocka_unit_test_teardown(test_newer_mirror_is_awaited_until_it_concedes, end),
 		cmocka_unit_test_teardown(test_resumed_leader_steps_down, end),
 		cmocka_unit_test_teardown(test_resumed_voter_is_found_by_its_copy, end),
+		cmocka_unit_test_teardown(test_fork_is_found_behind_an_equal_term, end),
 		cmocka_unit_test_teardown(test_snapshot_of_what_is_here, end),
 		cmocka_unit_test_teardown(test_handover_lost, end),
 		cmocka_unit_test_teardown(test_leader_ended, end),

@@ -2,7 +2,8 @@
 /** Replicas come and go: filled by log and by snapshot, lost, made anew, while others lead. */
 #include "engine_testlib.h"
 #include <daos_errno.h>
-#include <unistd.h>
+#include <glob.h>
+#include <sys/stat.h>
 #include "platform/platform.h"
 #include "rdb/rdb_fork.h"
 #include "rdb/rdb_internal.h"
@@ -642,21 +643,26 @@ test_checksums_outlast_snapshots_and_restarts(void **state)
 	}
 }
 
-/** Removes the file, too. */
-static bool
-saved_unchecked_state(struct fixture *f)
+static size_t
+unchecked_file_nr(struct fixture *f)
 {
-	char name[37], path[128];
+	char   pattern[128];
+	glob_t found = {0};
+	size_t nr;
 
-	uuid_unparse_lower(uuid, name);
-	snprintf(path, sizeof(path), "%s/unchecked-%s", f->w.dir, name);
-	return unlink(path) == 0;
+	snprintf(pattern, sizeof(pattern), "%s/unchecked-*", f->w.dir);
+	nr = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+	globfree(&found);
+	return nr;
 }
 
 MAY_YIELD static int
 keep_lost_changes_ult(void *arg)
 {
-	return rdb_keep_lost_changes(((struct replica *)arg)->db, 0);
+	struct rdb *db = ((struct replica *)arg)->db;
+
+	db->mod->request_s = 60; /* A busy machine may not answer within the second of setup(). */
+	return rdb_keep_lost_changes(db, 0);
 }
 
 static void
@@ -673,16 +679,109 @@ test_copy_saves_what_it_cannot_compare(void **state)
 	struct fixture *f = *state;
 
 	make_copied(f);
-	assert_false(saved_unchecked_state(f));
+	assert_int_equal(unchecked_file_nr(f), 0);
 	leave_copy_behind(f);
 	run_on(f, 1, start_ult);
 	do_lead(f, (struct job){.fn = await_copy_level});
-	assert_true(saved_unchecked_state(f));
+	assert_int_equal(unchecked_file_nr(f), 1);
 	leave_copy_behind(f);
 	remove_at(f, 1);
 	run_on(f, 1, start_ult);
 	run_on(f, 1, keep_lost_changes_ult);
-	assert_true(saved_unchecked_state(f));
+	assert_int_equal(unchecked_file_nr(f), 2);
+	run_on(f, 1, keep_lost_changes_ult);
+	assert_int_equal(unchecked_file_nr(f), 2);
+	for (int i = 0; i < 7; i++) {
+		stop(f, 1);
+		run_on(f, 1, start_ult);
+		run_on(f, 1, keep_lost_changes_ult);
+	}
+	assert_int_equal(unchecked_file_nr(f), 8);
+}
+
+/** Returns the size of the state. */
+MAY_YIELD static int
+state_bytes_ult(void *arg)
+{
+	void  *data;
+	size_t len;
+
+	assert_int_equal(rdb_snap_encode(((struct replica *)arg)->db->root, &data, &len), 0);
+	free(data);
+	return (int)len;
+}
+
+MAY_YIELD static int
+admit_without_commit_ult(void *arg)
+{
+	struct rdb *db = ((struct replica *)arg)->db;
+
+	db->raft.saved_commit = 0;
+	return rdb_fork_admit(db, db->root);
+}
+
+static void
+test_copy_saves_entries_whose_commit_it_missed(void **state)
+{
+	struct fixture *f = *state;
+	struct stat     st;
+	char            name[37], path[128];
+	int             bytes;
+
+	run_on(f, 0, first_ult);
+	run_on(f, 1, empty_ult);
+	do_lead(f, (struct job){.fn = add_copy, .rank = 1});
+	write_some(f, 3);
+	do_lead(f, (struct job){.fn = await_copy_level});
+	bytes = et_run(f->r[0].eng, 0, state_bytes_ult, &f->r[0]);
+	stop(f, 0);
+	stop(f, 1);
+	run_on(f, 1, start_ult);
+	run_on(f, 1, admit_without_commit_ult);
+	uuid_unparse_lower(uuid, name);
+	snprintf(path, sizeof(path), "%s/unchecked-%s-1", f->w.dir, name);
+	assert_int_equal(stat(path, &st), 0);
+	assert_int_equal(st.st_size, bytes);
+}
+
+static const d_iov_t jumps_key = {.iov_buf = "rdb.jumps", .iov_buf_len = 9, .iov_len = 9};
+
+MAY_YIELD static int
+jump_ult(void *arg)
+{
+	return rdb_seize(((struct replica *)arg)->db, 1);
+}
+
+/** Leaves the state as if the leader had ended before its record. */
+MAY_YIELD static int
+forget_jumps(struct job *job, struct replica *r)
+{
+	struct rdb_tx *tx;
+	int            rc = rdb_tx_begin(r->db, r->term, &tx);
+
+	if (rc != 0)
+		return rc;
+	rc = rdb_kvs_find(r->db->root, &jumps_key) == NULL ? -DER_NONEXIST : rdb_tx_delete(tx, &(struct rdb_path){0}, &jumps_key);
+	if (rc == 0)
+		rc = rdb_tx_commit(tx);
+	rdb_tx_end(tx);
+	return rc;
+}
+
+static void
+test_jump_before_the_snapshot_is_recorded(void **state)
+{
+	struct fixture *f = *state;
+
+	run_on(f, 0, first_ult);
+	write_some(f, 5);
+	run_on(f, 0, jump_ult);
+	do_lead(f, (struct job){.fn = forget_jumps});
+	write_some(f, 10);
+	do_lead(f, (struct job){.fn = await_compaction});
+	stop(f, 0);
+	run_on(f, 0, start_ult);
+	do_lead(f, (struct job){.fn = forget_jumps});
 }
 
 /** Ranks 0 to 2 vote, and rank 3 has a copy, from which the database is recovered. */
@@ -751,6 +850,8 @@ main(int argc, char **argv)
 		cmocka_unit_test_setup_teardown(test_mirror_takes_over_with_every_commit, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_checksums_outlast_snapshots_and_restarts, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_copy_saves_what_it_cannot_compare, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_copy_saves_entries_whose_commit_it_missed, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_jump_before_the_snapshot_is_recorded, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_old_majority_is_fenced_by_the_new_leader, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_old_majority_starts_fenced, setup, teardown),
 	};
