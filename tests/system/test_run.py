@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 
@@ -84,7 +85,9 @@ def test_two_engines_are_added_under_load():
         list(threads.map(lambda i: old[i].write_bytes(copies.content(i, FILE_BYTES)), range(FILES)))
         copier = copies.Copier(run.c, root, 1)
         assert '5 engine(s) have joined, 3 before' in run.make(5)
-        assert all('fabric_security: signed' in (run.state / f'server{i}.yml').read_text() for i in range(5))
+        for config in ((run.state / f'server{i}.yml').read_text() for i in range(5)):
+            assert all(line in config for line in ('fabric_security: signed', 'fabric_iface: lo', 'class: file')), config
+            assert all(path.startswith(str(run.state)) for path in re.findall(r'/\S+', config)), config
         for name, ranks in ('extend', '3,4'), ('drain', '1'), ('reintegrate', '1'):
             run.dmg('pool', name, 'tank', f'--ranks={ranks}', '--wait')
             goes_on(copier)
