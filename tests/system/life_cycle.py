@@ -68,12 +68,3 @@ class MovingHosts(Hosts):
             state = self.dmg('-j', 'system', 'leader-query').json['response']
             return state and sorted(state['replicas']) == [addr(i) for i in hosts] and not state['down_replicas']
         wait_until(f'the system database is on hosts {hosts}', all_answer, 120)
-
-    def insist(self, *args):
-        """Works around the known defect dmg-fails-in-an-election. Prints each error."""
-        def succeeds():
-            r = self.dmg(*args)
-            if r.rc != 0:
-                print(f'dmg {args} has failed, and is repeated: {r}')
-            return r.rc == 0 and r
-        return wait_until(f'dmg {args}', succeeds, 120)

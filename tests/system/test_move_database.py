@@ -35,14 +35,14 @@ def test_the_database_moves_under_load():
         c.start_server(0)
         wait_until('a database from before the move is retired', lambda: not c.db(0).exists())
         c.move(0)
-        assert 'tank' in c.insist('pool', 'list', '--no-query').out
+        assert 'tank' in c.dmg('pool', 'list', '--no-query', check=True).out
 
 
 def test_a_move_survives_crashes():
     """The new host cannot store its replica at first, so the move is certain to be unfinished when all servers are killed."""
     with MovingHosts(replicas=3, nr=4) as c:
         c.add(0, 1, 2, 3)
-        c.insist('system', 'set-attr', 'colour:blue')
+        c.dmg('system', 'set-attr', 'colour:blue', check=True)
         obstacle = c.db(3).with_name('daos_system.json.new')
         obstacle.mkdir()
         c.start('move', 'dmg', '-o', c.dir / 'dmg.yml', 'system', 'set-replicas', '10.0.0.[2-4]')
@@ -68,7 +68,7 @@ def test_a_move_survives_crashes():
         c.ms(2, 'recover', '--force')
         for i in (1, 3):
             c.start_server(i)
-        c.insist('system', 'set-attr', 'shape:round')
+        c.dmg('system', 'set-attr', 'shape:round', check=True)
         late = c.run('nsenter', '--net=/run/netns/host2', 'daos_server', 'start', '-o', c.server_yml(2))
         assert late.rc == 1 and 'runs with the earlier one' in late.out, late
         c.db(2).unlink()
@@ -81,7 +81,7 @@ def test_a_move_survives_crashes():
             c.start_server(i)
         c.wait_replicas(2)
         wait_until('the recovery retires the other replicas', lambda: not c.db(1).exists() and not c.db(3).exists())
-        assert 'blue' in c.insist('system', 'get-attr').out
+        assert 'blue' in c.dmg('system', 'get-attr', check=True).out
 
 
 def test_the_database_spreads_to_three_and_five_hosts():
@@ -100,8 +100,8 @@ def test_the_database_spreads_to_three_and_five_hosts():
         wait_until('an agent without clients learns the hosts', (c.dir / 'agent' / 'hosts.json').exists, 150)
 
         c.lose(0)
-        c.insist('system', 'set-attr', 'colour:blue')
+        c.dmg('system', 'set-attr', 'colour:blue', check=True)
         c.start_server(0)  # as after a reinstall; its file tells it to begin a new system
         wait_until('the first host gets the real database back', lambda: 'now keeps a replica' in c.console('server0'))
         c.wait_replicas(0, 1, 2, 3, 4)
-        assert 'blue' in c.insist('system', 'get-attr').out
+        assert 'blue' in c.dmg('system', 'get-attr', check=True).out

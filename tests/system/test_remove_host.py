@@ -5,7 +5,7 @@ from life_cycle import MovingHosts, addr, under_load
 
 
 def ranks(c):
-    return sorted(m['rank'] for m in c.insist('-j', 'system', 'query').json['response']['members'])
+    return sorted(m['rank'] for m in c.dmg('-j', 'system', 'query', check=True).json['response']['members'])
 
 
 def wait_healthy(c, engines):
@@ -22,7 +22,7 @@ def test_hosts_are_removed_under_load():
         c.wait_replicas(0, 1, 2)
         c.add(3)
         c.start_agent()
-        c.insist('pool', 'create', 'tank', '-z', '5GB', '--ranks=0-3', '--properties=rd_fac:1')
+        c.dmg('pool', 'create', 'tank', '-z', '5GB', '--ranks=0-3', '--properties=rd_fac:1', check=True)
         c.cont()
         for which, message in (('0-3', 'no rank would remain'), ('0-2', 'too few nodes'), ('7', '7')):
             refused = c.dmg('system', 'remove', f'--ranks={which}')
@@ -37,7 +37,7 @@ def test_hosts_are_removed_under_load():
         c.start_server(0)
         wait_until('the old engine is refused', lambda: 'was removed from the system' in c.console('server0'))
         wait_until('the old engine ends', lambda: c.engine_pid(0) is None)
-        c.insist('-l', addr(0), 'storage', 'format', '--force')
+        c.dmg('-l', addr(0), 'storage', 'format', '--force', check=True)
         assert ranks(c) == [1, 2, 3, 4]
 
         with under_load(c, 'later'):

@@ -5,7 +5,6 @@ AVOIDABLE = {
     'append-is-torn': 'A shared log ends before the border of its first chunk.',
     'busy-mount-misses-changes': 'Each mount has one worker instead of two.',
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
-    'dmg-fails-in-an-election': 'No fault comes during a command of dmg.',
     'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',
     'library-misses-the-first-quota': 'After the first quota is set, libraries connect again, and the usage is recounted.',
     'quota-usage-drifts': 'If a mount or the gateway was killed, the usage is recounted before the files are deleted.',

@@ -54,7 +54,7 @@ class Life:
     def fault_beside(self, spare=None):
         """Lets the round's fault come during the block, on another host than @spare. The engines are back afterwards."""
         moves_data = self.operation and self.operation.moves_data
-        if not self.fault or (moves_data and (self.fault.destroys or self.avoids('dmg-fails-in-an-election'))):
+        if not self.fault or (moves_data and self.fault.destroys):
             yield
             return
         with concurrent.futures.ThreadPoolExecutor() as threads:
