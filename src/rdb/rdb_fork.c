@@ -279,7 +279,7 @@ keep_unchecked(struct rdb *db)
 	if (rc != 0)
 		return rc;
 	db->unchecked_index = index;
-	dss_ras(db->engine, &event, "the pool service's copy was too old to compare. If the voter's machine was reverted, see %s",
+	dss_ras(db->engine, &event, "the pool service's copy could not be checked. If the voter's machine was reverted, see %s",
 		kept.path);
 	return 0;
 }
@@ -293,10 +293,9 @@ rdb_fork_admit(struct rdb *db, struct rdb_kvs *root)
 }
 
 MAY_YIELD static int
-ask_leader(struct rdb *db, d_rank_t leader)
+ask_leader(struct rdb *db, d_rank_t leader, uint64_t index)
 {
 	crt_endpoint_t     ep = {.ep_rank = leader, .ep_tag = DSS_TAG_SYS};
-	struct raft_point  known = raft_known_commit(&db->raft);
 	struct rdb_msg_in *in;
 	crt_rpc_t         *rpc;
 	int                rc = crt_req_create(dss_self()->dx_ctx, &ep, RDB_OPC_HAS, &rpc);
@@ -304,8 +303,8 @@ ask_leader(struct rdb *db, d_rank_t leader)
 	if (rc != 0)
 		return rc;
 	in = rpc->cr_input;
-	*in = (struct rdb_msg_in){.from = db->raft.id, .index = known.index, .log_term = known.term};
-	in->flags = raft_copies_one_voter(&db->raft) ? raft_log_sum(&db->raft.log, known.index) : 0;
+	*in = (struct rdb_msg_in){.from = db->raft.id, .index = index, .log_term = raft_log_term(&db->raft.log, index)};
+	in->flags = raft_copies_one_voter(&db->raft) ? raft_log_sum(&db->raft.log, index) : 0;
 	uuid_copy(in->db.b, db->uuid);
 	rc = crt_req_set_timeout(rpc, db->mod->request_s);
 	if (rc == 0)
@@ -322,7 +321,12 @@ rdb_keep_lost_changes(struct rdb *db, d_rank_t leader)
 	int rc;
 
 	rdb_get(db);
-	rc = db->raft.diverges ? -DER_NONEXIST : ask_leader(db, leader);
+	rc = db->raft.diverges ? -DER_NONEXIST : ask_leader(db, leader, raft_known_commit(&db->raft).index);
+	if (rc == 0 && !db->stopping && raft_copies_one_voter(&db->raft) && db->raft.stored > raft_known_commit(&db->raft).index) {
+		rc = ask_leader(db, leader, db->raft.stored);
+		if (rc == -DER_NONEXIST) /* The copy has not heard whether the voter has committed that entry. */
+			rc = -DER_STALE;
+	}
 	if (rc == -DER_NONEXIST && !db->stopping)
 		rc = keep_lost(db);
 	else if (rc == -DER_STALE && !db->stopping)

@@ -271,6 +271,16 @@ ev_snap_put(struct rdb *db, struct rdb_event *ev)
 	put_free(put);
 }
 
+/** A copy with an earlier release's snapshot adopts the voter's checksum. Unless it stores that, it would do so at each start. */
+static bool
+sum_is_unstored(struct rdb *db)
+{
+	struct rdb_snap_meta meta;
+
+	return raft_copies_one_voter(&db->raft) && raft_log_sum(&db->raft.log, db->applied) != 0 &&
+	       rdb_store_snap_get(db->store, &meta, NULL, NULL) == 0 && meta.sum == 0;
+}
+
 /** Too many entries since the last snapshot: take one of the state now, and store it meanwhile. */
 static void
 snap_take(struct rdb *db)
@@ -281,7 +291,7 @@ snap_take(struct rdb *db)
 	int                     rc;
 
 	if (db->snap_put != NULL || db->raft.installing != 0 || db->applied == db->snap_tried ||
-	    db->applied < db->raft.log.snap_index + (log_is_large(db) ? 1 : db->snap_nr))
+	    db->applied < db->raft.log.snap_index + (log_is_large(db) || sum_is_unstored(db) ? 1 : db->snap_nr))
 		return;
 	db->snap_tried = db->applied;
 	conf = raft_conf_at(&db->raft, db->applied, &conf_index);

@@ -744,6 +744,90 @@ test_copy_saves_entries_whose_commit_it_missed(void **state)
 	assert_int_equal(st.st_size, bytes);
 }
 
+/** Gives a stopped copy one more entry of the present term, which its voter does not know. */
+MAY_YIELD static int
+append_stray_ult(void *arg)
+{
+	struct raft_entry entry = {.type = RAFT_BARRIER, .len = 1, .data = "x"};
+	struct rdb_store *store;
+	uint64_t          vote, seq;
+
+	assert_int_equal(rdb_store_open(&dss_self()->dx_store, uuid, &store), 0);
+	rdb_store_vote(store, &entry.term, &vote);
+	assert_int_equal(rdb_store_append(store, &entry, 1, &seq), 0);
+	assert_int_equal(rdb_store_wait(store, seq), 0);
+	rdb_store_close(store);
+	return 0;
+}
+
+static void
+test_removed_copy_asks_for_its_last_entry(void **state)
+{
+	struct fixture *f = *state;
+
+	run_on(f, 0, first_ult);
+	run_on(f, 1, empty_ult);
+	do_lead(f, (struct job){.fn = add_copy, .rank = 1});
+	do_lead(f, (struct job){.fn = await_copy_level});
+	stop(f, 1);
+	remove_at(f, 1);
+	stop(f, 0); /* so that no message to the copy is left */
+	run_on(f, 0, start_ult);
+	write_some(f, 1);
+	for (size_t stray_nr = 0; stray_nr < 2; stray_nr++) {
+		run_on(f, 1, start_ult);
+		run_on(f, 1, keep_lost_changes_ult);
+		assert_int_equal(unchecked_file_nr(f), stray_nr);
+		stop(f, 1);
+		run_on(f, 1, append_stray_ult);
+	}
+}
+
+/** Makes the snapshot of a stopped replica like one of an earlier release. */
+MAY_YIELD static int
+erase_sum_ult(void *arg)
+{
+	struct rdb_snap_meta meta;
+	struct rdb_store    *store;
+	void                *data;
+	size_t               len;
+
+	assert_int_equal(rdb_store_open(&dss_self()->dx_store, uuid, &store), 0);
+	assert_int_equal(rdb_store_snap_get(store, &meta, &data, &len), 0);
+	meta.sum = 0;
+	assert_int_equal(rdb_store_snap_put(store, &meta, data, len, 1), 0);
+	free(data);
+	rdb_store_close(store);
+	return 0;
+}
+
+MAY_YIELD static int
+await_stored_sum_ult(void *arg)
+{
+	struct rdb_snap_meta meta = {0};
+
+	while (meta.sum == 0) {
+		ult_sleep_ns(NSEC_PER_MSEC);
+		assert_int_equal(rdb_store_snap_get(((struct replica *)arg)->db->store, &meta, NULL, NULL), 0);
+	}
+	return 0;
+}
+
+static void
+test_upgraded_copy_stores_the_checksum(void **state)
+{
+	struct fixture *f = *state;
+
+	make_copied(f);
+	stop(f, 1);
+	run_on(f, 1, erase_sum_ult);
+	run_on(f, 1, start_ult);
+	write_some(f, 1);
+	run_on(f, 1, await_stored_sum_ult);
+	do_lead(f, (struct job){.fn = await_copy_level});
+	assert_int_equal(last_sum(f, 1), last_sum(f, 0));
+}
+
 static const d_iov_t jumps_key = {.iov_buf = "rdb.jumps", .iov_buf_len = 9, .iov_len = 9};
 
 MAY_YIELD static int
@@ -852,6 +936,8 @@ main(int argc, char **argv)
 		cmocka_unit_test_setup_teardown(test_copy_saves_what_it_cannot_compare, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_copy_saves_entries_whose_commit_it_missed, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_jump_before_the_snapshot_is_recorded, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_removed_copy_asks_for_its_last_entry, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_upgraded_copy_stores_the_checksum, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_old_majority_is_fenced_by_the_new_leader, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_old_majority_starts_fenced, setup, teardown),
 	};
