@@ -300,6 +300,18 @@ client_waits(const struct client *cl)
 }
 
 void
+client_set_reports_waits(struct client *cl, bool reports)
+{
+	cl->reports_waits = reports;
+}
+
+bool
+client_reports_waits(const struct client *cl)
+{
+	return cl->reports_waits;
+}
+
+void
 client_set_write_fence(struct client *cl, struct dc_write_fence *fence)
 {
 	cl->write_fence = fence;

@@ -116,7 +116,7 @@ struct client {
 	uint32_t            module_up_nr;
 	void               *module_data[DC_MODULE_NR];
 
-	_Atomic bool                     waits; /* dc_outage.h */
+	_Atomic bool                     waits, reports_waits; /* dc_outage.h */
 	_Atomic(struct dc_write_fence *) write_fence;
 
 	pthread_mutex_t     lock; /* everything below; innermost */

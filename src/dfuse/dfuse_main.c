@@ -6,6 +6,8 @@
  */
 #include "base/descriptors.h"
 #include "base/version.h"
+#include "dc/dc_call.h"
+#include "dc/dc_outage.h"
 #include "dfuse/dfuse_early.h"
 #include "dfuse/dfuse_handles.h"
 #include "dfs/dfs_snap.h"
@@ -327,8 +329,10 @@ system_open(struct dfuse *d)
 		(void)daos_fini();
 		return ENOMEM;
 	}
+	client_set_reports_waits(client_current(), true);
 	rc = restart_is_resuming(d) ? 0 : open_root(d); /* the first worker opens what the last daemon had open */
-	if (rc != 0 && d->pools == NULL)                /* a client that has started before any engine knows no rank to ask */
+	client_set_reports_waits(client_current(), false);
+	if (rc != 0 && d->pools == NULL) /* a client that has started before any engine knows no rank to ask */
 		system_close(d);
 	return rc;
 }

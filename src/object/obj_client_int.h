@@ -163,6 +163,8 @@ struct obj_op {
 	struct obj_part          *parts;
 	struct obj_part           part1;     /**< of operations that have one */
 
+	bool wait_logged; /**< the log has said what it waits for */
+
 	enum { OBJ_RENEWAL_NONE, OBJ_RENEWAL_DUE, OBJ_RENEWAL_DONE } renewal; /**< of the credential, after a refusal */
 
 	uint32_t                  req_flags; /**< enum obj_req_flags */

@@ -69,6 +69,9 @@
 /** How long it waits for a replica that is away or catches up. That can take hours, and the block may be damaged there too. */
 #define OBJ_ABSENT_NS (30 * NSEC_PER_SEC)
 
+/** A wait is logged after this time. The recall of a lease, or the restart of an engine, usually takes less. */
+#define OBJ_LONG_WAIT_NS (8 * NSEC_PER_SEC)
+
 /** Invariants 2 and 4; under the lock of the task's context. */
 static void
 obj_op_check(const struct obj_op *op)
@@ -616,15 +619,33 @@ pause_us(struct obj_op *op, int rc)
 	return us / 2 + plat_random() % (us / 2);
 }
 
+/** Names the first group that has not served its part. Time in which servers are busy does not count. */
+static void
+long_wait_log(struct obj_op *op)
+{
+	const struct obj_part *part = op->parts;
+	uint64_t               waited_ns = plat_now_ns() - op->heard_ns;
+	enum log_prio          prio = client_reports_waits(op->obj->cl) ? LOG_PRIO_ERR : LOG_PRIO_NOTE;
+	char                   members[256];
+
+	if (op->wait_logged || waited_ns < OBJ_LONG_WAIT_NS)
+		return;
+	op->wait_logged = true;
+	while (part->done && part + 1 < op->parts + op->part_nr)
+		part++;
+	obj_grp_describe(op->obj, part->grp, members, sizeof(members));
+	D_LOG_AT(prio,
+		 "%s of object %lu.%lu has waited %lu s for %s; with pool map version %u, the last attempt ended with " DF_RC
+		 "; run `dmg status` to find the cause",
+		 obj_opc_name(op->kind->opc), op->obj->oid.hi, op->obj->oid.lo, (unsigned long)(waited_ns / NSEC_PER_SEC), members,
+		 dc_pool_map_version(op->obj->cont->dc_pool), DP_RC(part->rc));
+}
+
 static void
 retry_later(struct obj_op *op, int rc)
 {
 	uint64_t us = pause_us(op, rc);
 
-	if (op->retry_nr == 8 && rc != -DER_OVERLOAD_RETRY)
-		D_NOTE("%s of object %016lx.%016lx waits for a server since %llu ms: " DF_RC,
-		       obj_opc_name(op->kind->opc), op->obj->oid.hi, op->obj->oid.lo,
-		       (unsigned long long)((plat_now_ns() - op->begin_ns) / NSEC_PER_MSEC), DP_RC(rc));
 	op->retry_nr++;
 	rc = tse_task_reinit_with_delay(op->task, us);
 	if (rc != 0)
@@ -731,6 +752,7 @@ round_end(struct obj_op *op)
 	if (daos_rc_is_transient(rc) || may_be_back(op, rc)) {
 		op->map_asked |= needs_other_map(rc);
 		note_busy(op);
+		long_wait_log(op);
 		if (wants_address(rc))
 			client_refresh(op->obj->cl);
 		if (op->renewal == OBJ_RENEWAL_DUE)

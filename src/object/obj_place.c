@@ -6,6 +6,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_place.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/log.h"
@@ -207,6 +208,23 @@ obj_grp_catches_up(struct dc_obj *obj, uint32_t grp)
 	}
 	pthread_mutex_unlock(&obj->lock);
 	return found;
+}
+
+void
+obj_grp_describe(struct dc_obj *obj, uint32_t grp, char *text, size_t text_bytes)
+{
+	size_t len = 0;
+
+	text[0] = '\0';
+	pthread_mutex_lock(&obj->lock);
+	for (uint32_t i = 0; obj->layout != NULL && grp < obj->layout->grp_nr && i < obj->layout->grp_size; i++) {
+		const struct pl_shard *shard = &obj->layout->shards[grp * obj->layout->grp_size + i];
+
+		if (shard->keeps && len < text_bytes)
+			len += snprintf(text + len, text_bytes - len, "%srank %u target %u%s", len == 0 ? "" : ", ", shard->rank,
+					shard->tgt_idx, (shard->status & PO_ST_SERVES) != 0 ? "" : " (excluded)");
+	}
+	pthread_mutex_unlock(&obj->lock);
 }
 
 static void

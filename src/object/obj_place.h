@@ -8,3 +8,5 @@
 bool obj_grp_catches_up(struct dc_obj *obj, uint32_t grp);
 /** Probes the paths to all members. One that cannot reach this client's memory so learns of a detour. */
 void obj_grp_test_paths(struct dc_obj *obj, uint32_t grp, crt_context_t ctx);
+/** Lists the members for a message, as many as fit: "rank 1 target 0, rank 2 target 1 (excluded)". */
+void obj_grp_describe(struct dc_obj *obj, uint32_t grp, char *text, size_t text_bytes);

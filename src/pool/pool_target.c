@@ -500,11 +500,6 @@ ds_pool_learn(struct ds_pool *pool, const d_iov_t *map_iov, const d_rank_list_t 
 
 /* ---- news that were lost ---- */
 
-struct behind {
-	struct engine *eng;
-	uuid_t         uuid;
-};
-
 MAY_YIELD static int
 ask_service(struct ds_pool *pool)
 {
@@ -527,45 +522,38 @@ ask_service(struct ds_pool *pool)
 	return rc;
 }
 
+/** A shard gets requests while the other shards open or close. The pool is not in the list then, and a later request asks again. */
 MAY_YIELD static void
-behind_ult(void *varg)
+behind_ult(void *arg)
 {
-	struct behind      *arg = varg;
-	struct ds_pool     *pool = ds_pool_lookup(arg->eng, arg->uuid);
-	struct pool_module *pm = pool_module_of(arg->eng);
+	struct ds_pool     *pool = arg;
+	struct pool_module *pm = pool_module_of(pool->sp_engine);
 	int                 rc;
 
 	D_ASSERT_SYS_XS();
-	if (pool != NULL) {
-		D_ASSERT(pool->sp_asking);
+	D_ASSERT(pool->sp_asking);
+	if (!d_list_empty(&CONTAINER_OF(pool, struct pool_entry, pub)->link)) {
 		pm->heal_nr++;
 		rc = pm->heal_stopping ? -DER_SHUTDOWN : ask_service(pool);
 		pool_heal_left(pm);
 		if (rc != 0)
-			D_WARN("pool " DF_UUID ": cannot fetch the newer pool map from the service: " DF_RC, DP_UUID(arg->uuid),
+			D_WARN("pool " DF_UUID ": cannot fetch the newer pool map from the service: " DF_RC, DP_UUID(pool->sp_uuid),
 			       DP_RC(rc));
-		pool->sp_asking = false;
-		ds_pool_put(pool);
 	}
-	free(arg);
+	pool->sp_asking = false;
+	ds_pool_put(pool);
 }
 
 void
 ds_pool_behind(struct ds_pool *pool)
 {
-	struct behind *arg;
-
 	if (atomic_exchange(&pool->sp_asking, true))
 		return;
-	arg = malloc(sizeof(*arg));
-	if (arg != NULL) {
-		arg->eng = pool->sp_engine;
-		d_uuid_copy(arg->uuid, pool->sp_uuid);
-		if (dss_ult_create(arg->eng, DSS_TAG_SYS, ULT_POOL_GENERIC, behind_ult, arg, NULL) == 0)
-			return;
-	}
-	free(arg);
+	pool->sp_ref++;
+	if (dss_ult_create(pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, behind_ult, pool, NULL) == 0)
+		return;
 	pool->sp_asking = false;
+	pool->sp_ref--; /* The caller has a reference too. */
 }
 
 struct start {

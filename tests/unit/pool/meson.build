@@ -36,6 +36,9 @@ if is_variable('testcluster_dep')
   test('pool/inside',
     executable('pool_inside_test', 'pool_inside_test.c', include_directories: inc, dependencies: [testcluster_dep]),
     suite: 'pool', protocol: 'exitcode', timeout: 60)
+  test('pool/start',
+    executable('pool_start_test', 'pool_start_test.c', include_directories: inc, dependencies: [testcluster_dep]),
+    suite: 'pool', protocol: 'exitcode', timeout: 120)
   test('pool/replicas',
     executable('pool_replicas_test', 'pool_replicas_test.c', include_directories: inc, dependencies: [testcluster_dep]),
     suite: 'pool', protocol: 'exitcode', timeout: 120)
