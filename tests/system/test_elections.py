@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands and clients go on when the management service changes its leader, and a resent command takes effect once."""
-import json, uuid
+import glob, json, uuid
 from cluster import stopped, wait_until
 from installed import Installed
 
@@ -21,11 +21,10 @@ class Electing(Installed):
 
     def depose(self, leader):
         """Its server stalls, as on an overloaded host, until another one leads."""
-        def elections():
-            return sum(self.console(f'server{i}').count('this host leads') for i in range(3) if i != leader)
-        before = elections()
+        def leads(i):
+            return 'this host leads' in self.console(f'server{i}').rpartition('this host has stopped leading')[2]
         with stopped(self.procs[f'server{leader}'].pid):
-            wait_until('another host leads', lambda: elections() > before)
+            wait_until('another host leads', lambda: any(leads(i) for i in range(3) if i != leader))
 
 
 def test_a_command_takes_effect_once():
@@ -62,6 +61,19 @@ def test_a_command_takes_effect_once():
         assert c.procs['create'].wait() == 0, c.console('create')
         assert c.pools() == ['gone', 'late', 'new']
         c.cont('late', 'home')
+
+
+def test_the_status_blames_no_pool_for_an_election():
+    """The check has found the leader, and its probe then waits for a stopped engine."""
+    with Electing() as c:
+        c.up().pool('tank', '100MB', '--ranks=2')
+        leader = c.leader()
+        with stopped(c.engine_pid(2)):
+            status = c.start('status', 'dmg', '-o', c.dir / 'dmg.yml', '-l', c.address_of((leader + 1) % 3), '-j', 'status')
+            wait_until('the probe runs', lambda: c.run('grep', '-qzx', 'probe', *glob.glob('/proc/[0-9]*/cmdline')).rc == 0)
+            c.depose(leader)
+        status.wait()
+        assert 'usable_bytes' in c.console('status') and 'pool_unresponsive' not in c.console('status'), c.console('status')
 
 
 def test_clients_reach_a_host_that_returns_after_an_election():

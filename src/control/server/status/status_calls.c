@@ -58,6 +58,7 @@ run_call(const struct ctl_transport *transport, struct status_call *call)
 	call->replied_ms = status_now_ms();
 	call->replied_boot_ns = plat_boot_ns();
 	ctl_http_close(http);
+	call->rc = rc;
 	call->reply = reply_of(rc);
 	if (rc == -DER_TIMEDOUT || rc == -DER_UNREACH)
 		strcpy(call->error, rc == -DER_TIMEDOUT ? "the request timed out" : "the connection failed");

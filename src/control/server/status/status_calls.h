@@ -11,6 +11,7 @@ struct status_call {
 	uint32_t    timeout_ms;
 
 	enum status_reply reply;
+	int               rc;
 	json_t           *response;            /**< if it replied */
 	char              error[1024];         /**< if it did not */
 	int64_t           sent_ms, replied_ms; /**< by this host's clock */

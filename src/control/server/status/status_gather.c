@@ -6,6 +6,7 @@
  *
  * Even this host's own facts come over the management API, so the time limits apply to them too.
  */
+#include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -27,6 +28,9 @@
 #define ELECTION_NS   (5 * NSEC_PER_SEC)
 #define ELECTION_US   250000 /* between two attempts to find the leader */
 #define PEER_HOST_MAX 3      /* each host tests the ports of so many hosts after it */
+
+/** A check that met an election begins again within this time. A later one could outlast the time limit of dmg. */
+#define REPEAT_NS (20 * NSEC_PER_SEC)
 
 struct check {
 	struct server      *srv;
@@ -452,8 +456,19 @@ evaluate_responses(struct check *c)
 	return report;
 }
 
-json_t *
-status_check_system(struct server *srv, bool probe)
+/** The leader of the first round has then refused to ask a pool, which says nothing about that pool. */
+static bool
+met_election(const struct check *c)
+{
+	for (size_t i = c->facts.host_nr; i < c->call_nr; i++)
+		if (c->calls[i].rc == -DER_NOTLEADER)
+			return true;
+	return false;
+}
+
+/** With @probe, it replaces *@probes. */
+static json_t *
+check_once(struct server *srv, bool probe, json_t **probes, bool *ret_met_election)
 {
 	static const struct ms_db no_db;
 	struct check              c = {.srv = srv, .facts.system = srv->cfg->name};
@@ -470,10 +485,15 @@ status_check_system(struct server *srv, bool probe)
 	c.calls = calloc(host_max + c.db->pools.n, sizeof(*c.calls));
 	if (c.facts.hosts != NULL && c.calls != NULL) {
 		list_hosts(&c);
-		c.probes = probe && c.facts.leader != NULL ? status_probe_pools(srv, c.db) : json_object();
+		if (probe && c.facts.leader != NULL) {
+			json_decref(*probes);
+			*probes = status_probe_pools(srv, c.db);
+		}
+		c.probes = *probes;
 		request_facts(&c);
 		report = evaluate_responses(&c);
 	}
+	*ret_met_election = met_election(&c);
 	status_calls_release(c.calls, c.call_nr);
 	status_calls_release(c.rosters, ARRAY_NR(c.rosters));
 	ms_db_release(c.db);
@@ -483,12 +503,27 @@ status_check_system(struct server *srv, bool probe)
 	free(c.facts.disks);
 	free(c.facts.shards);
 	free(c.facts.probes);
-	json_decref(c.probes);
 	free(c.facts.links);
 	for (size_t i = 0; i < c.facts.pool_nr; i++) {
 		free((void *)c.facts.pools[i].enabled.v);
 		free((void *)c.facts.pools[i].disabled.v);
 	}
 	free(c.facts.pools);
+	return report;
+}
+
+json_t *
+status_check_system(struct server *srv, bool probe)
+{
+	uint64_t end_ns = plat_now_ns() + REPEAT_NS;
+	bool     repeats;
+	json_t  *probes = json_object(), *report = check_once(srv, probe, &probes, &repeats);
+
+	while (repeats && plat_now_ns() < end_ns) {
+		json_decref(report);
+		usleep(ELECTION_US);
+		report = check_once(srv, false, &probes, &repeats);
+	}
+	json_decref(probes);
 	return report;
 }
