@@ -7,7 +7,7 @@ from defects import outcome
 from file_trees import write_at
 from installed import Installed
 from test_last_good_block import blocks
-from test_scrub import all_serve, blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
+from test_scrub import all_serve, blocks_on, copies_on, corrupt_blocks, small_files, turn_bits_of_small_values, write_file
 
 ERASED = 'being rebuilt from replicas'
 SHARD_MB = 240  # In a smaller shard, the bitmap of the blocks has the size of the attributes below, and shares their pages.
@@ -39,14 +39,16 @@ def test_a_shard_is_kept_while_another_rank_has_damage():
         c.cont()
         mnt = c.mount('tank', 'home', '--disable-caching')
         files, data = small_files(mnt), write_file(mnt / 'large', 128)
-        bad_bit = blocks_on(c.dir / 'disk0')[7] + 100
+        bad_bits = [at + 100 for nr, at in copies_on(c.dir / 'disk0') if nr == 7]
         c.stop('server1')
-        flip(c.dir / 'disk0', bad_bit)
-        turn_bits(c.dir / 'disk1', [blocks_on(c.dir / 'disk1')[7]])  # Otherwise the shard would supply the block.
+        for at in bad_bits:
+            flip(c.dir / 'disk0', at)
+        corrupt_blocks(c.dir / 'disk1', [7])  # Otherwise the shard would supply the block.
         damage_metadata(c, files['file0'])
         wait_until('the engine decides', lambda: 'another rank has damaged data too' in events(c) or ERASED in events(c))
         assert ERASED not in events(c)
-        flip(c.dir / 'disk0', bad_bit)
+        for at in bad_bits:
+            flip(c.dir / 'disk0', at)
         wait_until('the shard is erased once the other rank is intact', lambda: ERASED in events(c))
         wait_until('all serve', lambda: all_serve(c, 2))
         assert (mnt / 'large').read_bytes() == data
@@ -98,7 +100,7 @@ def test_a_shard_with_a_lost_page_supplies_the_last_copy_of_a_block(hosts, optio
         rotten = next(host for host in range(hosts) if 50 in blocks_on(c.disks_of(host)[0]))
         supplier = max(set(range(hosts)) - {rotten})
         lose_a_page(c, supplier, mark)
-        turn_bits(c.disks_of(rotten)[0], [blocks_on(c.disks_of(rotten)[0])[50]])
+        corrupt_blocks(c.disks_of(rotten)[0], [50])
         c.start_server(supplier)
         wait_until('the shard is erased', lambda: ERASED in events(c))
         assert 'another rank has damaged data too' in events(c)
@@ -115,8 +117,7 @@ def test_a_shard_supplies_no_outdated_block(options):
         write_at(mnt / 'changed', 0, blocks(1000, 8))
         lose_a_page(c, 1, mark)
         write_at(mnt / 'changed', 0, blocks(2000, 8))
-        disk = c.disks_of(0)[0]
-        turn_bits(disk, [blocks_on(disk)[nr] for nr in (50, 2003)])
+        corrupt_blocks(c.disks_of(0)[0], [50, 2003])
         c.start_server(1)
         wait_until('the unchanged block is repaired', lambda: '1 repaired from replicas, 1 left' in events(c))
         assert (mnt / 'kept').read_bytes() == old

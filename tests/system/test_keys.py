@@ -245,6 +245,7 @@ def test_a_full_list_drops_a_client_that_is_gone():
         c.up()
         wait_until('the host has reported its keys',
                    lambda: 'server' in {key['role'] for key in c.dmg('-j', 'key', 'list', check=True).json['response']['keys']})
+        c.stop('server0')  # The server would replace an older document with the copy on its disk.
         db = json.loads((c.state_of(0) / 'engine0/daos_system.json').read_text())['db']
         trust, gone = db['trust'], f'{7:032x}'
         for key in trust['keys'].values():
@@ -252,7 +253,6 @@ def test_a_full_list_drops_a_client_that_is_gone():
         trust['keys'] |= {f'{i:032x}': {'role': 'agent', 'host': 'job', 'last_day': 100} for i in range(8192)}
         trust['keys'][gone]['last_day'] = 1
         trust.update(day=100, closed=True)
-        c.stop('server0')
         write_database(c.state_of(0) / 'engine0/daos_system.json', db)
         c.start_again(0)
         c.join_client(c.token('client'))

@@ -142,7 +142,8 @@ def test_a_link_of_a_client_loses_packets(direction):
         return (re.search(f'rank {host} .* go through', (c.dir / 'client.log').read_text()[before:]) and
                 f'lost between the client {CLIENTS} and rank {host}' in c.dmg('status').out)
     with excluding(c, 0), dropping(at, f'ip saddr {source} {FABRIC} numgen random mod 100 < 30'):
-        wait_until('the client takes a detour, and the status names the link', is_avoided_and_named)
+        # Probing begins only when chance drops enough packets in a row to make a request late.
+        wait_until('the client takes a detour, and the status names the link', is_avoided_and_named, 300)
         c.use_files()
 
 

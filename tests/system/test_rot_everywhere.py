@@ -4,7 +4,7 @@ import os, random, struct
 import pytest
 from cluster import wait_until
 from installed import Installed
-from test_scrub import BLOCK, all_serve, blocks_on, turn_bits, write_file
+from test_scrub import BLOCK, all_serve, blocks_on, corrupt_blocks, turn_bits, write_file
 
 MIB = 1 << 20
 
@@ -51,14 +51,13 @@ def test_every_file_is_right_and_one_scrub_repairs_all(oclass):
         files |= {f'large{n}': write_file(mnt / f'large{n}', 512, first=512 * n) for n in range(16)}
         c.umount(mnt)
         c.dmg('system', 'stop', check=True)
-        originals = {}
+        checks = []
         for host in range(3):
             disk = c.dir / f'disk{host}'
             # The blocks of one column of an erasure code are a multiple of 8 apart.
-            data_blocks = rng.sample([at for nr, at in blocks_on(disk).items() if nr % 8 % 3 == host], 50)
-            originals |= {(disk, at): read(disk, at) for at in data_blocks}
-            turn_bits(disk, data_blocks + rng.sample(metadata_blocks(disk), 50))
+            checks.append(corrupt_blocks(disk, rng.sample([nr for nr in blocks_on(disk) if nr % 8 % 3 == host], 50)))
+            turn_bits(disk, rng.sample(metadata_blocks(disk), 50))
         repair_nr = start_and_scrub(c, files)
         assert repair_nr >= 50
-        assert [place for place, block in originals.items() if read(*place) != block] == []
+        assert [unrepaired() for unrepaired in checks] == [set()] * 3
         assert start_and_scrub(c, files) == repair_nr

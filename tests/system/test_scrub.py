@@ -46,6 +46,22 @@ def turn_bits(disk, places, first=32):
         os.fsync(f.fileno())
 
 
+def blocks_at(disk, places):
+    with open(disk, 'rb') as f:
+        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        return [os.pread(f.fileno(), BLOCK, at) for at in places]
+
+
+def corrupt_blocks(disk, numbers):
+    """Hits all copies, because only the engine knows which one is in use. Returns a function that gives the unrepaired blocks."""
+    numbers = set(numbers)
+    found, places = zip(*((nr, at) for nr, at in copies_on(disk) if nr in numbers))
+    assert set(found) == numbers
+    before = blocks_at(disk, places)
+    turn_bits(disk, places)
+    return lambda: numbers - {nr for nr, was, now in zip(found, before, blocks_at(disk, places)) if now == was}
+
+
 def damage(c):
     """Mended, left."""
     m = re.search(r'Damaged blocks: (\d+) repaired from other replicas, (\d+) left', c.dmg('pool', 'query', 'tank').out)
@@ -60,17 +76,16 @@ def thousand_bits(*cont_options):
         path = c.mount('tank', 'home', '--disable-caching') / 'file'
         data = write_file(path, 2048)
         disk = c.dir / 'disk1'
-        places = blocks_on(disk)
-        assert len(places) == 2048
-        turn_bits(disk, rnd.sample(list(places.values()), 1000))
+        numbers, places = zip(*copies_on(disk))
+        assert len(set(numbers)) == 2048
+        corrupt_blocks(disk, rnd.sample(range(2048), 1000))
         with open(path, 'rb', buffering=0) as f:  # the rest is the scrubber's to find
             assert f.read(2 << 20) == data[:2 << 20]
         c.dmg('pool', 'set-prop', 'tank', 'scrub:timed,scrub_thresh:500', check=True)
         wait_until('a pass of a week begins', lambda: 'Scrubbing on 2 targets' in c.dmg('pool', 'query', 'tank').out)
         c.dmg('pool', 'set-prop', 'tank', 'scrub:lazy', check=True)
         wait_until('it ends, and all is mended', lambda: damage(c) == (1000, 0), 300)
-        with open(disk, 'rb') as f:
-            assert all(os.pread(f.fileno(), BLOCK, at) == data[i * BLOCK:(i + 1) * BLOCK] for i, at in places.items())
+        assert set(blocks_at(disk, places)) >= {data[at:at + BLOCK] for at in range(0, len(data), BLOCK)}
         assert path.read_bytes() == data
         wait_until('an event says so', lambda: re.search('1000 repaired', c.dmg('system', 'events').out))
         wait_until('and that no other could take its data', lambda: 'scrub_thresh, and stays in service' in c.dmg('system', 'events').out)
@@ -99,7 +114,7 @@ def test_a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
         path = c.mount('tank', 'home', '--disable-caching') / 'file'
         data = write_file(path, 2048)
         rank, places = max(enumerate(blocks_on(c.dir / f'disk{i}') for i in range(3)), key=lambda found: len(found[1]))
-        turn_bits(c.dir / f'disk{rank}', rnd.sample(list(places.values()), 20))
+        corrupt_blocks(c.dir / f'disk{rank}', rnd.sample(list(places), 20))
         refused = c.dmg('system', 'set-prop', 'pool_scrub_mode:often')
         assert refused.rc != 0 and 'lazy' in refused.err, refused
         c.dmg('system', 'set-prop', 'pool_scrub_mode:lazy,pool_scrub_thresh:20', check=True)

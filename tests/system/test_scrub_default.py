@@ -5,16 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 from cluster import Cluster, wait_until
 from defects import outcome
 from installed import Installed
-from test_scrub import BLOCK, blocks_on, damage, small_files, turn_bits, write_file
+from test_scrub import BLOCK, blocks_at, blocks_on, corrupt_blocks, damage, small_files, turn_bits, write_file
 from test_status import wait_healthy, wait_named
 
 SUPERBLOCKS, TABLES = [0, 512 << 10], [1 << 20, 2 << 20]
-
-
-def blocks_at(disk, places):
-    with open(disk, 'rb') as f:
-        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        return [os.pread(f.fileno(), BLOCK, at) for at in places]
 
 
 def test_a_scrub_on_request_repairs_a_disk_and_the_status_names_bad_disks():
@@ -31,11 +25,12 @@ def test_a_scrub_on_request_repairs_a_disk_and_the_status_names_bad_disks():
         write_file(mnt / 'file', 128)
         c.umount(mnt)
         disk = c.disks_of(1)[0]
-        for data, others in (list(blocks_on(disk).values())[:60], SUPERBLOCKS + TABLES[1:]), ([], SUPERBLOCKS[:1] + TABLES[:1]):
-            before = blocks_at(disk, data + others)
-            turn_bits(disk, data + others)
-            assert f' {len(data)} blocks repaired, 0 damaged' in c.dmg('pool', 'scrub', 'tank', '--wait', check=True).out
-            assert blocks_at(disk, data + others) == before
+        unrepaired = corrupt_blocks(disk, range(60))
+        for data_nr, others in (60, SUPERBLOCKS + TABLES[1:]), (0, SUPERBLOCKS[:1] + TABLES[:1]):
+            before = blocks_at(disk, others)
+            turn_bits(disk, others)
+            assert f' {data_nr} blocks repaired, 0 damaged' in c.dmg('pool', 'scrub', 'tank', '--wait', check=True).out
+            assert blocks_at(disk, others) == before and not unrepaired()
         wait_named(c, 'disk_corrupts', 'rank 1', '65 corrupt blocks')
 
         c.run('fallocate', '--punch-hole', '--length=512MiB', disk, check=True)
