@@ -134,7 +134,7 @@ struct raft_saved {
 	uint64_t                snap_index, snap_term, snap_conf_index; /**< 0: no snapshot */
 	const struct raft_conf *snap_conf;
 	uint32_t                snap_sum; /**< raft_log_sum() of snap_index */
-	uint64_t                commit; /**< an earlier raft_known_commit(), or 0 */
+	uint64_t                commit;   /**< an earlier raft_known_commit(), or 0 */
 };
 
 /** Names an entry. */

@@ -92,9 +92,9 @@ struct rdb {
 	uint64_t watched_commit, watched_ns;
 
 	/* rdb_fork.c */
-	uint64_t kept_index;    /**< the state at this entry was saved to a file */
+	uint64_t kept_index;      /**< the state at this entry was saved to a file */
 	uint64_t unchecked_index; /**< the same for a state that could not be compared */
-	uint64_t outdated_term; /**< in which the event was raised */
+	uint64_t outdated_term;   /**< in which the event was raised */
 
 	/* rdb_scrub.c */
 	struct ult_mutex scrub_lock; /**< keeps the store open */
