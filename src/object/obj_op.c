@@ -339,6 +339,7 @@ part_redirect(struct obj_part *part, int rc)
 {
 	if (rc != -DER_NOTLEADER || part->asks_leader)
 		return false;
+	D_DEBUG("%s is referred to the leader", obj_opc_name(part->op->kind->opc));
 	part->asks_leader = true;
 	atomic_store_explicit(&part->op->obj->busy_ns, plat_now_ns(), memory_order_relaxed);
 	return part_send(part) == 0; /* else the next round does it */

@@ -16,7 +16,7 @@ class CountedGateway:
     def __init__(self, c, name='counted', program='daos_s3', env=None):
         self.c, self.name, log = c, name, c.dir / f'{name}.requests'
         self.process = c.start(name, program, 'start', 'tank', '--port', 0,
-                               env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', **(env or {})})
+                               env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG,object=DEBUG', **(env or {})})
         self.url = wait_until('the gateway listens', lambda: re.search(r' is at (\S+)', c.console(name)))[1]
         self.log = log.open()
 
@@ -36,8 +36,18 @@ class CountedGateway:
             yield
 
     def sent(self):
-        """How many requests of each kind the gateway has sent since the last call. "tx" is a commit, and "rw" a fetch or an update."""
-        return collections.Counter(re.findall(r'obj_(\w+) id \S+ to rank \d+ tag \d+: sent', self.log.read()))
+        """How many requests of each kind the gateway has sent since the last call. "tx" is a commit, and "rw" a fetch or an update.
+
+        A replica that has not heard of a commit yet refers a read to the leader. That depends on timing, so such a read counts once."""
+        kinds, referred_nr = collections.Counter(), 0
+        for kind in re.findall(r'obj_(\w+) id \S+ to rank \d+ tag \d+: sent|is referred to the leader', self.log.read()):
+            if not kind:
+                referred_nr += 1
+            elif referred_nr > 0:
+                referred_nr -= 1
+            else:
+                kinds[kind] += 1
+        return kinds
 
     def cost(self, method, path, body=None):
         """The requests that one S3 request takes. Its answer is then in self.body."""
