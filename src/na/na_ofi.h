@@ -37,7 +37,7 @@ struct ofi_na {
 	enum ofi_uri_form  form;
 	enum ofi_revoke         revoke;
 	bool               shm;
-	bool               fd_ok;  /* the provider has wait descriptors */
+	bool                    fd_ok;  /* its wait descriptors are usable */
 	bool               probe;  /* refused connections are silent: ask by TCP */
 	bool                    paced;  /* the provider may hang if a connection's buffers are full */
 	struct sockaddr_storage ip;     /* OFI_URI_IP: where endpoints listen, without a port */

@@ -48,7 +48,7 @@ int raft_conf_check(const struct raft_conf *conf) MUST_CHECK;
 /** Returns the position of the first server that has @role, or -1. */
 int32_t raft_conf_find_role(const struct raft_conf *conf, enum raft_role role);
 
-enum raft_entry_type { RAFT_COMMAND = 1, RAFT_BARRIER = 2 /**< means nothing */, RAFT_CHANGE = 3 /**< a configuration */ };
+enum raft_entry_type { RAFT_COMMAND = 1, RAFT_BARRIER = 2 /**< is not applied */, RAFT_CHANGE = 3 /**< a configuration */ };
 
 struct raft_entry {
 	uint64_t    term; /**< raft_propose() sets it */
@@ -231,7 +231,7 @@ struct raft {
 	struct raft_peer peers[RAFT_SERVER_MAX]; /**< as in conf */
 
 	struct raft_entry own_entry;                     /**< the last entry that this module made itself */
-	char              own_conf[RAFT_CONF_BYTES_MAX]; /**< the bytes of own_entry, if it is a configuration */
+	char              own_conf[RAFT_CONF_BYTES_MAX]; /**< the bytes of own_entry: a configuration or a checksum */
 	bool              unsaved;        /**< term or vote */
 	uint32_t          act_nr, act_at; /**< act_at: the next one to be carried out */
 	struct raft_act   acts[RAFT_ACT_MAX];
