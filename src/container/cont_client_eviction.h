@@ -8,6 +8,9 @@
 #include <daos_task.h>
 #include "base/util.h"
 
+/** With DAOS_COO_EVICT_ALL: the evicted mounts may open the container again. Earlier releases refuse it with -DER_INVAL. */
+#define CONT_OPEN_FOR_ROLLBACK (1u << 24)
+
 struct client;
 struct dc_cont;
 
@@ -31,7 +34,7 @@ struct dc_cont_eviction_args {
 };
 
 /**
- * Asks whether the handle was evicted and the container then rolled back. This opens no handle, so it is in nobody's way.
+ * Asks whether the handle was evicted for a rollback, which may have failed. This opens no handle, so it is in nobody's way.
  * Errors: NO_HDL it was evicted without a rollback | BUSY it was evicted, and an exclusive handle is still open | NONEXIST | UNREG
  */
 int dc_cont_query_eviction(tse_task_t *task);

@@ -15,6 +15,7 @@
  *            and has the values
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
  *              timeline  struct cont_timeline, if the container has had a history or a rollback
+ *              reopen  one byte, if the last eviction was that of a rollback (cont_svc_rollback.c)
  *              pins    the moments that handles are reading (cont_svc_pin.c)
  *              readers the snapshot that each reader of a follower's copy uses (cont_svc_copy.c)
  */

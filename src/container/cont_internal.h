@@ -242,6 +242,8 @@ MAY_YIELD int cont_op_calendar(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc);
 /** Reads the epoch at which the container was last rolled back, or 0. */
 MAY_YIELD int cont_last_rollback(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** An open with @flags evicts handles. Records whether their clients may open the container again. */
+MAY_YIELD int cont_eviction_note(struct rdb_tx *tx, const uuid_t cont, uint64_t flags) MUST_CHECK;
 /** Serves dc_cont_query_eviction(). The request has the client's last rollback. The reply's `moment' is a later one, or 0. */
 MAY_YIELD int cont_op_eviction_query(struct pool_svc *svc, crt_rpc_t *rpc);
 

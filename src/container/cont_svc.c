@@ -18,6 +18,7 @@
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "container/cont_client_eviction.h"
 #include "container/cont_internal.h"
 #include "container/cont_svc_calendar.h"
 #include "container/cont_svc_copy.h"
@@ -307,6 +308,8 @@ make_way(struct rdb_tx *tx, uint64_t flags, const struct pool_hdl *pool_hdl, str
 			rc = evict(tx, flags, ident->user, &hdls, &o->evicted);
 			free(ident);
 		}
+		if (rc == 0)
+			rc = cont_eviction_note(tx, o->cont, flags);
 	}
 	if (rc == 0 && (flags & CONT_OPEN_COPY_WRITER))
 		rc = cont_copy_replace_writer(tx, flags, &hdls, &o->evicted);
@@ -436,7 +439,7 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 	struct cont_open_out *out = rpc->cr_output;
 	struct opening        o = {0};
 	struct pool_op        op;
-	uint64_t              own_flags = in->flags & CONT_OPEN_COPY_WRITER ? CONT_OPEN_COPY_FLAGS : 0;
+	uint64_t              own_flags = CONT_OPEN_FOR_ROLLBACK | (in->flags & CONT_OPEN_COPY_WRITER ? CONT_OPEN_COPY_FLAGS : 0);
 	int                   rc = uuid_is_null(in->cont_hdl.b) ? -DER_INVAL : cont_open_flags_check(in->flags & ~own_flags);
 
 	if (rc == 0)

@@ -12,12 +12,14 @@
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
 #include "base/log.h"
+#include "container/cont_client_eviction.h"
 #include "container/cont_prune.h"
 #include "rdb/rdb_entry.h"
 
 #define ROLLBACK_NR_MAX ((RDB_VALUE_MAX - sizeof(struct cont_timeline)) / sizeof(struct vos_rollback))
 #define RESERVED_NR     1024U /**< So many fit even into a database that users have filled. */
 #define UNLOCKED_NR     24U
+#define KEY_REOPEN      "reopen"
 
 /** Ransomware must not use up a limit. The last rollbacks need an administrator, who removes the lock. */
 static bool
@@ -181,6 +183,35 @@ cont_last_rollback(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, daos_ep
 	return 0;
 }
 
+/** Errors: NONEXIST the last eviction was not that of a rollback */
+MAY_YIELD static int
+reopen_mark_find(struct rdb_tx *tx, const uuid_t cont)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	d_iov_t         key, value = {0};
+
+	d_iov_set(&key, KEY_REOPEN, strlen(KEY_REOPEN));
+	return rdb_tx_lookup(tx, &path, &key, &value);
+}
+
+MAY_YIELD int
+cont_eviction_note(struct rdb_tx *tx, const uuid_t cont, uint64_t flags)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	d_iov_t         key, value;
+	uint8_t         mark = 1;
+	int             rc;
+
+	d_iov_set(&key, KEY_REOPEN, strlen(KEY_REOPEN));
+	d_iov_set(&value, &mark, sizeof(mark));
+	if (flags & CONT_OPEN_FOR_ROLLBACK)
+		return rdb_tx_update(tx, &path, &key, &value);
+	rc = reopen_mark_find(tx, cont);
+	if (rc == 0)
+		rc = rdb_tx_delete(tx, &path, &key);
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
 MAY_YIELD static int
 eviction_query_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
 {
@@ -201,7 +232,11 @@ eviction_query_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
 		return rc;
 	free(hdls.v);
 	rc = hdls.exclusive ? -DER_BUSY : cont_last_rollback(tx, in->cont.b, rpc, &out->moment);
-	return rc == 0 && out->moment <= in->epoch ? -DER_NO_HDL : rc;
+	if (rc != 0 || out->moment > in->epoch)
+		return rc;
+	out->moment = DAOS_EPOCH_MAX; /* Clients treat a rollback that has failed like one to the present. */
+	rc = reopen_mark_find(tx, in->cont.b);
+	return rc == -DER_NONEXIST ? -DER_NO_HDL : rc;
 }
 
 MAY_YIELD int

@@ -148,6 +148,22 @@ atime_opt(struct dfuse_args *a, const char *opt, size_t len)
 }
 
 static int
+take_subdir(struct dfuse_args *a, const char *path, size_t len, char *err, size_t err_bytes)
+{
+	int rc = take(a->subdir, sizeof(a->subdir), "subdir", path, len, err, err_bytes);
+
+	for (const char *name = a->subdir; rc == 0 && *name != '\0'; name += len + (name[len] == '/')) {
+		len = strcspn(name, "/");
+		if (is_word(name, len, ".") || is_word(name, len, "..")) {
+			snprintf(err, err_bytes, "subdir %.100s: give a path from the container's root, without \".\" and \"..\"",
+				 a->subdir);
+			rc = EINVAL;
+		}
+	}
+	return rc;
+}
+
+static int
 mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t err_bytes)
 {
 	const size_t used = strlen(a->fuse_opts);
@@ -158,6 +174,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		return take(a->cont, sizeof(a->cont), "container", opt + 10, len - 10, err, err_bytes);
 	if (has_prefix(opt, len, "cont="))
 		return take(a->cont, sizeof(a->cont), "container", opt + 5, len - 5, err, err_bytes);
+	if (has_prefix(opt, len, "subdir="))
+		return take_subdir(a, opt + 7, len - 7, err, err_bytes);
 	atime_opt(a, opt, len);
 	if (has_prefix(opt, len, "x-") || has_prefix(opt, len, "comment=") ||
 	    is_among(opt, len, mount_opts_ignored, ARRAY_NR(mount_opts_ignored)))
@@ -182,6 +200,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->suid = true;
 	} else if (is_word(opt, len, "private_snapshots")) {
 		a->private_snaps = true;
+	} else if (is_word(opt, len, "root_squash")) {
+		a->squashes_root = true;
 	} else if (is_word(opt, len, "nosymfollow")) {
 		a->no_symfollow = true;
 	} else if (is_word(opt, len, "local_locks")) {
@@ -362,6 +382,8 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 		snprintf(err, err_bytes, "read_leases cannot be used together with --disable-caching, --export or /dev/fd/N");
 	else if (a->early && (a->dump_handles[0] != '\0' || a->read_handles[0] != '\0'))
 		snprintf(err, err_bytes, "bg cannot be used together with --dump-handles or --read-handles");
+	else if (a->subdir[0] != '\0' && a->exported)
+		snprintf(err, err_bytes, "subdir cannot be used together with --export, whose file handles reach every file");
 	else if (a->path[0] != '\0' && a->pool[0] != '\0')
 		snprintf(err, err_bytes, "--path cannot be used together with a pool");
 	else
@@ -479,6 +501,8 @@ dfuse_args_usage(const char *program)
 	       "                             dirsync makes each change of a name durable without an fsync\n"
 	       "                             no_read_leases caches for fixed times, and not until the engines recall\n"
 	       "                             private_snapshots closes .snapshots to the other users of the mount\n"
+	       "                             subdir=PATH shows only that directory of the container\n"
+	       "                             root_squash gives root the rights of the user nobody\n"
 	       "                             salvage reads the intact files after more failures than rd_fac allows\n"
 	       "                             bg mounts at once, and lets programs wait until the engines are up\n"
 	       "                             soft fails calls after 180 s without the engines, instead of waiting\n"

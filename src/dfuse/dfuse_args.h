@@ -14,6 +14,7 @@ struct dfuse_args {
 	char        pool[DAOS_PROP_MAX_LABEL_BUF_LEN]; /**< "": not said */
 	char        cont[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	char        path[PATH_MAX]; /**< that names pool and container; "": none */
+	char              subdir[PATH_MAX];           /**< the directory that the mount shows; "": the root */
 	char        sys[DAOS_SYS_NAME_MAX + 1]; /**< "": the default */
 	char        fuse_opts[512]; /**< what of -o goes to the kernel's mount: ",noexec,..." */
 	char              fs_name[512];   /**< of -o fsname; "": none */
@@ -28,6 +29,7 @@ struct dfuse_args {
 	bool              private_snaps;       /**< only root and the user of dfuse may enter .snapshots */
 	bool        devices;             /**< device nodes can be opened */
 	bool              suid;                /**< set-user-ID bits and file capabilities take effect */
+	bool              squashes_root;       /**< root has the rights of the user nobody */
 	bool              no_symfollow;        /**< paths do not follow symbolic links */
 	bool              on_descriptor;       /**< the mount point is /dev/fd/N: the caller has mounted that device already */
 	bool        local_locks;         /**< file locks hold within the mount only */

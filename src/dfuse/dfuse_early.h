@@ -22,3 +22,5 @@ MAY_YIELD int dfuse_early_mount(struct dfuse *d, const struct dfuse_early_ops *o
 /** Returns false after it has printed why it cannot mount. */
 bool dfuse_session_open(struct dfuse *d) MUST_CHECK;
 void dfuse_session_close(struct dfuse *d);
+/** Only unmounts, for a daemon that exits while requests are in flight. */
+void dfuse_session_unmount(struct dfuse *d);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "dfuse/dfuse_moment.h"
 #include "dfuse/dfuse_snap.h"
+#include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 #include "dfs/dfs_listing.h"
@@ -198,7 +199,7 @@ dfuse_inode_get_cont(struct dfuse *d, struct dfuse_cont *cont, struct dfuse_inod
 	dfs_obj_t  *obj;
 	int         rc;
 
-	rc = dfs_lookup(cont->dfs, "/", cont->read_only ? O_RDONLY : O_RDWR, &obj, NULL, &st);
+	rc = dfuse_top_open(d, cont, &obj, &st);
 	return rc == 0 ? dfuse_inode_get(d, &(struct dfuse_inode){.cont = cont}, NULL, obj, &st, ticket, ret_inode) : rc;
 }
 
@@ -354,6 +355,8 @@ follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct 
 	struct dfuse_cont *cont;
 	int                rc;
 
+	if (dfuse_is_confined(d))
+		return ENODATA;
 	rc = dfs_xattr_get(parent->cont->dfs, obj, DUNS_XATTR_NAME, value, &bytes);
 	if (rc != 0)
 		return rc == ENODATA || rc == ERANGE ? ENODATA : rc;
@@ -442,7 +445,7 @@ lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, co
 	dfs_obj_t  *obj;
 	int         rc = lookup_stored(parent, name, listed, &obj, &st);
 
-	if (rc == ENOENT && UNLIKELY(dfuse_snap_is_dir(parent, name))) {
+	if (rc == ENOENT && UNLIKELY(dfuse_snap_is_dir(d, parent, name))) {
 		rc = dfuse_snap_dir(d, parent->cont, ret_inode);
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 	}

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "client/client_time.h"
 #include "dfuse/dfuse_bypass.h"
+#include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
@@ -263,6 +264,16 @@ reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 		dfuse_reply_err(req, rc);
 }
 
+/** With the reply to these, a program works without the mount, and so without the limits of subdir and root_squash. */
+static bool
+is_withheld(fuse_req_t req, unsigned int cmd)
+{
+	const struct dfuse *d = dfuse_of(req);
+
+	return (cmd == (unsigned int)DFUSE_IOCTL_IL || cmd == DFUSE_IOCTL_BYPASS_FILE || cmd == DFUSE_IOCTL_BYPASS_DIR) &&
+	       (dfuse_is_confined(d) || (d->args.squashes_root && fuse_req_ctx(req)->uid == 0));
+}
+
 MAY_YIELD void
 dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, struct fuse_file_info *fi,
 	       unsigned flags, const void *in_buf, size_t in_bytes, size_t out_bytes)
@@ -273,6 +284,10 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 	bool                    is_file = inode->cont != NULL && !(flags & FUSE_IOCTL_DIR);
 
 	(void)arg;
+	if (is_withheld(req, cmd)) {
+		dfuse_reply_err(req, ENOTTY);
+		return;
+	}
 	if (cmd == (unsigned int)DFUSE_IOCTL_IL && inode->cont != NULL &&
 	    out_bytes >= sizeof(struct dfuse_il_reply))
 		reply_object(req, inode);

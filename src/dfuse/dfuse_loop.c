@@ -28,7 +28,9 @@
 #include <unistd.h>
 #include "dc/dc.h"
 #include "dc/dc_outage.h"
+#include "dfuse/dfuse_early.h"
 #include "dfuse/dfuse_ring.h"
+#include "dfuse/dfuse_squash.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
@@ -427,7 +429,7 @@ request_run(void *arg)
 	if (changes)
 		d->changing_nr++;
 	if (dfuse_abandoned_await(d, &r->run) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
-	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)))
+	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)) && dfuse_squash_admit(d, &r->run, &r->buf))
 		request_dispatch(d, r, changes);
 	if (d->restart != NULL)
 		restart_request_end(d, &r->run);
@@ -628,7 +630,7 @@ worker_drain(struct worker *w)
 	if (d->handle_signals) { /* the program, not a test: nothing is left to be saved */
 		D_ERROR("the engines have not answered for %u s: dfuse exits, and changes that were not synced may be lost\n",
 			(unsigned)(GRACE_NS / NSEC_PER_SEC));
-		fuse_session_unmount(d->session);
+		dfuse_session_unmount(d);
 		_exit(1);
 	}
 	(void)ult_eventual_wait(&w->idle);

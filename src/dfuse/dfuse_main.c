@@ -21,6 +21,7 @@
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
 
 #define EXIT_USAGE  2
@@ -257,6 +258,26 @@ open_shared(struct dfuse *d, struct dfuse_pool **pool, struct dfuse_cont **cont)
 }
 
 static MAY_YIELD int
+root_make(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
+{
+	int rc;
+
+	if (dfuse_is_confined(d) && cont == NULL) {
+		fprintf(stderr, "dfuse: subdir needs a pool and a container\n");
+		return EINVAL;
+	}
+	rc = dfuse_root_make(d, pool, cont);
+	if (dfuse_is_confined(d) && (rc == ENOENT || rc == ENOTDIR || rc == EXDEV || rc == ENAMETOOLONG)) {
+		fprintf(stderr, "dfuse: subdir %s: %s; name a directory of container %s by a path that has no links\n",
+			d->args.subdir, strerror(rc), d->args.cont);
+		return EINVAL;
+	}
+	if (rc != 0)
+		complain("root directory of container", d->args.cont, rc);
+	return rc;
+}
+
+static MAY_YIELD int
 open_root(struct dfuse *d)
 {
 	struct dfuse_pool *pool = NULL;
@@ -298,9 +319,7 @@ open_root(struct dfuse *d)
 		dfuse_args_prefer_timed_caching(&d->args);
 	if (!d->args.read_leases)
 		readlease_watchdog_stop(&d->watchdog);
-	rc = dfuse_root_make(d, pool, cont);
-	if (rc != 0)
-		complain("root directory of container", d->args.cont, rc);
+	rc = root_make(d, pool, cont);
 	d->wb_cache = cont != NULL ? cont->wb_cache : d->args.wb_cache;
 	return rc;
 }

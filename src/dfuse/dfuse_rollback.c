@@ -85,7 +85,10 @@ node_collect(struct dfuse_ientry *e, void *arg)
 	struct dfuse_inode *inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	struct drop_job    *job = arg;
 
-	if (live_cont_of(inode) == job->cont && job->nr++ < job->nr_max)
+	if (live_cont_of(inode) != job->cont)
+		return;
+	restart_node_retire(inode);
+	if (job->nr++ < job->nr_max)
 		job->nodes[job->nr - 1] = dfuse_ino_of(job->cont->rollback.d, inode);
 }
 
@@ -209,7 +212,7 @@ cont_retire(struct dfuse *d, struct dfuse_cont *cont)
 {
 	struct dfuse_inode *root = d->root;
 
-	D_WARN("container " DF_UUID " was rolled back; programs must open their files again\n", DP_UUID(cont->uuid));
+	D_WARN("container " DF_UUID " was closed for a rollback; programs must open their files again\n", DP_UUID(cont->uuid));
 	cont->rollback.state = DFUSE_CONT_DROPPING;
 	dfs_leases_stop(cont->dfs);
 	readlease_retire(cont);

@@ -3,6 +3,7 @@
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/mount.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -156,42 +157,101 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 }
 
 static int
-session_mount(struct dfuse *d)
+device_adopt(struct dfuse *d, int fd)
 {
-	char device_path[32];
+	char path[32];
 
-	if (restart_is_resuming(d)) {
-		snprintf(device_path, sizeof(device_path), "/dev/fd/%d", restart_device_fd(d));
-		return fuse_session_mount(d->session, device_path);
-	}
-	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
-		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
-	return fuse_session_mount(d->session, d->tell.mount_path);
+	snprintf(path, sizeof(path), "/dev/fd/%d", fd);
+	return fuse_session_mount(d->session, path);
 }
 
-/** Applies what libfuse cannot, and notes the device number. Nobody serves requests yet, and these calls send none. */
+static unsigned long
+mount_flags(const struct dfuse_args *a)
+{
+	static const struct {
+		const char   *option;
+		unsigned long flag;
+	} passed[] = {{",noexec", MS_NOEXEC}, {",nodev", MS_NODEV}, {",sync", MS_SYNCHRONOUS}, {",dirsync", MS_DIRSYNC}};
+	unsigned long flags = (a->read_only ? MS_RDONLY : 0) | (a->devices ? 0 : MS_NODEV) | (a->suid ? 0 : MS_NOSUID) |
+			      (a->atime ? 0 : MS_NOATIME);
+
+	for (size_t i = 0; i < ARRAY_NR(passed); i++)
+		if (strstr(a->fuse_opts, passed[i].option) != NULL)
+			flags |= passed[i].flag;
+	return flags;
+}
+
+/** libfuse does not know this flag. If it were set afterwards, the copies of the mount in other namespaces would lack it. */
+static int
+mount_nosymfollow(struct dfuse *d)
+{
+	const struct dfuse_args *a = &d->args;
+	char                     opts[256];
+	int                      fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+
+	snprintf(opts, sizeof(opts), "fd=%d,rootmode=%o,user_id=%u,group_id=%u,default_permissions,max_read=%u%s", fd, S_IFDIR,
+		 getuid(), getgid(), DFUSE_IO_BYTES, a->multi_user || a->allow_other ? ",allow_other" : "");
+	if (fd >= 0 && mount(a->fs_name[0] != '\0' ? a->fs_name : "dfuse", d->tell.mount_path, DFUSE_MOUNT_TYPE,
+			     mount_flags(a) | MS_NOSYMFOLLOW, opts) == 0)
+		return device_adopt(d, fd);
+	fprintf(stderr, "dfuse: cannot apply nosymfollow to %s: %s; this option needs root\n", a->mountpoint, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return -1;
+}
+
+static int
+session_mount(struct dfuse *d)
+{
+	if (restart_is_resuming(d))
+		return device_adopt(d, restart_device_fd(d));
+	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
+		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
+	return d->args.no_symfollow ? mount_nosymfollow(d) : fuse_session_mount(d->session, d->tell.mount_path);
+}
+
+/** Returns the device number of what is on the mount point, or 0. Sends no request. */
+static dev_t
+mount_point_device(const struct dfuse *d)
+{
+	struct statx stx;
+
+	return statx(AT_FDCWD, d->tell.mount_path, AT_STATX_DONT_SYNC, 0, &stx) == 0 ? makedev(stx.stx_dev_major, stx.stx_dev_minor)
+										     : 0;
+}
+
+/** Notes the device number. Setting nosymfollow again fails on an old kernel, whose mount(2) has ignored that flag. */
 static bool
 mount_finish(struct dfuse *d)
 {
 	struct mount_attr attr = {.attr_set = MOUNT_ATTR_NOSYMFOLLOW};
-	struct statx      stx;
 
 	if (d->args.on_descriptor || restart_is_resuming(d))
 		return true;
-	if (statx(AT_FDCWD, d->tell.mount_path, AT_STATX_DONT_SYNC, 0, &stx) == 0)
-		d->tell.device = makedev(stx.stx_dev_major, stx.stx_dev_minor);
+	d->tell.device = mount_point_device(d);
 	if (!d->args.no_symfollow || mount_setattr(AT_FDCWD, d->tell.mount_path, 0, &attr, sizeof(attr)) == 0)
 		return true;
-	fprintf(stderr, "dfuse: cannot apply nosymfollow to %s: %s; this option needs root and Linux 5.14\n", d->args.mountpoint,
+	fprintf(stderr, "dfuse: cannot apply nosymfollow to %s: %s; this option needs Linux 5.14\n", d->args.mountpoint,
 		strerror(errno));
 	return false;
+}
+
+/** libfuse removes only a mount that it has made. MNT_FORCE fails the requests for which the unmount would wait. */
+void
+dfuse_session_unmount(struct dfuse *d)
+{
+	struct pollfd device = {.fd = fuse_session_fd(d->session)};
+
+	if (d->args.no_symfollow && poll(&device, 1, 0) == 0 && mount_point_device(d) == d->tell.device)
+		(void)umount2(d->tell.mount_path, MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
+	fuse_session_unmount(d->session);
 }
 
 void
 dfuse_session_close(struct dfuse *d)
 {
 	readlease_watchdog_stop(&d->watchdog); /* an unmount needs the device to be closed */
-	fuse_session_unmount(d->session);
+	dfuse_session_unmount(d);
 	fuse_session_destroy(d->session);
 	d->session = NULL;
 }

@@ -4,6 +4,7 @@
 #include <daos_history.h>
 #include <time.h>
 #include "dfs/dfs_snap.h"
+#include "dfuse/dfuse_top.h"
 
 #define SNAPS_AT_ONCE 64
 
@@ -155,9 +156,9 @@ dfuse_snap_list(struct dfuse_cont *cont, int (*cb)(void *arg, const char *name),
 }
 
 bool
-dfuse_snap_is_dir(const struct dfuse_inode *dir, const char *name)
+dfuse_snap_is_dir(const struct dfuse *d, const struct dfuse_inode *dir, const char *name)
 {
-	return dir->cont != NULL && dir->cont->live == NULL && strcmp(name, DFUSE_SNAPS_NAME) == 0 && dfs_oid2ino(dir->ie.oid) == 1;
+	return dir->cont != NULL && dir->cont->live == NULL && strcmp(name, DFUSE_SNAPS_NAME) == 0 && dfuse_is_top(d, dir);
 }
 
 int

@@ -24,6 +24,6 @@ MAY_YIELD int dfuse_snap_lookup(struct dfuse *d, struct dfuse_cont *cont, const 
 /** Call @cb with the names of all; not 0 ends that. */
 int dfuse_snap_list(struct dfuse_cont *cont, int (*cb)(void *arg, const char *name), void *arg) MUST_CHECK;
 /** Is @name in @dir the directory of its snapshots? Unless something else is called so. */
-bool dfuse_snap_is_dir(const struct dfuse_inode *dir, const char *name);
+bool dfuse_snap_is_dir(const struct dfuse *d, const struct dfuse_inode *dir, const char *name);
 /** That directory. */
 int dfuse_snap_dir(struct dfuse *d, struct dfuse_cont *cont, struct dfuse_inode **ret_inode) MUST_CHECK;

@@ -10,6 +10,7 @@
 #include "dfs/dfs_acl.h"
 #include "dfuse/dfuse_names.h"
 #include "dfuse/dfuse_ring.h"
+#include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/dfuse_moment.h"
 
@@ -53,9 +54,9 @@ is_cont_root(const struct dfuse_inode *inode)
 
 /** A link in a snapshot names no container. Commands that get its path would modify or destroy the present one. */
 static bool
-hides_links(const struct dfuse_inode *inode)
+hides_links(const struct dfuse *d, const struct dfuse_inode *inode)
 {
-	return inode->cont != NULL && inode->cont->live != NULL;
+	return dfuse_is_confined(d) || (inode->cont != NULL && inode->cont->live != NULL);
 }
 
 /** Takes the name of a link's attribute out of a list of names. Returns the new size. */
@@ -120,7 +121,7 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	int                 rc;
 
 	flag_renew(inode, name);
-	if (is_known_missing(inode, name) || (hides_links(inode) && strcmp(name, DUNS_XATTR_NAME) == 0)) {
+	if (is_known_missing(inode, name) || (hides_links(dfuse_of(req), inode) && strcmp(name, DUNS_XATTR_NAME) == 0)) {
 		dfuse_reply_err(req, ENODATA);
 		return;
 	}
@@ -171,7 +172,7 @@ dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 		rc = dfs_xattr_list(inode->cont->dfs, inode->obj, list, &bytes);
 	if (rc == 0 && bytes == 0)
 		dfuse_hold_saw_no_xattrs(inode);
-	if (rc == 0 && list != NULL && hides_links(inode))
+	if (rc == 0 && list != NULL && hides_links(dfuse_of(req), inode))
 		bytes = link_unlist(list, bytes);
 	if (rc == ERANGE && size == 0) /* that was the question */
 		rc = 0;
@@ -239,7 +240,7 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 	int                 rc;
 
 	if (inode->cont == NULL || is_refused(name) ||
-	    (is_cont_root(inode) && strcmp(name, DUNS_XATTR_NAME) == 0)) {
+	    ((is_cont_root(inode) || dfuse_is_confined(dfuse_of(req))) && strcmp(name, DUNS_XATTR_NAME) == 0)) {
 		dfuse_reply_err(req, EOPNOTSUPP);
 		return;
 	}

@@ -225,14 +225,13 @@ def test_set_user_id_programs_work_only_if_asked_for(c, top, options, user):
     c.umount(mnt)
 
 
-@pytest.mark.known_defect('pod-mount-follows-links', under='pod')
 def test_the_option_nosymfollow(c, top):
     with c.mounted(no_links=['--disable-caching', '-o', 'nosymfollow']) as mounts:
         dir = mounts['no_links'] / top('uncached').name
         (dir / 'f').write_text('text')
         (dir / 'l').symlink_to('f')
         error = errno_of((dir / 'l').read_text)
-    cluster.expect_right(error == errno.ELOOP, f'the link gives the error {error}')
+    assert error == errno.ELOOP
 
 
 def test_options_for_access_times(c, mounts, top):

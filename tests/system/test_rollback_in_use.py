@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts, the S3 gateway and the console continue after `daos container rollback --evict`, and show the result."""
-import concurrent.futures, contextlib, errno, fcntl, itertools, mmap, os, re, signal, threading
+import concurrent.futures, contextlib, errno, fcntl, itertools, mmap, os, re, signal, sys, threading
 import pytest
 import cluster
 from cluster import wait_until
@@ -182,6 +182,27 @@ def test_mounts_of_a_pool_and_of_a_snapshot_continue(c):
     await_files(pool / c.label)
     (pool / c.label / 'after').write_bytes(b'after')
     await_files(snap)
+
+
+EVICT_AND_EXIT = """
+import ctypes, os, sys
+lib, poh, coh = ctypes.CDLL(sys.argv[1]), ctypes.c_uint64(), ctypes.c_uint64()
+EX, EVICT_ALL, FOR_ROLLBACK = 1 << 2, 1 << 6, 1 << 24
+os._exit(bool(lib.daos_init() or lib.daos_pool_connect2(b'tank', None, 2, ctypes.byref(poh), None, None) or
+              lib.daos_cont_open2(poh, sys.argv[2].encode(), EX | EVICT_ALL | FOR_ROLLBACK, ctypes.byref(coh), None, None)))
+"""
+
+
+def test_mounts_continue_after_a_rollback_that_fails(c):
+    """The program evicts as the command does, and dies before the rollback."""
+    mounts = mount(c, 'default'), mount(c, 'idle', '--disable-caching')
+    (mounts[1] / 'new').write_bytes(b'kept')
+    opened = os.open(mounts[0] / 'new', os.O_RDONLY)
+    c.run(sys.executable, '-c', EVICT_AND_EXIT, cluster.build / 'src/dfs/libdaos.so.2', c.label, check=True)
+    wait_until('the mount was evicted', lambda: error_of(os.fstat, opened) == errno.ESTALE)
+    os.close(opened)
+    for m in mounts:
+        await_files(m, GOOD | {'new': b'kept'})
 
 
 def test_an_eviction_without_a_rollback_lasts(c):

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "container/cont_client_eviction.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_copy_s3.h"
 #include "control/daos/daos_moment.h"
@@ -49,12 +50,14 @@ report_failure(struct cli *cli, int err)
 static int
 evict_others(struct daos_cli *s)
 {
-	int err = daos_cont_close(s->coh, NULL);
+	unsigned flags = DAOS_COO_EX | DAOS_COO_EVICT_ALL | DAOS_COO_FORCE;
+	int      err = daos_cont_close(s->coh, NULL);
 
 	if (err != 0)
 		return err;
 	s->coh = DAOS_HDL_INVAL;
-	return daos_cont_open(s->poh, s->cont, DAOS_COO_EX | DAOS_COO_EVICT_ALL | DAOS_COO_FORCE, &s->coh, NULL, NULL);
+	err = daos_cont_open(s->poh, s->cont, flags | CONT_OPEN_FOR_ROLLBACK, &s->coh, NULL, NULL);
+	return err != -DER_INVAL ? err : daos_cont_open(s->poh, s->cont, flags, &s->coh, NULL, NULL);
 }
 
 /** @param epoch  0: the present. @param if_unknown  the result for a state that cannot be mounted */

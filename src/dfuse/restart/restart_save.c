@@ -271,6 +271,13 @@ restart_node_count(const struct dfuse_inode *inode, int64_t by)
 }
 
 void
+restart_node_retire(const struct dfuse_inode *inode)
+{
+	if (inode->record != NULL)
+		saved_node_of(inode)->last_rollback = DAOS_EPOCH_MAX;
+}
+
+void
 restart_node_remove(struct dfuse_inode *inode)
 {
 	if (inode->record == NULL)
