@@ -5,35 +5,33 @@
  * the chunk still ends there. Of those who saw the same end one is the first, and the others look
  * again.
  *
- * Bytes that cross the border of a chunk are two requests, often to two targets. The first one,
- * which decides about the place, leaves a note beside its bytes:
- *
- *     dkey of the chunk, akey "append", single value, 1 byte: these bytes go on in the next chunk
- *
- * Whoever finds the end exactly at a border, and the note before it, waits for the rest. The note
- * is removed after that. When a client dies in between, the others wait REST_WAIT_NS once and go on
- * behind what there is. Should it not be dead but slow, it finds the place taken, and appends the
- * rest behind: nothing is overwritten, and there are no holes.
+ * A record that crosses the border of a chunk is stored by one transaction, so a client that pauses or dies leaves all of it or
+ * nothing. If the record is too large for that, the transaction stores the last byte of its first piece and of its last one. Others
+ * then append behind it, and an ordinary write fills the gap.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
 #include <stdlib.h>
+#include <daos_api.h>
 #include <daos_errno.h>
 #include "base/log.h"
 #include "client/client_array.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 
-#define REST_WAIT_NS   (2 * NSEC_PER_SEC)
 #define PAUSE_US_MIN   200
 #define PAUSE_US_MAX   20000
 #define PAUSE_AFTER_NR 4 /* tries; before that the next one is made at once */
+
+/* The largest record that one transaction stores. */
+#define WHOLE_BYTES_MAX    (4u << 20)
+#define WHOLE_CHUNK_NR_MAX 1000u
 
 struct append {
 	struct client_array *array;
 	daos_handle_t        oh; /* of the array */
 	const char          *buf;
-	size_t               left;
-	unsigned             try_nr;
+	size_t               bytes;
+	uint64_t             off; /* where the array is believed to end */
 };
 
 /* ---- waiting ---- */
@@ -69,188 +67,166 @@ wait_a_little(unsigned try_nr)
 	return client_run(pause_task, &args, sizeof(args), NULL);
 }
 
-/* ---- the note that an append goes on in the next chunk ---- */
+/* ---- pieces: the parts of a record in one chunk ---- */
 
-static void
-note_akey(d_iov_t *akey)
+/** The length of the piece that begins at byte @from of the record. */
+static size_t
+piece_bytes(const struct append *a, size_t from)
 {
-	static char name[] = "append";
+	uint64_t chunk_cells = a->array->chunk_cells;
 
-	d_iov_set(akey, name, sizeof(name) - 1);
+	return MIN_OF(a->bytes - from, chunk_cells - (a->off + from) % chunk_cells);
 }
 
+/** Without a transaction, the chunk must end where the piece begins. In one, the chunks of later pieces must be empty. */
 static int
-note_find(struct client_array *array, uint64_t chunk, bool *ret_found)
+piece_write(const struct append *a, daos_handle_t th, size_t from)
 {
-	uint64_t   dkey_nr = chunk + 1;
-	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
-	d_iov_t    dkey;
-	daos_handle_t oh;
-	int           rc = array_chunk_object(array, dkey_nr, &oh);
-
-	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
-	note_akey(&iod.iod_name);
-	if (rc == 0)
-		rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, NULL, NULL, NULL);
-	*ret_found = rc == 0 && iod.iod_size != 0;
-	return rc;
-}
-
-/** One that stays makes others wait once, should the array be cut at this border: not worth an
- * error. */
-static void
-note_remove(struct client_array *array, uint64_t chunk)
-{
-	uint64_t dkey_nr = chunk + 1;
-	d_iov_t  dkey, akey;
-	daos_handle_t oh;
-	int           rc = array_chunk_object(array, dkey_nr, &oh);
-
-	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
-	note_akey(&akey);
-	if (rc == 0)
-		rc = daos_obj_punch_akeys(oh, DAOS_TX_NONE, 0, &dkey, 1, &akey, NULL);
-	if (rc != 0)
-		D_DEBUG("the note of an append stays: " DF_RC "\n", DP_RC(rc));
-}
-
-/* ---- finding the end ---- */
-
-/** The end, when no append is about to go on there. */
-static int
-end_find(struct append *a, uint64_t *ret_end)
-{
-	uint64_t chunk_cells = a->array->chunk_cells, begin_ns = plat_now_ns(), seen = 0, end;
-	unsigned waited_nr = 0;
-	bool     note;
-	int      rc;
-
-	for (;;) {
-		rc = daos_array_get_size(a->oh, DAOS_TX_NONE, &end, NULL);
-		if (rc != 0)
-			return rc;
-		if (end == 0 || end % chunk_cells != 0)
-			break;
-		rc = note_find(a->array, end / chunk_cells - 1, &note);
-		if (rc != 0)
-			return rc;
-		if (!note)
-			break;
-		if (end != seen) {
-			seen = end;
-			begin_ns = plat_now_ns();
-		} else if (plat_now_ns() - begin_ns > REST_WAIT_NS) {
-			note_remove(a->array, end / chunk_cells - 1);
-			break;
-		}
-		rc = wait_a_little(waited_nr++);
-		if (rc != 0)
-			return rc;
-	}
-	*ret_end = end;
-	return 0;
-}
-
-/* ---- writing there ---- */
-
-/** As many bytes as the chunk has room for. EXIST, NONEXIST: the array does not end at @end. */
-static int
-piece_write(struct append *a, uint64_t end, size_t *ret_bytes)
-{
-	static char mark = 1;
-	uint64_t    chunk_cells = a->array->chunk_cells, dkey_nr = end / chunk_cells + 1;
-	size_t      bytes = MIN_OF(a->left, chunk_cells - end % chunk_cells);
-	daos_recx_t recx = {.rx_idx = end % chunk_cells, .rx_nr = bytes};
-	daos_iod_t  iods[2] = {
-		 {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx},
-		 {.iod_type = DAOS_IOD_SINGLE, .iod_size = 1, .iod_nr = 1}};
-	d_iov_t       dkey, iovs[2];
-	d_sg_list_t   sgls[2] = {{.sg_nr = 1, .sg_iovs = &iovs[0]},
-				 {.sg_nr = 1, .sg_iovs = &iovs[1]}};
-	daos_obj_rw_t args = {.th = DAOS_TX_NONE, .dkey = &dkey, .nr = bytes < a->left ? 2 : 1, .iods = iods, .sgls = sgls};
+	uint64_t      chunk_cells = a->array->chunk_cells, dkey_nr = (a->off + from) / chunk_cells + 1;
+	daos_recx_t   recx = {.rx_idx = (a->off + from) % chunk_cells, .rx_nr = piece_bytes(a, from)};
+	daos_iod_t    iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
+	d_iov_t       dkey, iov;
+	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_obj_rw_t args = {.th = th, .dkey = &dkey, .nr = 1, .iods = &iod, .sgls = &sgl};
 	int           rc = array_chunk_prepare(a->array, dkey_nr, &args.oh);
 
 	if (rc != 0)
 		return rc;
-	D_ASSERT(bytes > 0 && recx.rx_idx + recx.rx_nr <= chunk_cells);
+	args.flags = from >= piece_bytes(a, 0) ? DAOS_COND_AKEY_INSERT : 0;
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
-	client_array_akey(&iods[0].iod_name);
-	note_akey(&iods[1].iod_name);
-	d_iov_set(&iovs[0], (void *)a->buf, bytes);
-	d_iov_set(&iovs[1], &mark, 1);
-	rc = client_run(dc_obj_update_at_end_task, &args, sizeof(args), NULL);
-	if (rc == 0) {
-		a->buf += bytes;
-		a->left -= bytes;
-		*ret_bytes = bytes;
-	}
+	client_array_akey(&iod.iod_name);
+	d_iov_set(&iov, (void *)(a->buf + from), recx.rx_nr);
+	return client_run(daos_handle_is_valid(th) ? dc_obj_update_task : dc_obj_update_at_end_task, &args, sizeof(args), NULL);
+}
+
+/* ---- records that cross a border ---- */
+
+static bool
+fits_one_tx(const struct append *a)
+{
+	return a->bytes <= WHOLE_BYTES_MAX && a->bytes / a->array->chunk_cells <= WHOLE_CHUNK_NR_MAX;
+}
+
+/** Reads the end of the last chunk in @th, and follows it if it has grown. EXIST: the array may end in another chunk by now */
+static int
+end_confirm(struct append *a, daos_handle_t th)
+{
+	uint64_t      chunk_cells = a->array->chunk_cells, dkey_nr = a->off / chunk_cells + 1, end;
+	daos_recx_t   recx = {0};
+	d_iov_t       dkey, akey;
+	daos_handle_t oh;
+	int           rc = array_chunk_object(a->array, dkey_nr, &oh);
+
+	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
+	client_array_akey(&akey);
+	if (rc == 0)
+		rc = daos_obj_query_key(oh, th, DAOS_GET_MAX | DAOS_GET_RECX, &dkey, &akey, &recx, NULL);
+	if (rc != 0 && rc != -DER_NONEXIST)
+		return rc;
+	end = recx.rx_idx + recx.rx_nr;
+	if (end < a->off % chunk_cells || end >= chunk_cells)
+		return -DER_EXIST;
+	a->off += end - a->off % chunk_cells;
+	return 0;
+}
+
+static int
+crossing_commit(struct append *a, daos_handle_t th)
+{
+	int rc = end_confirm(a, th);
+
+	if (rc == 0)
+		rc = piece_write(a, th, fits_one_tx(a) ? 0 : piece_bytes(a, 0) - 1);
+	for (size_t from = fits_one_tx(a) ? piece_bytes(a, 0) : a->bytes - 1; rc == 0 && from < a->bytes;
+	     from += piece_bytes(a, from))
+		rc = piece_write(a, th, from);
+	return rc != 0 ? rc : daos_tx_commit(th, NULL);
+}
+
+static int
+crossing_write(struct append *a)
+{
+	daos_handle_t th, last_oh;
+	/* A spread mark that was stored later would restart the transaction. */
+	int rc = array_chunk_prepare(a->array, (a->off + a->bytes - 1) / a->array->chunk_cells + 1, &last_oh);
+
+	if (rc == 0)
+		rc = daos_tx_open(a->array->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL);
+	if (rc != 0)
+		return rc;
+	rc = crossing_commit(a, th);
+	(void)daos_tx_close(th, NULL);
+	return rc;
+}
+
+/** Writes a large record to the place that its transaction has reserved. */
+static int
+gap_fill(const struct append *a)
+{
+	daos_range_t range = {.rg_idx = a->off, .rg_len = a->bytes};
+	d_iov_t      iov;
+
+	d_iov_set(&iov, (void *)a->buf, a->bytes);
+	return daos_array_write(a->oh, DAOS_TX_NONE, &(daos_array_iod_t){.arr_nr = 1, .arr_rgs = &range},
+				&(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL);
+}
+
+/* ---- appending ---- */
+
+/** The groups answer one after the other. So an end at a border may lie inside a reserved place, which a second query shows. */
+static int
+end_find(struct append *a)
+{
+	uint64_t before;
+	int      rc;
+
+	a->off = 0;
+	do {
+		before = a->off;
+		rc = daos_array_get_size(a->oh, DAOS_TX_NONE, &a->off, NULL);
+	} while (rc == 0 && a->off != before && a->off % a->array->chunk_cells == 0);
 	return rc;
 }
 
 static bool
 is_overtaken(int rc)
 {
-	return rc == -DER_EXIST || rc == -DER_NONEXIST;
+	return rc == -DER_EXIST || rc == -DER_NONEXIST || rc == -DER_TX_RESTART;
 }
 
-/** The first piece: it decides where the bytes go. */
 static int
-begin_at_end(struct append *a, uint64_t *ret_end, size_t *ret_bytes)
+append_try(struct append *a)
 {
 	int rc;
 
-	do {
-		rc = a->try_nr < PAUSE_AFTER_NR ? 0 : wait_a_little(a->try_nr - PAUSE_AFTER_NR);
-		if (rc == 0)
-			rc = end_find(a, ret_end);
-		if (rc == 0)
-			rc = piece_write(a, *ret_end, ret_bytes);
-		a->try_nr++;
-	} while (is_overtaken(rc));
-	return rc;
-}
-
-/** The chunks behind the first one. The place there is ours, unless others waited for too long. */
-static int
-go_on(struct append *a, uint64_t end)
-{
-	int rc = 0;
-
-	while (rc == 0 && a->left > 0) {
-		uint64_t chunk = end / a->array->chunk_cells - 1;
-		size_t   bytes = 0;
-
-		D_ASSERT(end > 0 && end % a->array->chunk_cells == 0); /* it goes on at a border */
-		rc = piece_write(a, end, &bytes);
-		note_remove(a->array, chunk);
-		if (is_overtaken(rc))
-			rc = begin_at_end(a, &end, &bytes);
-		end += bytes;
-	}
-	return rc;
+	if (piece_bytes(a, 0) == a->bytes)
+		return piece_write(a, DAOS_TX_NONE, 0);
+	rc = crossing_write(a);
+	return rc != 0 || fits_one_tx(a) ? rc : gap_fill(a);
 }
 
 int
-client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *ret_off,
-		    size_t *ret_bytes)
+client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *off)
 {
-	struct append a = {.oh = oh, .buf = buf, .left = bytes};
-	size_t        first;
+	struct append a = {.array = client_array_get(client_current(), oh), .oh = oh, .buf = buf, .bytes = bytes, .off = *off};
 	int           rc;
 
-	a.array = client_array_get(client_current(), oh);
 	if (a.array == NULL)
 		return -DER_NO_HDL;
-	if (!client_array_is_bytes(a.array) || bytes == 0) {
-		client_array_put(a.array);
-		return -DER_INVAL;
+	if (!client_array_is_bytes(a.array) || bytes == 0)
+		rc = -DER_INVAL;
+	else
+		rc = a.off == CLIENT_ARRAY_END_UNKNOWN ? -DER_EXIST : append_try(&a);
+	for (unsigned try_nr = 0; is_overtaken(rc); try_nr++) {
+		rc = try_nr < PAUSE_AFTER_NR ? 0 : wait_a_little(try_nr - PAUSE_AFTER_NR);
+		if (rc == 0)
+			rc = end_find(&a);
+		if (rc == 0)
+			rc = append_try(&a);
 	}
-	rc = begin_at_end(&a, ret_off, &first);
-	if (rc == 0 && a.left > 0)
-		rc = go_on(&a, *ret_off + first);
 	client_array_put(a.array);
-	*ret_bytes = bytes - a.left;
-	return *ret_bytes > 0 ? 0 : rc;
+	*off = a.off;
+	return rc;
 }
 
 int

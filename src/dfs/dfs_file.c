@@ -374,7 +374,8 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 		rc = dfs_charge_write(obj, size + bytes);
 	if (rc != 0)
 		return rc;
-	rc = daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off, ret_bytes));
+	*ret_off = CLIENT_ARRAY_END_UNKNOWN;
+	rc = daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off));
 	if (rc == 0)
 		dfs_file_note_write(obj, *ret_off, *ret_bytes);
 	else if (rc == ENOSPC)

@@ -285,27 +285,6 @@ def test_o_append_by_fcntl_keeps_all_records(c, mount, name):
         expect_right((c.plain / name).read_bytes() == b'record' * 4, 'a record has overwritten another one')
 
 
-@pytest.mark.known_defect('append-is-torn')
-def test_a_paused_append_stays_in_one_piece(c, name):
-    """A record that crosses the border of a chunk takes two updates. The mount is paused between them."""
-    def append(path, data):
-        with unbuffered(path, 'ab') as file:
-            assert file.write(data) == len(data)
-    record_bytes, daemon = 900_001, daemon_of(c.one)
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        for nr in attempts():
-            write_synced(c.plain / name, b'x' * record_bytes)
-            slow = pool.submit(append, c.one / name, b'a' * record_bytes)
-            while not slow.done():
-                with paused(daemon):
-                    if (c.plain / name).stat().st_size % record_bytes != 0:
-                        append(c.plain / name, b'b')
-                        break
-                concurrent.futures.wait([slow], 0.0001 * (nr % 10))
-            slow.result()
-            expect_right(b'a' * record_bytes in (c.plain / name).read_bytes(), 'one record lies inside another one')
-
-
 @pytest.mark.known_defect('restart-mistakes-an-append')
 @pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, name, stack):

@@ -2,7 +2,6 @@
 """The entries of docs/reference/known-defects.md that `--avoid` can name, and what the test then does differently."""
 
 AVOIDABLE = {
-    'append-is-torn': 'A shared log ends before the border of its first chunk.',
     'busy-mount-misses-changes': 'Each mount has one worker instead of two.',
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
     'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',

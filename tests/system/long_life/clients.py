@@ -5,7 +5,7 @@ import cluster
 from .interfaces import Failed, Interrupted, Libdfs, Mount, Process, Python, S3
 from .model import FOLDERS, Doubt
 
-NAMES_PER_FOLDER, FILE_BYTES_MAX, CHUNK_BYTES = 16, 3 << 20, 1 << 20
+NAMES_PER_FOLDER, FILE_BYTES_MAX = 16, 3 << 20
 SIZES = 1, 100, 4096, 5000, 20000, 70000, 70000, 1 << 20
 CONTEST = 'contest/'
 
@@ -149,7 +149,6 @@ class Rival(Program):
     def __init__(self, *args):
         super().__init__(*args)
         self.claims, self.records = [], {}  # The records map to whether they were acknowledged.
-        self.logged_bytes = 0
 
     def repertoire(self):
         return ['claim']
@@ -159,14 +158,11 @@ class Rival(Program):
         if self.process.call('claim', path, self.name.encode()):
             self.claims.append(path)
         self.note('claim')
-        avoids_border = self.life.avoids('append-is-torn')
-        filling = self.dice.randbytes(self.dice.choice([10, 30 if avoids_border else 1000]))
+        filling = self.dice.randbytes(self.dice.choice([10, 1000]))
         record = f'{self.name} {len(self.records)} {filling.hex()}\n'.encode()
-        self.logged_bytes += len(record)
-        if not avoids_border or self.logged_bytes < CHUNK_BYTES // 2:
-            self.records[record] = False
-            self.process.call('append', f'{CONTEST}log', record)
-            self.records[record] = True
+        self.records[record] = False
+        self.process.call('append', f'{CONTEST}log', record)
+        self.records[record] = True
 
 
 # ---- services: what the processes of programs depend on ----

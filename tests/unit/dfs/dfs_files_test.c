@@ -193,8 +193,7 @@ appends_find_the_end(void **state)
 	end(f, "ends");
 }
 
-/** A client that dies between the two chunks of an append leaves a note: others go on behind what
- * there is, after a while. */
+/** A client of an earlier release has died between the two chunks of an append, and left its note. */
 static void
 a_dead_client_is_passed(void **state)
 {
@@ -206,7 +205,6 @@ a_dead_client_is_passed(void **state)
 	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
 	daos_obj_id_t oid;
 	daos_handle_t oh;
-	uint64_t      begin_ns;
 
 	(void)state;
 	append(f, full, CHUNK, 0);
@@ -217,14 +215,46 @@ a_dead_client_is_passed(void **state)
 	d_iov_set(&iov, &mark, 1);
 	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL), 0);
 	assert_int_equal(daos_obj_close(oh, NULL), 0);
-	begin_ns = plat_now_ns();
 	append(f, "next", 4, CHUNK);
-	assert_true(plat_now_ns() - begin_ns > NSEC_PER_SEC); /* it could have been alive */
-	assert_int_equal(dfs_punch(fs, f, CHUNK, DFS_MAX_FSIZE), 0);
-	begin_ns = plat_now_ns();
-	append(f, "next", 4, CHUNK);
-	assert_true(plat_now_ns() - begin_ns < NSEC_PER_SEC); /* the note is gone */
 	end(f, "dead");
+}
+
+#define LARGE_BYTES (1010 * CHUNK + 1) /* too many chunks for one transaction */
+
+static void
+write_large(void *arg)
+{
+	struct writer *w = arg;
+	char          *record = memset(malloc(LARGE_BYTES), 'a' + w->id, LARGE_BYTES);
+	daos_off_t     off;
+	size_t         got;
+
+	client_set_current(client);
+	w->errors = dfs_append(fs, w->file, record, LARGE_BYTES, &off, &got) != 0 || got != LARGE_BYTES;
+	free(record);
+}
+
+static void
+large_appends_stay_in_one_piece(void **state)
+{
+	struct writer writers[2];
+	dfs_obj_t    *f = make(NULL, "large");
+	char         *all = malloc(3 * LARGE_BYTES);
+
+	for (int i = 0; i < 2; i++) {
+		writers[i] = (struct writer){.id = i, .file = f};
+		assert_int_equal(plat_thread_create("writer", write_large, &writers[i], &writers[i].thread), 0);
+	}
+	for (int i = 0; i < 2; i++) {
+		plat_thread_join(writers[i].thread);
+		assert_int_equal(writers[i].errors, 0);
+	}
+	assert_int_equal(read_all(f, all, 2 * LARGE_BYTES + 1), 2 * LARGE_BYTES);
+	assert_int_equal(all[0] + all[LARGE_BYTES], 'a' + 'b');
+	assert_memory_equal(all, all + 1, LARGE_BYTES - 1);
+	assert_memory_equal(all + LARGE_BYTES, all + LARGE_BYTES + 1, LARGE_BYTES - 1);
+	end(f, "large");
+	free(all);
 }
 
 /* ---- holes ---- */
@@ -403,6 +433,7 @@ main(void)
 		cmocka_unit_test(appends_at_once),
 		cmocka_unit_test(appends_find_the_end),
 		cmocka_unit_test(a_dead_client_is_passed),
+		cmocka_unit_test(large_appends_stay_in_one_piece),
 		cmocka_unit_test(holes_are_found),
 		cmocka_unit_test(holes_in_long_files),
 		cmocka_unit_test(changes_inside_leave_times),
