@@ -148,16 +148,6 @@ int dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
 int dfs_missing(dfs_t *dfs, dfs_obj_t *obj, daos_off_t from, daos_size_t len, daos_size_t *ret_bytes) MUST_CHECK;
 /** A hole that leaves the size as it is. */
 int dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len) MUST_CHECK;
-/** For dfs_osetattr(), beside other flags: st_ctim is the time of this change. */
-#define DFS_SET_ATTR_CTIME (1 << 30)
-/** What a caller that holds writes back has shown to programs. */
-struct dfs_times {
-	struct timespec mtime, ctime;
-};
-/** Both are those of the last write through @obj, unless times were set since. ENOENT */
-int dfs_times_store(dfs_obj_t *obj, const struct dfs_times *times) MUST_CHECK;
-/** The same under a lease; without @of_write for the time of change alone. False: that would take a request. */
-bool dfs_times_keep(dfs_obj_t *obj, const struct dfs_times *times, bool of_write) MUST_CHECK;
 /** Set the access time, and not the time of change. */
 int dfs_accessed(dfs_t *dfs, dfs_obj_t *obj, struct timespec when) MUST_CHECK;
 /** Size and times of an open file that may have no name any more; other members stay. */

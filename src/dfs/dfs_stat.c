@@ -302,7 +302,7 @@ dfs_stat_if(dfs_obj_t *dir, const char *name, dfs_wanted_cb_t wanted, void *arg,
 
 #define SET_ATTR_ALL                                                                               \
 	(DFS_SET_ATTR_MODE | DFS_SET_ATTR_ATIME | DFS_SET_ATTR_MTIME | DFS_SET_ATTR_SIZE |         \
-	 DFS_SET_ATTR_UID | DFS_SET_ATTR_GID | DFS_SET_ATTR_CTIME)
+	 DFS_SET_ATTR_UID | DFS_SET_ATTR_GID)
 
 static int
 set_check(dfs_t *dfs, dfs_obj_t *obj, const struct stat *st, int flags)
@@ -322,8 +322,6 @@ set_check(dfs_t *dfs, dfs_obj_t *obj, const struct stat *st, int flags)
 	    (st->st_mtim.tv_nsec < 0 || st->st_mtim.tv_nsec >= 1000000000))
 		return EINVAL;
 	if ((flags & DFS_SET_ATTR_ATIME) && (st->st_atim.tv_nsec < 0 || st->st_atim.tv_nsec >= 1000000000))
-		return EINVAL;
-	if ((flags & DFS_SET_ATTR_CTIME) && (st->st_ctim.tv_nsec < 0 || st->st_ctim.tv_nsec >= 1000000000))
 		return EINVAL;
 	return dfs_write_check(dfs);
 }
@@ -356,7 +354,7 @@ entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
 		fields |= DFS_FIELDS_ATIME;
 	}
 	if (fields != 0) {
-		entry->ctime = flags & DFS_SET_ATTR_CTIME ? st->st_ctim : dfs_now();
+		entry->ctime = dfs_now();
 		fields |= DFS_FIELDS_CTIME;
 	}
 	return fields;

@@ -43,17 +43,14 @@
 #include "dfuse/dfuse_holds.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
-#include "dfuse/dfuse_missing.h"
 #include "dfuse/dfuse_prefetch.h"
 #include "dfuse/dfuse_rollback.h"
 #include "dfuse/readlease/readlease.h"
-#include "dfuse/readlease/readlease_watchdog.h"
 #include "ult/ult.h"
 
 #define DFUSE_IO_BYTES (1u << 20) /* largest read or write of a request */
 #define DFUSE_MESSAGE_BYTES (DFUSE_IO_BYTES + 4096)
 #define DFUSE_MOUNT_TYPE      "fuse.daos"   /* in /proc/mounts */
-#define DFUSE_SELF_DIR        ".dfuse.self" /* in the root; only the helper of dfuse_tell.c can look it up */
 #define DFUSE_FOREVER_TIMEOUT 1e9           /* in seconds, for a reply that the kernel caches until it is told otherwise */
 
 struct dfuse_pool {
@@ -75,11 +72,10 @@ struct dfuse_cont {
 	struct dfuse_caching caching;
 	struct dfuse_holder  holder; /* not of a snapshot */
 	struct dfuse_holds   holds;  /* not of a snapshot */
-	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
 
-	struct readlease *readlease;     /* NULL: it has no read leases, and caches for the times in `caching' */
+	struct readlease *readlease;     /* NULL: it is a snapshot, or the mount caches nothing */
 	bool              writes_behind; /* dfuse_behind.h; only with read leases */
 
 	struct dfuse_moment *moment; /* NULL, unless it is a moment of dfuse_moment.h, which is not in the list of containers */
@@ -88,27 +84,6 @@ struct dfuse_cont {
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
-};
-
-/** A file as it is now, on its way to the kernel: dfuse_tell.c */
-struct dfuse_tell {
-	char                mount_path[PATH_MAX];
-	dev_t               device; /* of the mount, to find it at other paths */
-	_Atomic uint32_t    waiting_nr;
-	struct ult_mutex    lock; /* of what follows */
-	_Atomic pid_t       tid;  /* of the thread whose requests are our own; 0: none */
-	struct dfuse_inode *inode;
-	struct stat         st;
-	daos_epoch_t        seen;
-	off_t               believed; /* the kernel's size when @st was taken */
-	uint32_t            mtime_set_nr; /* the inode's count when @st was taken */
-	bool                resize;
-	bool                only_size;    /* without write-back: the helper's lookup is all that the kernel needs */
-	bool                with_writers; /* the file becomes shorter although programs have it open for cached writes */
-	daos_epoch_t        wrote_at;     /* with writers: the last change by this mount when @st was taken */
-	_Atomic int         fd;           /* with writers: the helper's descriptor of the file */
-	fuse_ino_t          dir_node;     /* in which the helper found the file */
-	_Atomic bool        found; /* the thread's lookup came to us: it opened this file, and no other of that name */
 };
 
 /** A thread whose open was sent back to look the path up again: dfuse_pages.c */
@@ -136,9 +111,9 @@ struct dfuse {
 	struct dfuse_cont   *conts;
 	unsigned             cont_nr;
 	bool                 handle_signals; /* SIGTERM and the like end the mount */
-	bool                 wb_cache; /* the kernel agreed */
 	bool                 kills_priv; /* the kernel leaves clearing set-user-ID bits to us */
-	struct dfuse_tell    tell;
+	char                 mount_path[PATH_MAX];
+	dev_t                device; /* of the mount */
 	struct dfuse_running running;
 	struct dfuse_locks  *locks;                   /* NULL: the kernel keeps them */
 	_Atomic uint64_t     fh_nr;                   /* files opened so far */
@@ -152,7 +127,6 @@ struct dfuse {
 	d_list_t             dirs; /* open ones */
 
 	_Atomic(struct dfuse_inode *) root;
-	_Atomic(struct dfuse_inode *) former_root; /* the root before the last rollback, or NULL */
 	struct ult_mutex              root_lock;   /* is held while the root is replaced; taken before `lock' */
 
 	struct dfuse_bypass_marks *marks; /* NULL: none */
@@ -161,15 +135,12 @@ struct dfuse {
 	struct dfuse_restart *restart; /* NULL: the mount has no supervisor */
 	struct dfuse_moments *moments; /* NULL until the first one is looked up */
 
-	struct readlease_watchdog watchdog;
 	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */
-	bool                      can_expire_names; /* the kernel has FUSE_EXPIRE_ONLY */
 	_Atomic size_t            behind_bytes;     /* the memory of all write-behind buffers */
 
 	bool cleans_for_direct_io; /* the kernel writes the dirty pages of a range back before direct I/O: Linux 6.6 */
 
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
-	int              clock_fd;    /* dfuse_clock.c; -1: none */
 
 	struct ult_rwlock        names_lock; /* dfuse_stale.c; taken before the lock of an inode */
 	struct dfuse_gate        gate;
@@ -185,9 +156,6 @@ struct dfuse_subdirs {
 	struct timespec mtime, ctime; /* of the directory before it was counted */
 	uint64_t        counted_ns;
 };
-
-/** With read leases: does the kernel need dfuse_tell_size() for an open file? */
-enum dfuse_size_state { DFUSE_SIZE_TOLD, DFUSE_SIZE_UNTOLD, DFUSE_SIZE_TELLING };
 
 struct dfuse_inode {
 	struct dfuse_ientry ie; /* space: the container, or the pool, or the mount */
@@ -206,7 +174,6 @@ struct dfuse_inode {
 	uint32_t                 reader_nr;    /* of all: that may read, and so may be mapped */
 	bool                wrote;   /* since it was opened */
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
-	bool                     ctime_stored;  /* by a change after which the kernel sends its times */
 	bool                gone_set;
 	bool                     is_tmpfile;  /* it never had a name */
 	struct dfs_gone     gone;        /* no name any more */
@@ -214,27 +181,15 @@ struct dfuse_inode {
 	uint64_t            close_ns;    /* of the last close, 0: never */
 	daos_epoch_t        set_at;      /* newest change of data when a time was last set */
 	struct timespec          read_ctime;  /* its time of change when reading last set the access time */
-	struct dfuse_missing missing;    /* of a directory */
 	struct dfuse_subdirs     subdirs;
 	_Atomic uint64_t         child_set_ns; /* when attributes of something in it were set last */
-	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
-	struct timespec     kernel_mtime; /* and by its own writes */
-	struct dfs_times         told;         /* what it last said were its times */
-	struct timespec          open_ctime;   /* when it was opened for writing: others may have seen that */
-	_Atomic bool             told_due;     /* they are to be stored for what was written */
+	off_t                    kernel_size;  /* as the kernel was told, or has made it by its own writes */
 	daos_epoch_t             seen_at;      /* newest change of its data, as last asked for */
 	daos_epoch_t             pages_at;     /* the kernel's pages have all changes up to this one, and our own */
 	bool                     pages_passed; /* something was written past them */
-	bool                     time_passed;  /* and the kernel did not take that for a change of the file */
 	bool                     looking;      /* a ULT is about to tell the kernel of a change */
-	bool                     cut_by_others; /* while they had it locked: the kernel is to be told even if there are writers */
 
-	_Atomic uint32_t mtime_set_nr; /* how often a request has set its modification time; changes under the write lock */
-
-	struct timespec offered_mtime; /* the last time set by another client that dfuse tried to tell the kernel */
 	_Atomic bool    lacks_caps;    /* security.capability was removed for a write since the file was last opened */
-
-	uint64_t links_unsure_ns; /* until then the kernel may have cached a hard link to it that another client has replaced */
 
 	struct dfuse_hold hold;
 	_Atomic bool      was_root; /* it was the root of the mount until a rollback */
@@ -243,7 +198,9 @@ struct dfuse_inode {
 	_Atomic bool           pages_doubted;  /* with read leases: a change of this mount may hide one by another client */
 	_Atomic bool           pages_renewing; /* with read leases: a task is dropping the pages; later doubts need another drop */
 
-	_Atomic enum dfuse_size_state size_state;
+	_Atomic uint64_t pages_ticket; /* from before the kernel got the oldest of its pages; 0: it has none */
+	_Atomic uint32_t dropping_nr;  /* tasks that are dropping all pages */
+	_Atomic off_t    cut_from;     /* the kernel may still have this size, though another client has cut the file; or 0 */
 	_Atomic off_t                 refused_off; /* of the last read-ahead that began beyond the end of the file */
 
 	struct dfuse_direct direct;
@@ -255,11 +212,6 @@ struct dfuse_inode {
 
 	uint64_t         named_ns;      /* when it got its present name here */
 	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
-	_Atomic uint64_t miss_check_ns; /* of a directory: when a missing name last made us check that it still exists */
-
-	_Atomic int      wb_error;       /* of the last write-back that failed; 0: nothing to report */
-	_Atomic uint64_t wb_error_fh_nr; /* files that were opened after this one do not get it */
-	_Atomic bool     wb_error_told;  /* a program has got it */
 
 	struct dfuse_restart  *restart;              /* NULL, as the next two: the mount has no supervisor */
 	struct restart_record *record, *name_record; /* what the next daemon learns of it */
@@ -350,12 +302,12 @@ void dfuse_quota_refused_pages(struct dfuse_inode *inode);
 
 /* ---- dirty pages of the kernel: dfuse_writeback.c ---- */
 
-/** Pages up to @end could not be stored: a later write(2) is to fail with @error. */
-MAY_YIELD void dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, off_t end, int error);
+/** Runs @fn, which uses our own mount, on a thread that has none of our descriptors. Blocks. Returns its errno. */
+int dfuse_self_call(int (*fn)(void *arg), void *arg);
+/** Pages of a mapping could not be stored. The kernel reports that to msync(2), fsync(2) and close(2). */
+void dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, int error);
 /** Would another cached write fail with @error for the same reason? */
 bool dfuse_write_error_persists(struct dfuse_inode *inode, int error);
-/** The error for a GETATTR that names open file @fh, or 0. */
-MAY_YIELD int dfuse_writeback_error(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** In phase DFUSE_STOPPING: returns when the dirty pages of all open files are stored, or sets d->lost_pages. */
 MAY_YIELD void dfuse_writeback_all(struct dfuse *d);
 
@@ -370,10 +322,6 @@ MAY_YIELD int dfuse_file_confirm_end(struct dfuse *d, struct dfuse_inode *inode,
 /** dfs_read() with both checks. */
 MAY_YIELD int dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
 			      size_t *ret_bytes) MUST_CHECK;
-/** Returns @result of a lookup in @dir, or ESTALE if the kernel should first find @dir again by its path. */
-MAY_YIELD int dfuse_lookup_result(struct dfuse *d, struct dfuse_inode *dir, const char *name, int result) MUST_CHECK;
-/** Refuses one call in a directory that another client has renamed. If the call came by a working directory, its retry succeeds. */
-int dfuse_dir_refuse_once(struct dfuse_inode *dir) MUST_CHECK;
 /** Before a call that is known to come by a path: has an open file lost the name that the kernel has for it? */
 MAY_YIELD int dfuse_name_confirm(struct dfuse_inode *inode) MUST_CHECK;
 /** Returns @error of a call on an inode. ENOENT says that its entry is gone, and becomes ESTALE. */
@@ -439,7 +387,7 @@ MAY_YIELD int dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint6
 MAY_YIELD void dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh);
 /** Tell what lost its name here. *gone stays found if its data is to be freed now, by the caller. */
 MAY_YIELD void dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone);
-/** Attributes; what was asked for within the container's time for that, with the changes made here, counts as now. */
+/** Attributes; without a request if a read lease covers them. */
 MAY_YIELD int dfuse_inode_stat(struct dfuse_inode *inode, struct stat *ret_st) MUST_CHECK;
 /** It is read, through a file opened with @flags. */
 MAY_YIELD void dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, int flags);
@@ -447,6 +395,8 @@ MAY_YIELD void dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, 
 ino_t dfuse_inode_number(const struct dfuse_cont *cont, ino_t ino);
 /** Attributes as known here. With the lock held. */
 void dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st);
+/** A name or an extended attribute of it has changed. With the lock held for writing. */
+void dfuse_inode_changed(struct dfuse_inode *inode);
 /** That is where it is now. With the lock held for writing. */
 void dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, const char *name);
 /** They were asked for just now, after @ticket was taken. With the lock held for writing. */
@@ -455,12 +405,9 @@ void dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_
 int dfuse_inode_ask(struct dfuse_inode *inode) MUST_CHECK;
 /** Does the kernel hold data older than what was seen? With the lock held. */
 bool dfuse_inode_is_behind(struct dfuse_inode *inode);
-/** Does the kernel believe another size or time than @st, and will not ask? With the lock held. */
-bool dfuse_inode_is_other(const struct dfuse *d, const struct dfuse_inode *inode, const struct stat *st);
 /** What a lookup is answered with. Call it once for each entry in a reply, because it counts the lookup for a restart. */
 void dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		      struct fuse_entry_param *ret_entry);
-double dfuse_timeout(uint32_t sec);
 /** How long the kernel may cache the attributes of @inode, in seconds. With read leases, readlease_attr_timeout() says that. */
 double dfuse_attr_timeout(const struct dfuse_inode *inode);
 /** Look a name up. @ret_st as told to the kernel. */
@@ -483,25 +430,7 @@ nlink_t dfuse_subdirs_links(struct dfuse_inode *dir, const struct stat *st);
 /** A call that began at @begin_ns gave it @by more subdirectories. @param begin_ns  0: count again */
 MAY_YIELD void dfuse_subdirs_changed(struct dfuse_inode *dir, int by, uint64_t begin_ns);
 
-/* ---- the kernel's times: dfuse_times.c ---- */
-
-/** A name or an extended attribute of it has changed. With the lock held for writing. */
-void dfuse_times_changed(struct dfuse *d, struct dfuse_inode *inode);
-/** Of a request to set attributes. True: it only tells the kernel's times, and @st is its answer. */
-MAY_YIELD bool dfuse_times_take(struct dfuse *d, struct dfuse_inode *inode, int to_set, bool is_open, struct stat *st);
-/** A program has opened it, and it was there before. */
-MAY_YIELD void dfuse_times_open(struct dfuse_inode *inode, uint64_t fh);
-/** A program closes it. */
-MAY_YIELD void dfuse_times_settle(struct dfuse_inode *inode);
-
-/* ---- the kernel's clock for files: dfuse_clock.c ---- */
-
-void dfuse_clock_init(struct dfuse *d);
-void dfuse_clock_fini(struct dfuse *d);
-/** Afterwards the kernel gives no file a time from before this call. Does nothing before Linux 6.13. */
-void dfuse_clock_advance(const struct dfuse *d);
-
-/* ---- the kernel's pages: dfuse_pages.c, dfuse_tell.c ---- */
+/* ---- the kernel's pages: dfuse_pages.c ---- */
 
 /**
  * A file is to be opened whose pages the kernel keeps: make sure they are those of now, else *fi says to go past them.
@@ -519,22 +448,16 @@ MAY_YIELD int dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, pid_t 
 pid_t dfuse_pages_caller(fuse_req_t req);
 /** A thread looked a name up. @param inode  NULL: it is not there */
 void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct dfuse_inode *inode);
-/**
- * Attributes were asked for: should the kernel believe others of an open file, it is told.
- * @param may_wait  for a moment, so that who asked gets them at once
- */
-MAY_YIELD void dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait);
-/**
- * With read leases, in place of dfuse_pages_look(). It waits, because the kernel does not ask again once it has an answer.
- * Returns true if the pages were outdated. The size that dfuse knows may then have changed.
- */
+/** Before the reply to GETATTR. Returns true if the pages were outdated. The size that dfuse knows may then have changed. */
 MAY_YIELD bool dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode);
+/** The kernel gets pages of the file. @param ticket  from before their bytes were read; 0: no lease covers them */
+void dfuse_pages_added(struct dfuse_inode *inode, uint64_t ticket);
+/** The file has @size, and the kernel may have @size_before. The caller holds the write lock. */
+void dfuse_pages_note_size(struct dfuse_inode *inode, off_t size_before, off_t size);
 /** False if the file is open here, and the kernel may have outdated pages of it. An open checks the pages of other files. */
 MAY_YIELD bool dfuse_pages_are_current(struct dfuse_inode *inode);
 /** @bytes were written past the kernel's pages, at @at where the kernel asked for @asked. */
 MAY_YIELD void dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes);
-/** A program closes a file. If writes bypassed the page cache, the kernel learns their time now. */
-MAY_YIELD void dfuse_pages_closing(struct dfuse *d, struct dfuse_inode *inode);
 /** Make the kernel believe that the file reaches to @end, if the stored one does. */
 MAY_YIELD void dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end);
 /** Forget pages from @from on, after those that were changed are written. */
@@ -553,19 +476,6 @@ MAY_YIELD void dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode);
 MAY_YIELD void dfuse_attrs_drop(struct dfuse *d, struct dfuse_inode *inode);
 /** What the kernel remembers under the inode's name is to be looked up anew. Returns an errno. */
 MAY_YIELD int dfuse_name_forget(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
-/** Make the kernel believe size and modification time as they are. An errno: it does not. */
-MAY_YIELD int dfuse_tell(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
-/** Like dfuse_tell(), for a file that became shorter while it is open for cached writes. EAGAIN: programs are writing to it */
-MAY_YIELD int dfuse_tell_shorter(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
-/** Without write-back: makes the kernel take dfuse_file_size(). EAGAIN, EBUSY: try again */
-MAY_YIELD int dfuse_tell_size(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
-/** Runs @fn, which uses our own mount, on a thread that has none of our descriptors. Blocks. Returns its errno. */
-int dfuse_self_call(int (*fn)(void *arg), void *arg);
-/** Is the thread @pid the one that tells? */
-bool dfuse_tell_is_self(struct dfuse *d, pid_t pid);
-/** Answer its requests; false: it is another's. */
-bool dfuse_tell_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
-bool dfuse_tell_setattr(fuse_req_t req, int to_set);
 /** Its data has changed just now, or may have; @bytes were stored. */
 void dfuse_file_wrote(struct dfuse_inode *inode, uint64_t bytes);
 /** How long the kernel believes a file to be. */
@@ -574,7 +484,7 @@ dfuse_file_size(const struct dfuse_inode *inode)
 {
 	return __atomic_load_n(&inode->kernel_size, __ATOMIC_RELAXED);
 }
-/** The same, or the size that the engines last reported if that is larger. Without write-back the kernel has taken that one. */
+/** The same, or the size that the engines last reported if that is larger. The kernel may have taken that one. */
 static inline off_t
 dfuse_file_size_max(const struct dfuse_inode *inode)
 {

@@ -39,7 +39,7 @@ dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const
 				     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, acl, bytes, 0);
 	if (rc == 0) {
 		inode->st.st_mode = is_access ? dfs_acl_to_mode(acl, bytes, st.st_mode) : st.st_mode;
-		dfuse_times_changed(dfuse_of(req), inode);
+		dfuse_inode_changed(inode);
 	}
 	ult_rwlock_unlock(&inode->lock);
 	return rc;

@@ -84,14 +84,14 @@ take_epoch(uint64_t *ret_epoch, const char *value, char *err, size_t err_bytes)
 
 /** Options of mount(8) that are for others, or are the defaults. */
 static const char *const mount_opts_ignored[] = {
-	"rw",          "defaults",      "auto",       "noauto",
-	"user",        "nouser",        "users",      "owner",
-	"group",       "_netdev",       "nofail",     "dev",
-	"suid",        "exec",          "async",      "atime",
-	"relatime",    "norelatime",    "nodiratime", "diratime",
-	"strictatime", "nostrictatime", "lazytime",   "nolazytime",
-	"symfollow",   "acl",           "user_xattr", "default_permissions",
-	"leases",
+	"rw",          "defaults",      "auto",           "noauto",
+	"user",        "nouser",        "users",          "owner",
+	"group",       "_netdev",       "nofail",         "dev",
+	"suid",        "exec",          "async",          "atime",
+	"relatime",    "norelatime",    "nodiratime",     "diratime",
+	"strictatime", "nostrictatime", "lazytime",       "nolazytime",
+	"symfollow",   "acl",           "user_xattr",     "default_permissions",
+	"leases",      "read_leases",   "no_read_leases",
 };
 /** Options the kernel's mount takes. */
 static const char *const mount_opts_passed[] = {"noexec", "nodev", "nosuid", "sync", "dirsync", "noatime"};
@@ -194,8 +194,6 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->devices = true;
 	} else if (is_word(opt, len, "supervise")) {
 		a->supervised = true;
-	} else if (is_word(opt, len, "read_leases") || is_word(opt, len, "no_read_leases")) {
-		a->read_leases_choice = *opt == 'n' ? DFUSE_CHOICE_OFF : DFUSE_CHOICE_ON;
 	} else if (is_word(opt, len, "allow_suid")) {
 		a->suid = true;
 	} else if (is_word(opt, len, "private_snapshots")) {
@@ -277,16 +275,16 @@ take_switch(struct dfuse_args *a, int c)
 		a->read_only = true;
 		return 0;
 	case OPT_CACHE_ON:
-		a->caching = a->wb_cache = true;
+		a->caching = a->write_behind = true;
 		return 0;
 	case OPT_CACHE_OFF:
-		a->caching = a->wb_cache = false;
+		a->caching = a->write_behind = false;
 		return 0;
 	case OPT_WB_ON:
-		a->wb_cache = true;
+		a->write_behind = true;
 		return 0;
 	case OPT_WB_OFF:
-		a->wb_cache = false;
+		a->write_behind = false;
 		return 0;
 	case 'v':
 		a->show_version = true;
@@ -378,8 +376,6 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 	else if (a->on_descriptor && (a->suid || a->devices || a->no_symfollow || strstr(a->fuse_opts, ",noexec") != NULL))
 		snprintf(err, err_bytes, "%s is mounted already, so its mounter must set suid, devices, noexec and nosymfollow",
 			 a->mountpoint);
-	else if (a->read_leases_choice == DFUSE_CHOICE_ON && (!a->caching || a->exported || a->on_descriptor))
-		snprintf(err, err_bytes, "read_leases cannot be used together with --disable-caching, --export or /dev/fd/N");
 	else if (a->early && (a->dump_handles[0] != '\0' || a->read_handles[0] != '\0'))
 		snprintf(err, err_bytes, "bg cannot be used together with --dump-handles or --read-handles");
 	else if (a->subdir[0] != '\0' && a->exported)
@@ -399,34 +395,12 @@ is_descriptor_path(const char *path)
 	return has_prefix(path, strlen(path), "/dev/fd/") && *number != '\0' && number[strspn(number, "0123456789")] == '\0';
 }
 
-/** A supervised mount keeps the kernel's write-back cache, which outlives a crash of the daemon. Nobody changes a snapshot. */
-static bool
-wants_read_leases(const struct dfuse_args *a)
-{
-	if (a->read_leases_choice != DFUSE_CHOICE_DEFAULT)
-		return a->read_leases_choice == DFUSE_CHOICE_ON;
-	return a->caching && !a->exported && !a->on_descriptor && !a->supervised && a->snap[0] == '\0' && a->snap_epoch == 0;
-}
-
-void
-dfuse_args_prefer_timed_caching(struct dfuse_args *a)
-{
-	if (a->read_leases_choice == DFUSE_CHOICE_ON || !a->read_leases)
-		return;
-	a->wb_cache = a->write_behind;
-	a->read_leases = a->write_behind = false;
-}
-
-/** Turns off what other options rule out. Write-back, leases and io_uring all need to reach the mount by a path. */
+/** Turns off what other options rule out. Write leases and io_uring need to reach the mount by a path. */
 static void
 features_derive(struct dfuse_args *a)
 {
-	a->wb_cache &= a->caching && !a->exported && !a->on_descriptor;
-	if (a->snap[0] != '\0' || a->snap_epoch != 0)
-		a->wb_cache = false; /* with write-back the kernel asks for the attributes of a file after each close */
-	a->read_leases = wants_read_leases(a);
-	a->write_behind = a->wb_cache && a->read_leases && !a->supervised && !has_option(a->fuse_opts, "sync");
-	a->wb_cache &= !a->read_leases; /* with write-back, read(2) does not ask again after the attributes were dropped */
+	a->read_leases = a->caching && a->snap[0] == '\0' && a->snap_epoch == 0; /* nobody changes a snapshot */
+	a->write_behind &= a->read_leases && !a->exported && !a->supervised && !has_option(a->fuse_opts, "sync");
 	a->leases = a->caching && !a->exported && !a->on_descriptor && strstr(a->fuse_opts, "sync") == NULL; /* also dirsync */
 	a->leases &= !a->supervised;                         /* a crash would lose what the daemon has acknowledged */
 	a->no_io_uring |= a->on_descriptor || a->supervised; /* the kernel does not repeat the requests of a ring */
@@ -437,7 +411,7 @@ features_derive(struct dfuse_args *a)
 int
 dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, size_t err_bytes)
 {
-	struct dfuse_args a  = {.caching = true, .wb_cache = true};
+	struct dfuse_args a = {.caching = true, .write_behind = true};
 	int               rc = 0, c;
 
 	optind = 0; /* from the start, whoever parsed before */
@@ -499,7 +473,6 @@ dfuse_args_usage(const char *program)
 	       "  -e, --eq-count=N           accepted for compatibility; has no effect\n"
 	       "  -o, --options=LIST         options as for mount(8): pool=P, container=C, ro, multi_user, ...\n"
 	       "                             dirsync makes each change of a name durable without an fsync\n"
-	       "                             no_read_leases caches for fixed times, and not until the engines recall\n"
 	       "                             private_snapshots closes .snapshots to the other users of the mount\n"
 	       "                             subdir=PATH shows only that directory of the container\n"
 	       "                             root_squash gives root the rights of the user nobody\n"

@@ -23,8 +23,7 @@ struct dfuse_args {
 	char        dump_handles[PATH_MAX], read_handles[PATH_MAX]; /**< "": do not share handles */
 	unsigned    thread_nr;      /**< 0: as many as there are cores */
 	bool              foreground, caching, multi_user, read_only, allow_other;
-	bool              wb_cache;            /**< the kernel holds written pages back */
-	bool              write_behind;        /**< dfuse holds writes back instead, because the mount has read leases */
+	bool              write_behind;        /**< dfuse buffers writes */
 	bool              salvages;            /**< daos_cont_salvage() */
 	bool              private_snaps;       /**< only root and the user of dfuse may enter .snapshots */
 	bool        devices;             /**< device nodes can be opened */
@@ -38,8 +37,7 @@ struct dfuse_args {
 	bool              strict_atime;        /**< not only the first read after a change sets it */
 	bool        exported;            /**< file handles last */
 	bool        leases;              /**< names and small new files are durable after fsync, not at once */
-	bool              read_leases;         /**< the mount caches until the engines recall, not for fixed times */
-	enum dfuse_choice read_leases_choice;
+	bool              read_leases;         /**< the mount caches until the engines recall */
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
 	bool              supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */
 	bool              upgrade;             /**< do not mount: replace the daemon of the mount point */
@@ -54,7 +52,5 @@ struct dfuse_args {
  * Returns 0 or EINVAL.
  */
 int dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, size_t err_bytes) MUST_CHECK;
-/** Selects timed caching, unless the command line asks for read leases. For whole pools, and containers with caching attributes. */
-void dfuse_args_prefer_timed_caching(struct dfuse_args *args);
 /** Print the usage. */
 void dfuse_args_usage(const char *program);

@@ -19,7 +19,7 @@ struct dfuse_bypass_mount {
 struct dfuse_bypass_file {
 	uint32_t                  magic;
 	uint32_t                  paged;      /**< this open file is read and written through a cache */
-	uint32_t                  write_back; /**< the kernel holds changed pages back, and keeps the file's time itself */
+	uint32_t                  write_back; /**< only from earlier releases: the kernel holds changed pages back */
 	struct dfuse_bypass_mount mount;
 	uint32_t                  desc_bytes;
 	char                      desc[6144]; /**< of dfs_obj_local2global() */

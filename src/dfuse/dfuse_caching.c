@@ -19,20 +19,10 @@ const char *const dfuse_caching_attrs[DFUSE_CACHING_ATTR_NR] = {
 void
 dfuse_caching_default(struct dfuse_caching *c)
 {
-	*c = (struct dfuse_caching){.attr_sec       = 1,
-				    .dentry_sec     = 1,
-				    .dentry_dir_sec = 5,
-				    .data_sec       = 600};
-}
-
-void
-dfuse_caching_forever(struct dfuse_caching *c)
-{
-	*c = (struct dfuse_caching){.given = true,
-				    .is_forever = true,
-				    .attr_sec = DFUSE_FOREVER_SEC,
+	*c = (struct dfuse_caching){.attr_sec = DFUSE_FOREVER_SEC,
 				    .dentry_sec = DFUSE_FOREVER_SEC,
 				    .dentry_dir_sec = DFUSE_FOREVER_SEC,
+				    .ndentry_sec = DFUSE_FOREVER_SEC,
 				    .data_sec = DFUSE_FOREVER_SEC};
 }
 
@@ -70,18 +60,17 @@ is_off(const char *text, size_t len)
 static void
 warn_value(unsigned attr, const char *text, size_t len)
 {
-	D_WARN("container attribute %s: \"%.*s\" is not a valid value, and is treated as off\n", dfuse_caching_attrs[attr],
-	       (int)len, text);
+	D_WARN("container attribute %s: \"%.*s\" is not a valid value, and is ignored\n", dfuse_caching_attrs[attr], (int)len,
+	       text);
 }
 
 static void
 set_data(struct dfuse_caching *c, const char *text, size_t len)
 {
-	if (is_on(text, len))
-		c->data_sec = DFUSE_FOREVER_SEC;
-	else if (is_word(text, len, "otoc"))
-		c->data_open = true;
-	else if (!is_off(text, len) && dfuse_time_parse(text, len, &c->data_sec) != 0)
+	c->data_open = is_word(text, len, "otoc");
+	if (c->data_open || is_off(text, len))
+		c->data_sec = 0;
+	else if (!is_on(text, len) && dfuse_time_parse(text, len, &c->data_sec) != 0)
 		warn_value(DATA_CACHE, text, len);
 }
 
@@ -91,17 +80,12 @@ dfuse_caching_set(struct dfuse_caching *c, const char *const values[DFUSE_CACHIN
 {
 	uint32_t *const secs[] = {&c->attr_sec, &c->dentry_sec, &c->dentry_dir_sec, &c->ndentry_sec};
 	size_t          len[DFUSE_CACHING_ATTR_NR];
-	bool            any = false;
 
 	for (unsigned i = 0; i < DFUSE_CACHING_ATTR_NR; i++) {
 		len[i] = lens[i];
 		if (len[i] > 0 && values[i][len[i] - 1] == '\0')
 			len[i]--; /* some tools store the final NUL */
-		any |= len[i] > 0;
 	}
-	if (!any)
-		return;
-	*c = (struct dfuse_caching){.given = true};
 	for (unsigned i = 0; i < ARRAY_NR(secs); i++)
 		if (len[i] > 0 && dfuse_time_parse(values[i], len[i], secs[i]) != 0)
 			warn_value(i, values[i], len[i]);

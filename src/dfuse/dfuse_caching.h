@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** How long what of a container may be cached; pure but for reading the attributes. */
+/** The limits that a container sets on how long the kernel caches; pure but for reading the attributes. */
 #pragma once
 
 #include <daos_types.h>
@@ -8,8 +8,6 @@
 #define DFUSE_FOREVER_SEC UINT32_MAX
 
 struct dfuse_caching {
-	bool     given; /**< by attributes: else a file that is opened is compared with the store */
-	bool     is_forever; /**< the kernel also keeps listings and missing names */
 	uint32_t attr_sec;
 	uint32_t dentry_sec;
 	uint32_t dentry_dir_sec;
@@ -23,10 +21,9 @@ struct dfuse_caching {
 #define DFUSE_CACHING_ATTR_NR 6
 extern const char *const dfuse_caching_attrs[DFUSE_CACHING_ATTR_NR];
 
+/** No limits. */
 void dfuse_caching_default(struct dfuse_caching *c);
-/** For a snapshot, which never changes. */
-void dfuse_caching_forever(struct dfuse_caching *c);
-/** From attributes: @values[i] of @lens[i] bytes, 0: not set. If any is set, others are 0 or off. */
+/** From attributes: @values[i] of @lens[i] bytes, 0: not set. */
 void dfuse_caching_set(struct dfuse_caching *c, const char *const values[DFUSE_CACHING_ATTR_NR],
 		       const size_t lens[DFUSE_CACHING_ATTR_NR]);
 /** "90", "90s", "5m", "2h", "1d". EINVAL */

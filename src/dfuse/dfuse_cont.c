@@ -136,9 +136,6 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	dfuse_holds_init(&cont->holds, cont->dfs);
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
-	if (cont->caching.given && d->root == NULL && !restart_is_resuming(d)) /* the root has caching times of its own */
-		dfuse_args_prefer_timed_caching(&d->args);
-	cont->wb_cache = d->args.wb_cache && (cont->caching.data_sec > 0 || cont->caching.data_open);
 	rc = dfuse_leases_init(d, cont);
 	return rc != 0 ? rc : readlease_init(d, cont);
 }

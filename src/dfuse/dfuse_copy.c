@@ -89,15 +89,13 @@ data_copy(struct copy *c)
 	return c->rc;
 }
 
-/** The kernel stops where it believes the first file ends. Beyond what is stored that is a hole before pages it has not sent. */
+/** The kernel stops where it believes the first file ends. Another client may have cut it. */
 static MAY_YIELD int
 end_find(struct copy *c)
 {
 	daos_size_t size;
 	int         rc;
 
-	if (c->d->wb_cache && __atomic_load_n(&c->from->wb_writer_nr, __ATOMIC_RELAXED) > 0)
-		return 0;
 	rc = dfs_get_size(c->from->cont->dfs, c->from->obj, &size);
 	if (rc == 0)
 		rc = dfuse_file_confirm_end(c->d, c->from, (off_t)size);

@@ -74,7 +74,7 @@ append(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t *byte
 	daos_off_t          at = 0;
 	int                 rc;
 
-	if (has_cached_writer(inode)) /* cached writes that the kernel has not sent yet lie before the new bytes */
+	if (has_cached_writer(inode)) /* a mapping may have changed the last page */
 		dfuse_pages_drop(d, inode, dfuse_file_size(inode));
 	dfuse_behind_flush(inode);
 	rc = dfs_append(inode->cont->dfs, inode->obj, buf, *bytes, &at, bytes);
@@ -118,13 +118,7 @@ dirty_pages_store(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t
 MAY_YIELD int
 dfuse_direct_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off, size_t *ret_bytes)
 {
-	int rc;
-
 	if (has_cached_writer(inode) && !d->cleans_for_direct_io)
 		dirty_pages_store(d, inode, off, bytes);
-	rc = dfuse_file_read(d, inode, buf, bytes, off, ret_bytes);
-	if (rc != 0 || *ret_bytes == bytes || !d->wb_cache || !has_cached_writer(inode))
-		return rc;
-	dirty_pages_store(d, inode, off + (off_t)*ret_bytes, DFUSE_TO_END); /* what looks like the end may be a hole before them */
 	return dfuse_file_read(d, inode, buf, bytes, off, ret_bytes);
 }

@@ -368,14 +368,12 @@ dfuse_dir_handle_close(struct dfuse *d, uint64_t fh)
 	dfuse_inode_close(d, inode, DFUSE_FH_PAST);
 }
 
+/** The kernel keeps a listing without a time limit, so it gets only those of snapshots. */
 static void
 kernel_cache_choose(struct dfuse_inode *dir, struct fuse_file_info *fi)
 {
-	bool                       is_forever = dir->cont != NULL && dir->cont->caching.is_forever;
-	enum readlease_listing_use use = is_forever ? READLEASE_LISTING_KEEP : readlease_listing_use(dir);
-
-	fi->cache_readdir = use != READLEASE_LISTING_IGNORE;
-	fi->keep_cache = use == READLEASE_LISTING_KEEP;
+	fi->cache_readdir = dir->cont != NULL && dir->cont->live != NULL && dir->cont->caching.dentry_sec == DFUSE_FOREVER_SEC;
+	fi->keep_cache = fi->cache_readdir;
 }
 
 MAY_YIELD void

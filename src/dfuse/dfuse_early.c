@@ -41,11 +41,11 @@ attempts_repeat(struct dfuse *d, const struct dfuse_early_ops *ops, const sigset
 		rc = ops->open(d);
 		if (rc != 0 && rc != logged)
 			syslog(LOG_DAEMON | LOG_WARNING,
-			       "programs wait on %s, because pool '%s', container '%s' cannot be opened: %s", d->tell.mount_path,
+			       "programs wait on %s, because pool '%s', container '%s' cannot be opened: %s", d->mount_path,
 			       d->args.pool, d->args.cont, strerror(rc));
 		logged = rc;
 	} while (rc != 0);
-	syslog(LOG_DAEMON | LOG_NOTICE, "%s is available", d->tell.mount_path);
+	syslog(LOG_DAEMON | LOG_NOTICE, "%s is available", d->mount_path);
 	return 0;
 }
 

@@ -3,8 +3,6 @@
  * File handles that outlive the kernel's memory of a file, and the mount: for NFS servers and open_by_handle_at(). A handle is the
  * number of a node. With --export that is made of the inode number, and odd, which no address is. For a node that it does not know
  * the kernel looks up "." in it, and ".." to connect a directory with the root.
- *
- * A file can then have only one node, so there is no write-back, which needs a new one after changes by others (dfuse_inode.c).
  */
 #include "dfuse/dfuse.h"
 

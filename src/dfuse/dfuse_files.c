@@ -26,7 +26,7 @@ open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_in
 	bool                        is_near_quota = dfuse_quota_is_near(inode, fi->flags);
 
 	fi->direct_io = (c->data_sec == 0 && !c->data_open) || ((fi->flags & O_DIRECT) && !c->no_direct) ||
-			(writes && (fi->flags & O_APPEND)) || (is_near_quota && d->wb_cache) || d->phase != DFUSE_SERVING;
+			(writes && (fi->flags & O_APPEND)) || d->phase != DFUSE_SERVING;
 	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0) | ++d->fh_nr * DFUSE_FH_SERIAL;
 	if ((fi->flags & O_ACCMODE) != O_WRONLY)
 		fi->fh |= DFUSE_FH_READS;
@@ -72,8 +72,6 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 		rc = dfuse_pages_open(d, inode, pid, true, fi);
 	if (rc == 0)
 		rc = dfuse_file_open(d, inode, pid, fi->fh);
-	if (rc == 0)
-		dfuse_times_open(inode, fi->fh);
 	if (rc == 0 && fi->keep_cache) /* reads may not come here */
 		dfuse_inode_accessed(d, inode, fi->flags);
 	if (rc == 0 && (fi->flags & O_TRUNC)) {
@@ -82,15 +80,6 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 			dfuse_inode_close(d, inode, fi->fh);
 	}
 	return rc;
-}
-
-/** The thread that tells the kernel of changes opens the file: it neither reads nor writes. */
-static MAY_YIELD int
-open_self(struct dfuse *d, struct dfuse_inode *inode, struct fuse_file_info *fi)
-{
-	fi->keep_cache = 1;
-	fi->fh = DFUSE_FH_PAST | ++d->fh_nr * DFUSE_FH_SERIAL; /* the release of its previous handle may still be on its way */
-	return dfuse_inode_open(d, inode, fi->fh);
 }
 
 MAY_YIELD void
@@ -105,8 +94,6 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		rc = EISDIR;
 	else if (inode->cont->read_only && (fi->flags & O_ACCMODE) != O_RDONLY)
 		rc = EROFS;
-	else if (dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
-		rc = open_self(d, inode, fi);
 	else
 		rc = open_file(d, inode, dfuse_pages_caller(req), fi);
 	if (rc != 0)
@@ -213,9 +200,7 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 		rc = dfuse_tmpfile_make(req, dir, mode, &inode);
 	} else {
 		dfuse_new_owner(req, dir, &mode, &st);
-		dfuse_missing_forget(&dir->missing, name);
 		rc = create_file(&(struct creating){d, fuse_req_ctx(req), dir, name, mode, fi->flags, is_resent}, &obj, &st);
-		dfuse_missing_forget(&dir->missing, name);
 		if (rc == 0)
 			rc = dfuse_inode_get_new(d, dir, name, obj, &st, ticket, &inode);
 	}
@@ -233,8 +218,6 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	dfuse_abandoned_await_close(d, dfuse_request_self()); /* a killed program's write keeps its file and its locks */
 	dfuse_behind_flush(dfuse_inode_of(d, ino));
 	dfuse_locks_release(dfuse_inode_of(d, ino), fi->fh);
-	if (fi->fh & DFUSE_FH_WRITES) /* it may have been mapped since it was closed */
-		dfuse_times_settle(dfuse_inode_of(d, ino));
 	dfuse_inode_close(d, dfuse_inode_of(d, ino), fi->fh);
 	dfuse_reply_err(req, 0);
 }
@@ -270,7 +253,6 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 		return;
 	}
 	dfuse_inode_accessed(d, inode, fi->flags);
-	inode->readlease.lacks_atime = !d->args.read_only;
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
 	rc = fills_pages(fi) ? dfuse_pages_read(d, inode, buf, size, off, &got) : dfuse_direct_read(d, inode, buf, size, off, &got);
 	if (rc != 0)
@@ -309,11 +291,11 @@ dfuse_file_reached(struct dfuse_inode *inode, off_t end)
 	restart_node_save_size(inode);
 }
 
-static MAY_YIELD void
-write_fail(fuse_req_t req, struct dfuse_inode *inode, const struct fuse_file_info *fi, off_t end, int error)
+static void
+write_fail(fuse_req_t req, struct dfuse_inode *inode, const struct fuse_file_info *fi, int error)
 {
 	if (fi->writepage)
-		dfuse_writeback_failed(dfuse_of(req), inode, end, error);
+		dfuse_writeback_failed(dfuse_of(req), inode, error);
 	dfuse_reply_err(req, error);
 }
 
@@ -347,8 +329,6 @@ write_cached(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_
 			       : dfuse_behind_write(d, inode, fi, buf, bytes, off);
 
 	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
-	if (fi->writepage && d->wb_cache) /* their time may have come before them */
-		inode->told_due = true;
 	if (rc == 0)
 		dfuse_file_reached(inode, off + (off_t)bytes);
 	return rc;
@@ -373,20 +353,22 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	if (rc == 0 && !fi->writepage)
 		rc = dfuse_caps_remove(inode);
 	if (rc != 0) {
-		write_fail(req, inode, fi, off + MAX_OF(given, 0), rc);
+		write_fail(req, inode, fi, rc);
 		return;
 	}
 	bytes = (size_t)given;
+	if (fi->writepage || (!(fi->fh & DFUSE_FH_PAST) && bytes >= (size_t)getpagesize())) /* a part of a new page is not kept */
+		dfuse_pages_added(inode, readlease_has_object(inode) ? readlease_ticket(inode->cont) : 0);
 	if (!fi->writepage && ((fi->fh & DFUSE_FH_PAST) || (appends && (fi->flags & O_DIRECT))))
 		rc = dfuse_direct_write(d, inode, fi, buf, &bytes, off);
-	else if (appends && bytes > 0 && !d->wb_cache) /* with write-back, earlier bytes may still be in the pages */
+	else if (appends && bytes > 0)
 		rc = append_cached(d, inode, buf, &bytes, off);
 	else
 		rc = write_cached(d, inode, fi, buf, bytes, off);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_inode_sync(inode);
 	if (rc != 0)
-		write_fail(req, inode, fi, off + given, rc);
+		write_fail(req, inode, fi, rc);
 	else
 		fuse_reply_write(req, bytes);
 }

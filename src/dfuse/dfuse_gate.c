@@ -274,7 +274,7 @@ dfuse_gate_hold(struct dfuse *d)
 		} else if (plat_now_ns() > warn_ns) {
 			D_WARN("the engines have not stored all changes of %s yet, and an unmount will wait for them. To discard "
 			       "the changes, send SIGTERM to process %d\n",
-			       d->tell.mount_path, getpid());
+			       d->mount_path, getpid());
 			warn_ns = UINT64_MAX;
 		}
 		open_if_clean(d);

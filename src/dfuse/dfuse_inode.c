@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/**
- * Inodes. With write-back caching the kernel takes size and modification time of a file from its own
- * writes and never from us again. So that it learns of changes others made to a file that is not open
- * here, a lookup that finds them answers with a new inode, which the kernel takes for another file;
- * the old one is detached and goes with its references.
- */
+/** Inodes: their lookup, their attributes, and how often they are open. */
 #include "dfuse/dfuse.h"
 
 #include <daos_uns.h>
@@ -19,6 +14,10 @@
 
 #define DAY_SEC       86400
 #define LOOKUP_TRY_NR 100
+#define ADJUSTED_SEC  1u /* then the engines are asked what a change of this mount has really done */
+/* Nothing is recalled when a container or a snapshot is destroyed, so the kernel asks again for their roots. */
+#define ROOT_ATTR_SEC 1u
+#define ROOT_NAME_SEC 5u
 /* The kernel's clock for files moves in ticks: by it a file is written before it was made. */
 #define KERNEL_LAG_NS 20000000
 
@@ -43,28 +42,18 @@ dfuse_errno(int err)
 	return err;
 }
 
-double
-dfuse_timeout(uint32_t sec)
+static bool
+is_cont_root(const struct dfuse_inode *inode)
 {
-	return sec;
-}
-
-/** The root of a snapshot keeps the times of its container, so that programs notice a destroyed snapshot or a dead mount. */
-static const struct dfuse_caching *
-kernel_caching(const struct dfuse_inode *inode)
-{
-	const struct dfuse_cont *cont = inode->cont;
-
-	return cont->live != NULL && dfs_oid2ino(inode->ie.oid) == 1 ? &cont->live->caching : &cont->caching;
+	return dfs_oid2ino(inode->ie.oid) == 1;
 }
 
 double
 dfuse_attr_timeout(const struct dfuse_inode *inode)
 {
-	if (inode->cont == NULL || inode->cont->readlease != NULL)
+	if (inode->cont == NULL || inode->cont->live == NULL)
 		return 0;
-	/* with an error to report, the next write(2) has to ask: dfuse_writeback.c */
-	return inode->wb_error != 0 ? 0 : dfuse_timeout(kernel_caching(inode)->attr_sec);
+	return MIN_OF(inode->cont->caching.attr_sec, is_cont_root(inode) ? ROOT_ATTR_SEC : DFUSE_FOREVER_SEC);
 }
 
 /* ---- making and freeing ---- */
@@ -79,7 +68,6 @@ inode_alloc(const void *space, daos_obj_id_t oid)
 	dfuse_ientry_init(&inode->ie, space, oid);
 	ult_rwlock_init(&inode->lock);
 	ult_rwlock_init(&inode->direct.lock);
-	dfuse_missing_init(&inode->missing);
 	readlease_inode_init(inode);
 	return inode;
 }
@@ -101,7 +89,6 @@ inode_free(struct dfuse_inode *inode)
 		(void)dfs_release(inode->obj);
 	dfuse_locked_put(inode->locked);
 	dfuse_mark_clear(inode);
-	dfuse_missing_fini(&inode->missing);
 	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
 	dfuse_moment_put(inode->cont);
 	free(inode);
@@ -132,12 +119,12 @@ dfuse_inode_put(struct dfuse *d, struct dfuse_inode *inode, uint64_t nr)
 }
 
 static struct dfuse_inode *
-inode_insert(struct dfuse *d, struct dfuse_inode *old, struct dfuse_inode *fresh)
+inode_insert(struct dfuse *d, struct dfuse_inode *fresh)
 {
 	struct dfuse_ientry *e;
 
 	restart_node_add(d, fresh);
-	e = dfuse_itable_replace(d->itable, old == NULL ? NULL : &old->ie, &fresh->ie);
+	e = dfuse_itable_insert(d->itable, &fresh->ie);
 	if (e != &fresh->ie)
 		inode_free(fresh);
 	return CONTAINER_OF(e, struct dfuse_inode, ie);
@@ -151,6 +138,7 @@ dfuse_inode_revive(struct dfuse *d, const void *space, daos_obj_id_t oid, struct
 
 	if (inode == NULL)
 		return ENOMEM;
+	dfuse_pages_added(inode, 0); /* from the last daemon */
 	old = dfuse_itable_find(d->itable, space, oid);
 	(void)dfuse_itable_replace(d->itable, old, &inode->ie);
 	if (old != NULL)
@@ -181,7 +169,7 @@ dfuse_inode_get_virtual(struct dfuse *d, const void *what, struct dfuse_pool *po
 	inode->st = virtual_dir(what);
 	if (snaps_of != NULL && d->args.private_snaps)
 		inode->st.st_mode = S_IFDIR | S_IRWXU;
-	*ret_inode = inode_insert(d, NULL, inode);
+	*ret_inode = inode_insert(d, inode);
 	return 0;
 }
 
@@ -225,34 +213,13 @@ dfuse_inode_number(const struct dfuse_cont *cont, ino_t ino)
 }
 
 bool
-dfuse_inode_is_other(const struct dfuse *d, const struct dfuse_inode *inode, const struct stat *st)
-{
-	if (!d->wb_cache || !inode->cont->wb_cache || !S_ISREG(st->st_mode))
-		return false;
-	return inode->kernel_size != st->st_size || inode->kernel_mtime.tv_sec != st->st_mtim.tv_sec ||
-	       inode->kernel_mtime.tv_nsec != st->st_mtim.tv_nsec;
-}
-
-bool
 dfuse_inode_is_behind(struct dfuse_inode *inode)
 {
 	struct timespec mtime;
 	daos_epoch_t    own = 0;
 
 	(void)!dfs_obj_changed_at(inode->obj, &own, &mtime);
-	return inode->time_passed || inode->cut_by_others || inode->seen_at > MAX_OF(inode->pages_at, own);
-}
-
-/** Did others change what the kernel will not ask about, and nobody has open? */
-static MAY_YIELD bool
-changed_by_others(struct dfuse *d, struct dfuse_inode *inode, const struct stat *st)
-{
-	bool changed;
-
-	ult_rwlock_rdlock(&inode->lock);
-	changed = inode->open_nr == 0 && dfuse_inode_is_other(d, inode, st);
-	ult_rwlock_unlock(&inode->lock);
-	return changed;
+	return inode->seen_at > MAX_OF(inode->pages_at, own);
 }
 
 void
@@ -295,28 +262,21 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 		uint64_t ticket, struct dfuse_inode **ret_inode)
 {
 	struct dfuse_cont   *cont = parent->cont;
-	struct dfuse_inode  *inode, *old = NULL;
+	struct dfuse_inode  *inode;
 	struct dfuse_ientry *e;
 	daos_obj_id_t        oid;
 
 	(void)dfs_obj2id(obj, &oid);
 	e = dfuse_itable_find(d->itable, cont, oid);
 	if (e != NULL) {
-		old = CONTAINER_OF(e, struct dfuse_inode, ie);
-		if (!changed_by_others(d, old, st)) {
-			inode_found(old, parent, name, obj, st, ticket);
-			(void)dfs_release(obj);
-			if (cont->readlease == NULL)
-				dfuse_pages_look(d, old, false); /* the directory is locked */
-			*ret_inode = old;
-			return 0;
-		}
+		*ret_inode = CONTAINER_OF(e, struct dfuse_inode, ie);
+		inode_found(*ret_inode, parent, name, obj, st, ticket);
+		(void)dfs_release(obj);
+		return 0;
 	}
 	inode = inode_alloc(cont, oid);
 	if (inode == NULL) {
 		(void)dfs_release(obj);
-		if (old != NULL)
-			dfuse_inode_put(d, old, 1);
 		return ENOMEM;
 	}
 	dfuse_moment_get(cont);
@@ -326,13 +286,10 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	dfs_obj_follow_renames(obj, S_ISDIR(st->st_mode) || cont->exported);
 	dfuse_inode_learn(inode, st, ticket);
 	inode->kernel_size  = st->st_size;
-	inode->kernel_mtime = st->st_mtim;
 	inode->seen_at = dfs_obj_seen_at(obj);
 	inode->pages_at = inode->seen_at;
 	dfuse_export_note(inode);
-	*ret_inode          = inode_insert(d, old, inode);
-	if (old != NULL)
-		dfuse_inode_put(d, old, 1);
+	*ret_inode = inode_insert(d, inode);
 	return 0;
 }
 
@@ -525,7 +482,7 @@ void
 dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		 struct fuse_entry_param *ret_entry)
 {
-	const struct dfuse_caching *c = inode->cont == NULL ? NULL : kernel_caching(inode);
+	const struct dfuse_caching *c = inode->cont == NULL ? NULL : &inode->cont->caching;
 
 	*ret_entry = (struct fuse_entry_param){.ino = dfuse_node_of(inode), .attr = *st};
 	restart_node_count(inode, 1);
@@ -533,10 +490,13 @@ dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		ret_entry->generation = inode->generation;
 	else if (!(ret_entry->ino & 1)) /* addresses are used again: an old handle must not open another file */
 		ret_entry->generation = (dfs_oid2ino(inode->ie.oid) + (uintptr_t)inode->ie.space) * 0x9e3779b97f4a7c15ULL >> 32;
-	if (c == NULL || inode->cont->readlease != NULL) /* see readlease_entry_cache() */
+	if (c == NULL)
 		return;
 	ret_entry->attr_timeout = dfuse_attr_timeout(inode);
-	ret_entry->entry_timeout = dfuse_timeout(S_ISDIR(st->st_mode) ? c->dentry_dir_sec : c->dentry_sec);
+	if (is_cont_root(inode))
+		ret_entry->entry_timeout = MIN_OF(c->dentry_dir_sec, ROOT_NAME_SEC);
+	else if (inode->cont->live != NULL)
+		ret_entry->entry_timeout = S_ISDIR(st->st_mode) ? c->dentry_dir_sec : c->dentry_sec;
 }
 
 /* ---- attributes ---- */
@@ -555,22 +515,10 @@ stat_gone(struct dfuse_inode *inode, struct stat *ret_st)
 		return rc;
 	if (dfuse_behind_overtakes(inode, ticket))
 		ret_st->st_size = MAX_OF(ret_st->st_size, dfuse_file_size(inode));
-	if (inode->open_nr > 0 && ret_st->st_size < dfuse_file_size_max(inode))
-		inode->size_state = DFUSE_SIZE_UNTOLD;
+	dfuse_pages_note_size(inode, dfuse_file_size_max(inode), ret_st->st_size);
 	inode->st.st_size = ret_st->st_size;
 	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
 	return 0;
-}
-
-/** The attributes of a file with hard links are not stored under a name. Only its ctime shows that it may have lost one. */
-static void
-links_compare(struct dfuse_inode *inode, const struct stat *st)
-{
-	const struct dfuse_caching *c = &inode->cont->caching;
-
-	if (inode->asked_ns != 0 && !c->given && dfs_obj_had_hard_links(inode->obj) &&
-	    !dfs_is_same_time(&inode->st.st_ctim, &st->st_ctim))
-		inode->links_unsure_ns = plat_now_ns() + c->dentry_sec * NSEC_PER_SEC;
 }
 
 void
@@ -579,7 +527,6 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 	nlink_t link_nr = S_ISDIR(st->st_mode) ? dfuse_subdirs_links(inode, st) : st->st_nlink;
 	off_t   size_before = dfuse_file_size_max(inode);
 
-	links_compare(inode, st);
 	inode->st          = *st;
 	inode->st.st_nlink = link_nr;
 	inode->st.st_ino = dfuse_inode_number(inode->cont, st->st_ino);
@@ -588,9 +535,9 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 		inode->st.st_size = MAX_OF(st->st_size, dfuse_file_size(inode));
 	else
 		__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
-	if (inode->cont->readlease != NULL && S_ISREG(st->st_mode) && inode->open_nr > 0 && inode->st.st_size < size_before)
-		inode->size_state = DFUSE_SIZE_UNTOLD;
-	inode->st_until_ns = inode->asked_ns + MIN_OF(inode->cont->caching.attr_sec, 3600U) * NSEC_PER_SEC;
+	dfuse_pages_note_size(inode, size_before, inode->st.st_size);
+	inode->st_until_ns =
+		inode->asked_ns + (inode->cont->readlease != NULL ? ADJUSTED_SEC : inode->cont->caching.attr_sec) * NSEC_PER_SEC;
 	readlease_attrs_learnt(inode, st->st_size, ticket);
 	restart_node_save(inode);
 }
@@ -626,6 +573,16 @@ dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st)
 	*ret_st = *st;
 }
 
+void
+dfuse_inode_changed(struct dfuse_inode *inode)
+{
+	struct stat st;
+
+	dfuse_inode_known(inode, &st); /* applies earlier changes */
+	inode->st.st_ctim = dfs_now();
+	restart_node_save(inode);
+}
+
 int
 dfuse_inode_ask(struct dfuse_inode *inode)
 {
@@ -645,7 +602,7 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 		if (st.st_nlink == 0)
 			inode->lost_name = true;
 		dfuse_inode_learn(inode, &st, ticket);
-		if (is_cut && !inode->cont->wb_cache && inode->cached_nr == 0)
+		if (is_cut && inode->cached_nr == 0)
 			__atomic_compare_exchange_n(&inode->kernel_size, &believed, st.st_size, false, __ATOMIC_RELAXED,
 						    __ATOMIC_RELAXED);
 		inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
@@ -732,10 +689,8 @@ count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 	inode->open_nr += (uint32_t)by;
 	if (S_ISREG(inode->st.st_mode) && !inode->cont->exported) /* a closed file is only reached by its name */
 		dfs_obj_follow_renames(inode->obj, inode->open_nr > 0);
-	if ((fh & DFUSE_FH_WRITES) && __atomic_add_fetch(&inode->writer_nr, (uint32_t)by, __ATOMIC_RELAXED) == 0) {
-		inode->wb_error = 0;
+	if ((fh & DFUSE_FH_WRITES) && __atomic_add_fetch(&inode->writer_nr, (uint32_t)by, __ATOMIC_RELAXED) == 0)
 		inode->has_written_back = false;
-	}
 	if (fh & DFUSE_FH_READS)
 		inode->reader_nr += (uint32_t)by;
 	if (inode->reader_nr == 0 || !(fh & DFUSE_FH_PAST)) /* a mapping of a direct descriptor shares the pages of the others */
@@ -743,8 +698,6 @@ count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 	if (fh & DFUSE_FH_PAST)
 		return;
 	inode->cached_nr += (uint32_t)by;
-	if (by > 0 && inode->cont->readlease == NULL) /* the kernel forgot them when it opened */
-		inode->pages_passed = false;
 	if (fh & DFUSE_FH_WRITES)
 		__atomic_fetch_add(&inode->wb_writer_nr, (uint32_t)by, __ATOMIC_RELAXED);
 }
@@ -773,17 +726,6 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	return rc;
 }
 
-/** After writes the kernel believes what came of them: size as it grew, and the time of the last one. */
-static void
-believe_time(struct dfuse_inode *inode)
-{
-	struct timespec mtime;
-	daos_epoch_t    epoch;
-
-	if (dfs_obj_changed_at(inode->obj, &epoch, &mtime) == 0 && epoch > inode->set_at)
-		inode->kernel_mtime = mtime;
-}
-
 MAY_YIELD void
 dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 {
@@ -801,8 +743,6 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 			struct stat st;
 
 			dfuse_inode_known(inode, &st); /* stays in inode->st */
-			if (d->wb_cache && !inode->time_passed)
-				believe_time(inode);
 		}
 		inode->wrote = false;
 		if (inode->gone_set)
@@ -843,7 +783,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 	} else {
 		inode->st_until_ns = 0; /* it has other names, and one less, or another client holds it */
 		dfuse_hold_hurry(inode);
-		dfuse_times_changed(d, inode);
+		dfuse_inode_changed(inode);
 	}
 	ult_rwlock_unlock(&inode->lock);
 	if (is_kept)

@@ -232,7 +232,7 @@ is_close(uint32_t opcode)
 MAY_YIELD bool
 dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req)
 {
-	if (is_close(req->opcode) || !follows_abandoned(&d->running, req) || dfuse_tell_is_self(d, req->pid))
+	if (is_close(req->opcode) || !follows_abandoned(&d->running, req))
 		return true;
 	dfuse_request_waits(true);
 	while (!req->answered && dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))

@@ -20,14 +20,14 @@
 #include "dfuse/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
 
-/* Flags of FUSE_INIT that some of Debian 12's kernel headers lack. */
-#define HAS_EXPIRE_ONLY      (1ULL << 35)
+/* A flag of FUSE_INIT that some of Debian 12's kernel headers lack. */
 #define DIRECT_IO_ALLOW_MMAP (1ULL << 36)
 
+/** Before Linux 5.17 the request ends after its first word of flags. */
 static uint64_t
-init_flags(uint32_t flags, uint32_t flags2)
+init_flags(const struct fuse_init_in *in, size_t bytes)
 {
-	return flags | (flags & FUSE_INIT_EXT ? (uint64_t)flags2 << 32 : 0);
+	return in->flags | (bytes >= sizeof(*in) && (in->flags & FUSE_INIT_EXT) ? (uint64_t)in->flags2 << 32 : 0);
 }
 
 void
@@ -38,11 +38,10 @@ dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes)
 
 	if (hdr->opcode < DFUSE_OP_NR)
 		atomic_fetch_add_explicit(&d->op_nrs[hdr->opcode], 1, memory_order_relaxed);
-	if (bytes >= sizeof(*hdr) + sizeof(*in) && hdr->opcode == FUSE_INIT) {
-		d->init_wants = init_flags(in->flags, in->flags2) &
+	if (bytes >= sizeof(*hdr) + offsetof(struct fuse_init_in, flags2) && hdr->opcode == FUSE_INIT) {
+		d->init_wants = init_flags(in, bytes - sizeof(*hdr)) &
 				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP | DFUSE_OVER_IO_URING);
 		d->init_unique = hdr->unique;
-		d->can_expire_names = (init_flags(in->flags, in->flags2) & HAS_EXPIRE_ONLY) != 0;
 		d->cleans_for_direct_io = (d->init_wants & DIRECT_IO_ALLOW_MMAP) != 0;
 	}
 	if (hdr->opcode == FUSE_TMPFILE)
@@ -100,8 +99,6 @@ io_writev(int fd, struct iovec *iov, int count, void *userdata)
 
 	if (hdr->error < 0)
 		hdr->error = -dfuse_rollback_errno(d, hdr->unique, -hdr->error);
-	if (d->changing_nr > 0) /* this may be the reply to one of them */
-		dfuse_clock_advance(d);
 	bytes = ring == NULL ? 0 : dfuse_ring_answer(ring, iov, count);
 	if (bytes > 0)
 		return (ssize_t)bytes;

@@ -174,7 +174,6 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 	if (rc == 0) {
 		file->magic = DFUSE_BYPASS_MAGIC;
 		file->paged = !(fh & DFUSE_FH_PAST) || (fh & DFUSE_FH_BUFFERED);
-		file->write_back = dfuse_of(req)->wb_cache;
 		fuse_reply_ioctl(req, 0, file, sizeof(*file));
 	} else {
 		dfuse_reply_err(req, rc);
@@ -249,11 +248,11 @@ reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const
 	}
 }
 
-/** EXDEV sends the write through the mount. Without write-back only a mapping has dirty pages, and they could undo the write. */
+/** EXDEV sends the write through the mount. The dirty pages of a mapping could undo the write. */
 static MAY_YIELD void
 reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 {
-	bool is_mapped = inode->has_written_back && !dfuse_of(req)->wb_cache;
+	bool is_mapped = inode->has_written_back;
 	int  rc = is_mapped || dfs_may_have_quotas(inode->cont->dfs) ? EXDEV : dfuse_locks_check(inode);
 
 	if (rc == 0 && (fh & DFUSE_FH_WRITES))

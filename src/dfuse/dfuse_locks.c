@@ -579,22 +579,19 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct dfuse        *d = dfuse_of(req);
 	struct dfuse_inode  *inode = dfuse_inode_of(d, ino);
 	struct dfuse_locked *f = inode->locked;
-	bool                 is_needed = d->locks != NULL || ((d->wb_cache || d->args.write_behind) && !d->args.read_only);
+	bool                 is_needed = d->locks != NULL || (d->args.write_behind && !d->args.read_only);
 	int                  rc = is_needed ? 0 : ENOSYS; /* then the kernel does not ask again */
 
-	if (f != NULL && !dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
+	if (f != NULL)
 		rc = give_up_at_close(d, inode, fi->lock_owner);
 	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
 		int write_rc = dfuse_behind_close_error(inode, fi->fh);
 
-		dfuse_times_settle(inode);
 		dfs_quota_settle(inode->obj);
 		if (dfs_obj_is_lost(inode->obj))
 			rc = EIO;
 		else if (write_rc != 0)
 			rc = dfuse_errno(write_rc);
-		else
-			dfuse_pages_closing(d, inode);
 	}
 	fuse_reply_err(req, rc);
 }

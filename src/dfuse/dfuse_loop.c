@@ -400,7 +400,7 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 	}
 	if (d->args.read_leases)
 		readlease_request_begin(d, &r->buf, changes, &leased);
-	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
+	if (d->kills_priv && kills_priv(&r->buf))
 		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
 	r->worker->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);

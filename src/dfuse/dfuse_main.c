@@ -315,13 +315,7 @@ open_root(struct dfuse *d)
 	}
 	if (rc != 0)
 		return rc;
-	if (cont == NULL) /* such a mount would renew the leases of each container that was ever entered */
-		dfuse_args_prefer_timed_caching(&d->args);
-	if (!d->args.read_leases)
-		readlease_watchdog_stop(&d->watchdog);
-	rc = root_make(d, pool, cont);
-	d->wb_cache = cont != NULL ? cont->wb_cache : d->args.wb_cache;
-	return rc;
+	return root_make(d, pool, cont);
 }
 
 static MAY_YIELD void
@@ -395,13 +389,9 @@ process_run(struct dfuse *d, char **argv)
 	}
 	if (d->args.supervised)
 		return restart_supervise(argv, say_ready, &readiness);
-	rc = d->args.read_leases ? readlease_watchdog_fork(&d->watchdog, argv) : 0;
-	if (rc != 0)
-		fprintf(stderr, "dfuse: warning: cannot start the watchdog process, so the kernel caches less: %s\n", strerror(rc));
 	if (d->args.leases && !d->args.read_only)
 		dfuse_gate_fork(&d->gate, argv);
 	rc = run(d, &readiness);
-	readlease_watchdog_stop(&d->watchdog);
 	dfuse_gate_fini(&d->gate);
 	return rc;
 }

@@ -45,7 +45,7 @@ dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode)
 	_Atomic uint16_t *count, *none = NULL;
 
 	if (d->marks == NULL || inode->mark != NULL || inode->cont == NULL || S_ISDIR(inode->st.st_mode) ||
-	    !(d->wb_cache || inode->cont->writes_behind))
+	    !inode->cont->writes_behind)
 		return;
 	count = &d->marks->counts[dfuse_bypass_mark_idx(dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid)))];
 	++*count; /* first: who finds the inode marked goes on at once */

@@ -42,17 +42,18 @@ reply_attr(fuse_req_t req, struct dfuse_inode *inode, struct stat *st, uint64_t 
 	if (has_read_leases(inode))
 		timeout =
 			is_in_read ? readlease_attr_timeout_in_read(inode, st, ticket) : readlease_attr_timeout(inode, st, ticket);
+	inode->cut_from = 0;
 	fuse_reply_attr(req, st, dfuse_of(req)->phase == DFUSE_SERVING ? timeout : 0);
 }
 
-/** The name does not exist. The kernel may cache that under a read lease, and in a snapshot. */
+/** The name does not exist. The kernel may cache that in a snapshot. */
 static MAY_YIELD void
 reply_no_entry(fuse_req_t req, const struct readlease_reply *how)
 {
 	struct fuse_entry_param none = {0};
 
-	if (how->dir->cont != NULL && how->dir->cont->caching.is_forever && strcmp(how->name, DFUSE_SELF_DIR) != 0)
-		none.entry_timeout = DFUSE_FOREVER_TIMEOUT;
+	if (how->dir->cont != NULL && how->dir->cont->live != NULL)
+		none.entry_timeout = how->dir->cont->caching.ndentry_sec;
 	readlease_entry_cache(how, NULL, &none);
 	if (none.entry_timeout > 0)
 		fuse_reply_entry(req, &none);
@@ -60,47 +61,20 @@ reply_no_entry(fuse_req_t req, const struct readlease_reply *how)
 		dfuse_reply_err(req, ENOENT);
 }
 
-/** Answer if the name is known to be missing: the kernel may believe it as long as we do. */
-static bool
-reply_missing(fuse_req_t req, struct dfuse_inode *dir, const char *name)
-{
-	struct fuse_entry_param none  = {0};
-	uint64_t                now   = plat_now_ns();
-	uint64_t                until = dfuse_missing_find(&dir->missing, name, now);
-
-	if (until == 0)
-		return false;
-	none.entry_timeout = (double)(until - now) / 1e9;
-	fuse_reply_entry(req, &none);
-	return true;
-}
-
 static MAY_YIELD void
 lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct dfuse            *d   = dfuse_of(req);
 	struct dfuse_inode      *dir = dfuse_inode_of(d, parent), *inode;
-	uint32_t                 begun = dfuse_missing_begin(&dir->missing);
-	struct readlease_reply   how = {dir, name, readlease_ticket(dir->cont), dfuse_pages_caller(req)};
+	struct readlease_reply   how = {dir, name, readlease_ticket(dir->cont)};
 	struct stat              st;
-	bool                     asks;
 	int                      rc;
 
-	if (UNLIKELY(dfuse_tell_lookup(req, parent, name)) || reply_missing(req, dir, name))
-		return;
 	rc = dfuse_lookup_leased(d, dir, name, &inode, &st);
-	asks = rc == EAGAIN;
-	if (asks)
+	if (rc == EAGAIN)
 		rc = dfuse_lookup(d, dir, name, &inode, &st);
 	dfuse_pages_looked_up(d, dfuse_pages_caller(req), name, rc == 0 ? inode : NULL);
-	if (asks)
-		rc = dfuse_lookup_result(d, dir, name, rc);
-	if (rc == ENOENT && dir->cont != NULL && dir->cont->caching.ndentry_sec > 0) {
-		dfuse_missing_add(&dir->missing, begun, name,
-				  plat_now_ns() + MIN_OF(dir->cont->caching.ndentry_sec, 3600U) * NSEC_PER_SEC);
-		if (!reply_missing(req, dir, name))
-			dfuse_reply_err(req, ENOENT); /* it is being made */
-	} else if (rc == ENOENT) {
+	if (rc == ENOENT) {
 		reply_no_entry(req, &how);
 	} else if (rc != 0) {
 		dfuse_reply_err(req, rc);
@@ -155,15 +129,6 @@ dfuse_op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *for
 	fuse_reply_none(req);
 }
 
-/** With an open file the kernel asks within calls that may lock it. But a read of a shorter file would fail without the wait. */
-static bool
-may_wait_for_kernel(const struct dfuse_inode *inode, const struct fuse_file_info *fi, const struct stat *st)
-{
-	if (fi == NULL || inode->cont == NULL)
-		return fi == NULL;
-	return inode->cont->wb_cache && !(fi->fh & DFUSE_FH_WRITES) && st->st_size < dfuse_file_size(inode);
-}
-
 MAY_YIELD void
 dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
@@ -172,15 +137,10 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct stat         st;
 	int                 rc;
 
-	readlease_barrier(inode, dfuse_pages_caller(req));
 	ticket = readlease_ticket(inode->cont);
-	rc = fi == NULL ? 0 : dfuse_writeback_error(dfuse_of(req), inode, fi->fh);
-	if (rc == 0)
-		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
+	rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
 	if (rc == 0 && has_read_leases(inode) && dfuse_pages_sync(dfuse_of(req), inode))
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
-	else if (rc == 0 && !has_read_leases(inode))
-		dfuse_pages_look(dfuse_of(req), inode, may_wait_for_kernel(inode, fi, &st));
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
@@ -208,19 +168,18 @@ set_flags(int to_set)
 
 /** What has no name has no entry to write to: only its data can change. */
 static int
-set_gone(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
+set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 {
 	struct stat stored = inode->st;
 	int         rc = 0;
 
 	if (flags & DFS_SET_ATTR_SIZE)
 		rc = dfs_punch(inode->cont->dfs, inode->obj, (daos_off_t)st->st_size, DFS_MAX_FSIZE);
-	else if (!d->wb_cache) /* the kernel takes the size in the reply, and another client may have changed it */
+	else /* the kernel takes the size in the reply, and another client may have changed it */
 		rc = dfs_stat_data(inode->cont->dfs, inode->obj, &stored);
 	if (rc != 0)
 		return rc;
-	if ((flags & DFS_SET_ATTR_SIZE) || !d->wb_cache)
-		inode->kernel_size = flags & DFS_SET_ATTR_SIZE ? st->st_size : stored.st_size;
+	inode->kernel_size = flags & DFS_SET_ATTR_SIZE ? st->st_size : stored.st_size;
 	if (flags & DFS_SET_ATTR_MODE)
 		inode->st.st_mode = st->st_mode;
 	if (flags & DFS_SET_ATTR_UID)
@@ -230,58 +189,40 @@ set_gone(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int 
 	if (flags & DFS_SET_ATTR_ATIME)
 		inode->st.st_atim = st->st_atim;
 	if (flags & DFS_SET_ATTR_MTIME)
-		inode->kernel_mtime = inode->st.st_mtim = st->st_mtim;
+		inode->st.st_mtim = st->st_mtim;
 	*st          = inode->st;
 	st->st_nlink = 0;
 	st->st_size  = inode->kernel_size;
-	return 0; /* with write-back, the kernel sends the times of an unlinked file when it forgets it, and ignores the size */
+	return 0;
 }
 
-/** With write-back the kernel takes from the answer neither a size nor a time of modification that it has not set. */
 static int
-set_named(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
+set_named(struct dfuse_inode *inode, struct stat *st, int flags)
 {
-	bool     takes_all = !d->wb_cache || !S_ISREG(inode->st.st_mode);
 	uint64_t ticket = readlease_ticket(inode->cont);
 	int      rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
 
-	if (rc == ENOENT && (flags & ~DFS_SET_ATTR_CTIME) == DFS_SET_ATTR_MTIME) { /* others moved what was written here */
-		inode->kernel_mtime = st->st_mtim;
-		dfuse_inode_known(inode, st);
-		return 0;
-	}
 	if (rc != 0)
 		return rc;
 	dfuse_inode_learn(inode, st, ticket);
 	*st = inode->st;
-	if (takes_all || (flags & DFS_SET_ATTR_SIZE))
-		inode->kernel_size = st->st_size;
-	if (flags & DFS_SET_ATTR_SIZE)
-		inode->size_state = DFUSE_SIZE_TOLD;
-	if (takes_all || (flags & DFS_SET_ATTR_MTIME))
-		inode->kernel_mtime = st->st_mtim;
+	inode->kernel_size = st->st_size;
 	return 0;
 }
 
 static MAY_YIELD int
-set_attr(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
+set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
 {
-	struct timespec mtime, ctime = st->st_ctim;
+	struct timespec mtime;
 	int             rc = flags & DFS_SET_ATTR_SIZE ? dfuse_locks_check(inode) : 0;
 
 	if (rc != 0)
 		return rc;
 	dfuse_behind_flush(inode); /* also before a write takes the set-user-ID bits */
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? set_gone(d, inode, st, flags) : set_named(d, inode, st, flags);
-	if (rc == 0 && (flags & DFS_SET_ATTR_CTIME))
-		inode->told.ctime = ctime;
-	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME)) {
+	rc = inode->gone_set ? set_gone(inode, st, flags) : set_named(inode, st, flags);
+	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME))
 		(void)!dfs_obj_changed_at(inode->obj, &inode->set_at, &mtime);
-		inode->told.mtime = inode->kernel_mtime;
-		inode->told_due = false;
-		inode->mtime_set_nr++; /* invariant 6 of dfuse_tell.c */
-	}
 	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
@@ -302,7 +243,7 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_ct
 	if (mode == inode->st.st_mode)
 		return;
 	st = (struct stat){.st_mode = mode};
-	rc = set_attr(d, inode, &st, DFS_SET_ATTR_MODE);
+	rc = set_attr(inode, &st, DFS_SET_ATTR_MODE);
 	if (rc != 0)
 		D_WARN("cannot clear the set-user-ID bits of a modified file: %s\n", strerror(rc));
 	else
@@ -318,8 +259,6 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	struct stat         st    = *attr;
 	int                 flags = set_flags(to_set), rc;
 
-	if (UNLIKELY(dfuse_tell_setattr(req, to_set)))
-		return;
 	dfuse_mark_set(dfuse_of(req), inode);
 	if (flags & (DFS_SET_ATTR_MODE | DFS_SET_ATTR_UID | DFS_SET_ATTR_GID | DFS_SET_ATTR_ATIME))
 		dfuse_lease_want_above(dfuse_of(req), inode);
@@ -329,12 +268,10 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		st.st_atim = to_set & FUSE_SET_ATTR_MTIME_NOW ? st.st_mtim : dfs_now();
 	if (inode->cont == NULL)
 		rc = EROFS;
-	else if (dfuse_times_take(dfuse_of(req), inode, to_set, fi != NULL, &st))
-		rc = 0;
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
 	else if ((rc = (flags & DFS_SET_ATTR_SIZE) && fi == NULL ? dfuse_name_confirm(inode) : 0) == 0) /* truncate(2) */
-		rc = set_attr(dfuse_of(req), inode, &st, flags | (to_set & FUSE_SET_ATTR_CTIME ? DFS_SET_ATTR_CTIME : 0));
+		rc = set_attr(inode, &st, flags);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_inode_error(rc));
 	else
@@ -374,9 +311,6 @@ dfuse_dir_open(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_
 	bool needs_name = dfs_obj_may_have_acl(dir->obj); /* to find its default list: invariant 2 */
 	int  rc;
 
-	rc = dfuse_dir_refuse_once(dir);
-	if (rc != 0)
-		return rc;
 	dfuse_lease_want(dir);
 	if (needs_name)
 		ult_rwlock_rdlock(&dir->lock);
@@ -402,9 +336,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 	}
 	dfuse_new_owner(req, dir, &mode, &st);
 	st.st_rdev = rdev;
-	dfuse_missing_forget(&dir->missing, name);
 	rc = dfuse_dir_open(d, dir, name, mode, fuse_req_ctx(req)->umask, O_CREAT | O_EXCL | O_RDWR, value, &obj, &st);
-	dfuse_missing_forget(&dir->missing, name);
 	if (rc == 0 && S_ISDIR(mode)) {
 		st.st_nlink = DFUSE_NEW_DIR_LINKS;
 		dfuse_subdirs_changed(dir, 1, begin_ns);
@@ -415,9 +347,6 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 		dfuse_reply_err(req, rc);
 		return;
 	}
-	if (S_ISDIR(mode) && dir->cont->caching.ndentry_sec > 0)
-		dfuse_missing_fresh(&inode->missing,
-				    begin_ns + MIN_OF(dir->cont->caching.ndentry_sec, 3600U) * NSEC_PER_SEC);
 	dfuse_reply_entry(req, &(struct readlease_reply){dir, name, ticket, .is_new = true}, inode, &inode->st);
 }
 
@@ -448,7 +377,6 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 	int                 rc;
 
 	dfuse_inode_accessed(dfuse_of(req), inode, O_RDONLY);
-	inode->readlease.lacks_atime = !dfuse_of(req)->args.read_only;
 	rc = inode->cont == NULL ? EINVAL : dfs_get_symlink_value(inode->obj, buf, &bytes);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
@@ -459,17 +387,15 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 static MAY_YIELD int
 add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
 {
-	int rc = dfuse_dir_refuse_once(dir);
+	int rc;
 
-	if (rc != 0)
-		return rc;
 	dfuse_behind_flush(inode); /* a temporary file appears with its contents */
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
 		inode->st.st_nlink++; /* the link is made all the same */
 	if (rc == 0)
-		dfuse_times_changed(d, inode);
+		dfuse_inode_changed(inode);
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
 	return inode->gone_set ? dfuse_dir_error(dir, rc) : dfuse_inode_error(rc);
@@ -483,9 +409,7 @@ dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char 
 	struct stat         st;
 	int                 rc;
 
-	dfuse_missing_forget(&dir->missing, new_name);
 	rc = dir->cont == NULL || dir->cont != inode->cont ? EXDEV : add_name(d, inode, dir, new_name, &st);
-	dfuse_missing_forget(&dir->missing, new_name);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
 		return;
@@ -573,7 +497,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_rename(inode, dir, name);
-	dfuse_times_changed(d, inode);
+	dfuse_inode_changed(inode);
 	ult_rwlock_unlock(&inode->lock);
 	readlease_attrs_forget(inode);
 	dfuse_inode_put(d, inode, 1);
@@ -612,12 +536,10 @@ move(struct dfuse *d, struct renaming *r)
 	int                rc;
 
 	dfuse_holds_save_xattrs(d, r->new_dir, r->new_name);
-	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	do
 		rc = dfs_rename_permitted(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags,
 					  r->permits.permits, &oid, &r->gone);
 	while (dfuse_holds_await(rc) || dfuse_permits_extend(&r->permits, rc));
-	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	if (rc != 0)
 		return rc;
 	follow_rename(d, r->dir, r->new_dir, r->new_name, oid);
@@ -637,18 +559,12 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 		dfuse_reply_err(req, EXDEV);
 		return;
 	}
-	if (dfuse_dir_refuse_once(r.dir) + dfuse_dir_refuse_once(r.new_dir) != 0) { /* both at once: there is only one retry */
-		dfuse_reply_err(req, ESTALE);
-		return;
-	}
 	dfuse_permits_init(&r.permits, d);
 	dfuse_permits_add(&r.permits, fuse_req_ctx(req), r.dir, name, r.dir != r.new_dir);
 	dfuse_permits_add(&r.permits, fuse_req_ctx(req), r.new_dir, new_name, r.dir != r.new_dir && flags == RENAME_EXCHANGE);
 	ult_rwlock_rdlock(&d->names_lock);
 	rc = flags == RENAME_EXCHANGE ? exchange(d, &r) : move(d, &r);
 	ult_rwlock_unlock(&d->names_lock);
-	if (rc == 0)
-		readlease_name_moved(r.dir, name, r.new_dir, new_name, flags == RENAME_EXCHANGE);
 	rc = dfuse_dir_error(r.dir, dfuse_dir_error(r.new_dir, rc));
 	if (rc == 0)
 		destroy_gone(r.dir->cont, &r.gone);

@@ -2,20 +2,8 @@
 /**
  * The kernel's pages of a file, against what others change and what is written past them.
  *
- * Close to open: before a file is opened, engines are asked for its size and newest change, unless
- * that was done for the same call a moment ago. What the kernel holds is good while no change is
- * newer than inode->pages_at, but our own. Else it depends on who has the file open here:
- *
- *   - nobody: the kernel is made to look the name up again (ESTALE), and gets a new inode;
- *
- *   - readers: it is told of the change (dfuse_tell.c);
- *
- *   - writers: its pages are written and forgotten, and it learns of a file that grew. It learns of a shorter
- *     file only while no program writes.
- *
- * An open that cannot be helped this way goes past the pages.
- *
- * That is for timed caching. With read leases, dfuse asks only after a recall, and pages_renew() handles all three cases.
+ * The pages are good while no change is newer than inode->pages_at, but our own. An open, a GETATTR and a new lock check that, which
+ * takes a request only after a recall. docs/internals/read-leases.md, "Pages and sizes", has the rules of the kernel that matter here.
  */
 #include "dfuse/dfuse.h"
 
@@ -28,9 +16,7 @@
 #define SAME_CALL_NS (100 * 1000ULL) /* from the answer of a lookup to the open it was made for */
 /* Who waits may hold a lock of the kernel that telling it needs: nobody waits for ever. */
 #define OPEN_WAIT_NS (2 * NSEC_PER_SEC)
-#define LOCK_WAIT_NS (60 * NSEC_PER_SEC)
-#define SIZE_WAIT_NS (5 * NSEC_PER_SEC)
-#define STAT_WAIT_NS (50 * NSEC_PER_MSEC)
+#define NO_LEASE_TICKET 1 /* older than every lease */
 #define SYNC_POLL_NS (200 * NSEC_PER_USEC)
 
 struct page_job {
@@ -83,7 +69,30 @@ dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, s
 MAY_YIELD void
 dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from)
 {
+	inode->dropping_nr++;
+	if (from == 0)
+		inode->pages_ticket = 0;
 	dfuse_pages_drop_range(d, inode, from, DFUSE_TO_END);
+	inode->dropping_nr--;
+}
+
+void
+dfuse_pages_added(struct dfuse_inode *inode, uint64_t ticket)
+{
+	(void)atomic_compare_exchange_strong(&inode->pages_ticket, &(uint64_t){0}, ticket != 0 ? ticket : NO_LEASE_TICKET);
+}
+
+static bool
+kernel_has_pages(const struct dfuse_inode *inode)
+{
+	return inode->pages_ticket != 0 || inode->dropping_nr > 0;
+}
+
+void
+dfuse_pages_note_size(struct dfuse_inode *inode, off_t size_before, off_t size)
+{
+	if (S_ISREG(inode->st.st_mode) && inode->open_nr > 0 && size < size_before && size_before > inode->cut_from)
+		inode->cut_from = size_before;
 }
 
 MAY_YIELD void
@@ -108,24 +117,17 @@ dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end)
 	if (dfs_read(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)job.from, &got, NULL) == 0 && got == 1 &&
 	    page_job_run(d, longer_run, &job) == 0)
 		dfuse_file_reached(inode, end);
+	if (job.from % getpagesize() == 0) /* that byte is the whole last page */
+		dfuse_pages_added(inode, 0);
 }
 
 /* ---- opening ---- */
-
-/** How long attributes count as those of now. */
-static uint64_t
-fresh_ns(const struct dfuse_inode *inode)
-{
-	const struct dfuse_caching *c = &inode->cont->caching;
-
-	return c->given ? MIN_OF(c->attr_sec, 3600U) * NSEC_PER_SEC : SAME_CALL_NS;
-}
 
 /** With the lock held: may pages of before be used, by their age? */
 static bool
 pages_young(const struct dfuse_inode *inode)
 {
-	uint32_t sec = inode->cont->readlease != NULL ? DFUSE_FOREVER_SEC : inode->cont->caching.data_sec;
+	uint32_t sec = inode->cont->caching.data_sec;
 
 	if (inode->pages_passed)
 		return false;
@@ -210,9 +212,11 @@ opened(struct dfuse *d, pid_t pid)
 static bool
 attrs_suit_open(struct dfuse_inode *inode, pid_t pid)
 {
-	bool                 is_young = plat_now_ns() - inode->asked_ns < fresh_ns(inode);
+	bool                 is_young = plat_now_ns() - inode->asked_ns < SAME_CALL_NS;
 	enum readlease_attrs state;
 
+	if (inode->cont->live != NULL && plat_now_ns() < inode->st_until_ns)
+		return true;
 	if (inode->cont->readlease == NULL || pid == 0)
 		return is_young;
 	state = readlease_attrs_state(inode);
@@ -227,7 +231,7 @@ attrs_of_now(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
 
 	if (!inode->gone_set && !attrs_suit_open(inode, pid))
 		rc = dfuse_inode_ask(inode);
-	if (rc == ENOENT || (rc == 0 && (inode->lost_name || plat_now_ns() < inode->links_unsure_ns)))
+	if (rc == ENOENT || (rc == 0 && inode->lost_name))
 		return refuse_once(d, inode, pid); /* the name may be another file's by now, or nobody's */
 	return rc;
 }
@@ -246,12 +250,8 @@ dfuse_pages_confirm(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
 MAY_YIELD int
 dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, uint64_t fh)
 {
-	/* a lookup of another hard link may have given the file a new inode: all who open it share that one's pages */
-	int rc = inode->st.st_nlink < 2 || __atomic_load_n(&inode->ie.attached, __ATOMIC_RELAXED) ? 0 : refuse_once(d, inode, pid);
+	int rc = dfuse_inode_open(d, inode, fh);
 
-	if (rc != 0)
-		return rc;
-	rc = dfuse_inode_open(d, inode, fh);
 	if (rc == ESTALE) {
 		rc = refuse_once(d, inode, pid);
 		if (rc == 0)
@@ -272,10 +272,7 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
 	*ret_state = PAGES_GOOD;
 	if (rc != 0 || inode->gone_set)
 		return rc;
-	if (inode->open_nr == 0 && dfuse_inode_is_other(d, inode, &inode->st))
-		rc = refuse_once(d, inode, pid);
-	/* A write-back of ours can be the newest change, and hide an earlier append by another client. The size shows that. */
-	if (dfuse_inode_is_behind(inode) || (d->wb_cache && inode->open_nr > 0 && inode->st.st_size > dfuse_file_size(inode)))
+	if (dfuse_inode_is_behind(inode))
 		*ret_state = PAGES_BEHIND;
 	/* The kernel would drop the pages after our reply. But the open may still fail, and another one may overtake it. */
 	if (inode->cont->readlease != NULL && (inode->pages_doubted || inode->pages_passed || inode->pages_renewing))
@@ -283,18 +280,27 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
 	return rc;
 }
 
+enum renew_cause {
+	RENEW_FORCED, /* the pages are outdated, even if the file is not open */
+	RENEW_IF_NEEDED,
+	RENEW_IN_GETATTR, /* if needed, and the reply is going to carry the size */
+};
+
 /**
- * With read leases: drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold.
+ * Drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold.
  *
  * The order matters. The kernel pads the last page of a file with zeros, which programs would read if the file then grew. So the
  * kernel learns only a size that was known before the pages were dropped. It needs to be told, because it ignores the size in a
- * reply if pages were dropped during the request. size_await() tells it of a shorter file.
+ * reply if pages were dropped during the request.
+ *
+ * Only a reply can make a file shorter. So the GETATTR of a shorter file sends no notification. The kernel then drops the pages itself.
  */
 static MAY_YIELD void
-pages_renew(struct dfuse *d, struct dfuse_inode *inode)
+pages_renew(struct dfuse *d, struct dfuse_inode *inode, enum renew_cause cause)
 {
 	daos_epoch_t seen;
 	off_t        size, believed;
+	bool         is_cut, drops;
 	int          rc = 0;
 
 	inode->pages_renewing = true;
@@ -309,11 +315,17 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 	size = inode->st.st_size;
 	if (rc == 0)
 		__atomic_compare_exchange_n(&inode->kernel_size, &believed, size, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+	dfuse_pages_note_size(inode, believed, size);
+	is_cut = size < inode->cut_from;
 	ult_rwlock_unlock(&inode->lock);
-	dfuse_pages_drop(d, inode, 0);
-	if (rc == 0 && (size < believed || inode->has_written_back)) { /* dfuse_pages_longer() could undo a store to a mapping */
-		inode->size_state = inode->open_nr > 0 ? DFUSE_SIZE_UNTOLD : DFUSE_SIZE_TOLD;
-	} else if (rc == 0 && size > 0 && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) > 0) {
+	drops = kernel_has_pages(inode);
+	if (drops && is_cut && cause == RENEW_IN_GETATTR)
+		inode->pages_doubted = true; /* in case the kernel ignores the reply */
+	else if (drops)
+		dfuse_pages_drop(d, inode, 0);
+	/* Within the size that the kernel has, dfuse_pages_longer() could undo a store to a mapping. */
+	if (rc == 0 && !is_cut && size > 0 && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) > 0 &&
+	    (size > believed || (drops && !inode->has_written_back))) {
 		dfuse_pages_longer(d, inode, size);
 		if (__atomic_load_n(&inode->writer_nr, __ATOMIC_RELAXED) > 0) /* a program may have overwritten that last byte */
 			dfuse_pages_drop(d, inode, size - 1);
@@ -324,102 +336,20 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 	ult_rwlock_unlock(&inode->lock);
 }
 
-struct size_job {
-	struct dfuse       *d;
-	struct dfuse_inode *inode; /* a reference */
-};
-
-static MAY_YIELD void
-size_tell_run(void *arg)
-{
-	struct size_job      *job = arg;
-	enum dfuse_size_state telling = DFUSE_SIZE_TELLING;
-	int                   rc = dfuse_tell_size(job->d, job->inode);
-
-	/* After other errors the helper cannot reach the mount. The kernel then learns the size from a short read. */
-	atomic_compare_exchange_strong(&job->inode->size_state, &telling,
-				       rc == EAGAIN || rc == EBUSY ? DFUSE_SIZE_UNTOLD : DFUSE_SIZE_TOLD);
-	dfuse_inode_put(job->d, job->inode, 1);
-	free(job);
-}
-
-/** Starts a task that tells the kernel the size, unless one runs already. */
-static void
-size_tell_begin(struct dfuse *d, struct dfuse_inode *inode)
-{
-	enum dfuse_size_state untold = DFUSE_SIZE_UNTOLD;
-	struct size_job      *job;
-
-	if (!atomic_compare_exchange_strong(&inode->size_state, &untold, DFUSE_SIZE_TELLING))
-		return;
-	job = malloc(sizeof(*job));
-	if (job == NULL || dfuse_aside(size_tell_run, job) != 0) {
-		free(job);
-		inode->size_state = DFUSE_SIZE_UNTOLD;
-		return;
-	}
-	*job = (struct size_job){d, inode};
-	dfuse_itable_get(d->itable, &inode->ie);
-}
-
-/** The wait has a limit, because the helper needs the lock of the mount's root, and the asking program may hold that. */
-static MAY_YIELD void
-size_await(struct dfuse *d, struct dfuse_inode *inode)
-{
-	uint64_t until_ns = plat_now_ns() + SIZE_WAIT_NS;
-
-	while (inode->size_state != DFUSE_SIZE_TOLD && plat_now_ns() < until_ns) {
-		size_tell_begin(d, inode);
-		if (!dfuse_pause(SYNC_POLL_NS))
-			return;
-	}
-}
-
-/** With read leases. Returns true if the pages were outdated. @param is_forced  they are, even if the file is not open */
+/** Returns true if the pages were outdated. */
 static MAY_YIELD bool
-pages_renew_in_turn(struct dfuse *d, struct dfuse_inode *inode, bool is_forced)
+pages_renew_in_turn(struct dfuse *d, struct dfuse_inode *inode, enum renew_cause cause)
 {
 	bool was_outdated = false;
 
 	for (; __atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE); was_outdated = true)
 		ult_sleep_ns(SYNC_POLL_NS);
-	if (is_forced || !dfuse_pages_are_current(inode)) {
-		pages_renew(d, inode);
+	if (cause == RENEW_FORCED || !dfuse_pages_are_current(inode)) {
+		pages_renew(d, inode, cause);
 		was_outdated = true;
 	}
 	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
-	size_await(d, inode);
 	return was_outdated;
-}
-
-/** Others changed what is open here, or what cannot be looked up again. */
-static MAY_YIELD bool
-pages_catch_up(struct dfuse *d, struct dfuse_inode *inode)
-{
-	daos_epoch_t seen;
-	off_t        size;
-	int          rc;
-
-	if (inode->cont->readlease != NULL)
-		return pages_renew_in_turn(d, inode, true);
-	if (d->wb_cache && dfuse_tell(d, inode) == 0)
-		return true;
-	dfuse_pages_drop(d, inode, 0);
-	ult_rwlock_wrlock(&inode->lock);
-	rc = dfuse_inode_ask(inode);
-	seen = inode->seen_at;
-	size = inode->st.st_size;
-	ult_rwlock_unlock(&inode->lock);
-	if (rc == 0 && d->wb_cache && size > dfuse_file_size(inode))
-		dfuse_pages_longer(d, inode, size);
-	else if (rc == 0 && d->wb_cache && size < dfuse_file_size(inode) && dfuse_tell_shorter(d, inode) == 0)
-		return true;
-	if (rc != 0 || (d->wb_cache && size != dfuse_file_size(inode)))
-		return false; /* the kernel has another size, so the next open must not use its pages either */
-	ult_rwlock_wrlock(&inode->lock);
-	inode->pages_at = MAX_OF(inode->pages_at, seen);
-	ult_rwlock_unlock(&inode->lock);
-	return true;
 }
 
 /** In a ULT of its own; both are of one xstream. */
@@ -444,7 +374,7 @@ catch_up_run(void *arg)
 {
 	struct catch_up *c = arg;
 
-	ult_eventual_set(&c->ended, pages_catch_up(c->d, c->inode));
+	ult_eventual_set(&c->ended, pages_renew_in_turn(c->d, c->inode, RENEW_FORCED));
 	catch_up_put(c);
 }
 
@@ -492,55 +422,6 @@ dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, bool may
 
 /* ---- while it is open ---- */
 
-/** Has another client set the time of a file that is only read here? The caller holds the lock. */
-static bool
-has_new_time(const struct dfuse *d, const struct dfuse_inode *inode)
-{
-	return inode->writer_nr == 0 && dfuse_inode_is_other(d, inode, &inode->st) &&
-	       !dfs_is_same_time(&inode->st.st_mtim, &inode->kernel_mtime) &&
-	       !dfs_is_same_time(&inode->st.st_mtim, &inode->offered_mtime);
-}
-
-/** Each time is offered once, because telling drops the pages, and it fails for a file that belongs to another user. */
-static MAY_YIELD bool
-new_time_offer(const struct dfuse *d, struct dfuse_inode *inode)
-{
-	bool is_new;
-
-	ult_rwlock_wrlock(&inode->lock);
-	is_new = has_new_time(d, inode);
-	if (is_new) {
-		inode->offered_mtime = inode->st.st_mtim;
-		inode->time_passed = true;
-	}
-	ult_rwlock_unlock(&inode->lock);
-	return is_new;
-}
-
-MAY_YIELD void
-dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait)
-{
-	bool behind, retimed;
-
-	if (inode->cont == NULL || !S_ISREG(inode->st.st_mode))
-		return;
-	if (__atomic_load_n(&inode->cached_nr, __ATOMIC_RELAXED) == 0 &&
-	    !__atomic_load_n(&inode->time_passed, __ATOMIC_RELAXED))
-		return;
-	ult_rwlock_rdlock(&inode->lock);
-	behind = !inode->gone_set && dfuse_inode_is_behind(inode);
-	retimed = !inode->gone_set && !behind && may_wait && has_new_time(d, inode);
-	ult_rwlock_unlock(&inode->lock);
-	if (retimed)
-		behind = new_time_offer(d, inode);
-	if (!behind || __atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE))
-		return;
-	(void)catch_up_within(d, inode, may_wait ? STAT_WAIT_NS : 0);
-	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
-}
-
-/* ---- with read leases ---- */
-
 MAY_YIELD bool
 dfuse_pages_are_current(struct dfuse_inode *inode)
 {
@@ -563,7 +444,7 @@ dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode) || __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
 		return false;
 	dfuse_request_waits(true); /* the dirty pages of a mapping need room among the requests */
-	was_outdated = pages_renew_in_turn(d, inode, false);
+	was_outdated = pages_renew_in_turn(d, inode, RENEW_IN_GETATTR);
 	dfuse_request_waits(false);
 	return was_outdated;
 }
@@ -584,19 +465,6 @@ wanted(struct dfuse_inode *inode, off_t off, size_t size)
 	return (size_t)(end - off);
 }
 
-/** With write-back the kernel ignores a short read, and pads it with zeros up to the size that it knows. */
-static MAY_YIELD bool
-is_cut_for_readers(struct dfuse_inode *inode, off_t end)
-{
-	bool is_cut;
-
-	ult_rwlock_wrlock(&inode->lock);
-	is_cut = inode->writer_nr == 0 && end < dfuse_file_size(inode) && !inode->gone_set && dfuse_inode_ask(inode) == 0 &&
-		 inode->st.st_size < dfuse_file_size(inode);
-	ult_rwlock_unlock(&inode->lock);
-	return is_cut;
-}
-
 MAY_YIELD int
 dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off, size_t *ret_bytes)
 {
@@ -604,15 +472,10 @@ dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t b
 	int    rc;
 
 	inode->may_be_mapped = true;
+	dfuse_pages_added(inode, readlease_ticket(inode->cont));
 	rc = dfuse_file_read(d, inode, buf, asked, off, ret_bytes);
 	if (rc != 0 || *ret_bytes == asked)
 		return rc;
-	if (d->wb_cache) {
-		if (!is_cut_for_readers(inode, off + (off_t)*ret_bytes))
-			return 0;
-		(void)catch_up_within(d, inode, 0);
-		return ESTALE;
-	}
 	/*
 	 * The kernel takes the end of the first short read for the end of the file, and ignores the others that are in flight. An
 	 * empty read-ahead would set an end that is too late. Programs do not see its error: the kernel asks again if it needs to.
@@ -632,19 +495,15 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 	bool  is_inside = asked == at && end <= before;
 
 	dfuse_file_reached(inode, asked + (off_t)bytes); /* what the kernel makes of it */
-	if (!d->wb_cache)
-		dfuse_file_reached(inode, end); /* reads after the drop must reach that far */
+	dfuse_file_reached(inode, end);                  /* reads after the drop must reach that far */
 	if (is_cached || inode->may_be_mapped)
 		dfuse_pages_drop_range(d, inode, from, is_inside ? bytes : DFUSE_TO_END);
 	if (!is_cached)
 		__atomic_store_n(&inode->pages_passed, true, __ATOMIC_RELAXED);
-	__atomic_store_n(&inode->time_passed, d->wb_cache, __ATOMIC_RELAXED);
 	if (end > before && inode->has_written_back) {
 		/* Until the kernel has the new size, each write-back of the last page clears the new bytes in that page. */
 		dfuse_pages_longer(d, inode, end);
 		dfuse_pages_drop(d, inode, from);
-	} else if (d->wb_cache && end > dfuse_file_size(inode)) {
-		dfuse_pages_longer(d, inode, end);
 	}
 }
 
@@ -656,64 +515,17 @@ dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode)
 	(void)catch_up_within(d, inode, 0);
 }
 
-/** Otherwise the next lookup would take our own write for another client's, and give the kernel a second inode for the file. */
-MAY_YIELD void
-dfuse_pages_closing(struct dfuse *d, struct dfuse_inode *inode)
-{
-	if (__atomic_load_n(&inode->time_passed, __ATOMIC_RELAXED) && inode->cont->wb_cache && !inode->gone_set &&
-	    __atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) == 0 && d->phase == DFUSE_SERVING)
-		(void)catch_up_within(d, inode, OPEN_WAIT_NS);
-}
-
 /* ---- locks ---- */
-
-/** Ask again, now that the pages are written and gone. Returns whether the kernel has more to learn. */
-static MAY_YIELD bool
-refresh_size(struct dfuse *d, struct dfuse_inode *inode)
-{
-	bool  behind = false;
-	off_t believed;
-
-	ult_rwlock_wrlock(&inode->lock);
-	believed = dfuse_file_size(inode);
-	if (dfuse_inode_ask(inode) == 0) {
-		behind = d->wb_cache && (inode->st.st_size != believed || dfuse_inode_is_behind(inode));
-		inode->time_passed |= behind && inode->wb_writer_nr == 0;
-		inode->cut_by_others = behind && inode->st.st_size < believed;
-		if (inode->cut_by_others || !d->wb_cache)
-			__atomic_compare_exchange_n(&inode->kernel_size, &believed, inode->st.st_size, false, __ATOMIC_RELAXED,
-						    __ATOMIC_RELAXED);
-		if (!inode->cut_by_others) /* else the kernel keeps its size until it is told */
-			restart_node_save_size(inode);
-	}
-	ult_rwlock_unlock(&inode->lock);
-	return behind;
-}
 
 MAY_YIELD void
 dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode)
 {
-	daos_epoch_t seen;
-	bool         good;
-
-	if (inode->cont->readlease != NULL) {
-		if (dfuse_inode_stat(inode, &(struct stat){0}) == 0)
-			(void)dfuse_pages_sync(d, inode);
+	if (!S_ISREG(inode->st.st_mode) || inode->cont->live != NULL || dfuse_inode_stat(inode, &(struct stat){0}) != 0)
 		return;
-	}
-	ult_rwlock_wrlock(&inode->lock);
-	/* our own changes count, too: one by others may lie before them */
-	good = inode->gone_set ||
-	       (dfuse_inode_ask(inode) == 0 && inode->seen_at <= inode->pages_at && inode->st.st_size == dfuse_file_size(inode));
-	seen = inode->seen_at;
-	ult_rwlock_unlock(&inode->lock);
-	if (good)
-		return;
-	dfuse_pages_drop(d, inode, 0);
-	if (refresh_size(d, inode))
-		(void)catch_up_within(d, inode, LOCK_WAIT_NS);
-	ult_rwlock_wrlock(&inode->lock);
-	inode->pages_at = MAX_OF(inode->pages_at, seen);
-	inode->cut_by_others = false;
-	ult_rwlock_unlock(&inode->lock);
+	dfuse_request_waits(true);
+	if (inode->cont->readlease != NULL)
+		(void)pages_renew_in_turn(d, inode, RENEW_IF_NEEDED);
+	else if (kernel_has_pages(inode))
+		dfuse_pages_drop(d, inode, 0);
+	dfuse_request_waits(false);
 }

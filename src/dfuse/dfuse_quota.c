@@ -54,8 +54,8 @@ dfuse_quota_is_near(const struct dfuse_inode *inode, int flags)
 	uint64_t left;
 
 	/* what is also read may be mapped, which needs pages */
-	return (flags & O_ACCMODE) == O_WRONLY && (inode->cont->wb_cache || inode->cont->writes_behind) &&
-	       dfs_quota_left(inode->obj, &left) == 0 && left < NEAR_BYTES;
+	return (flags & O_ACCMODE) == O_WRONLY && inode->cont->writes_behind && dfs_quota_left(inode->obj, &left) == 0 &&
+	       left < NEAR_BYTES;
 }
 
 void

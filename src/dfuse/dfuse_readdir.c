@@ -228,7 +228,6 @@ dir_read(struct dir_reply *reply, struct plus_batch *b)
 		return false;
 	}
 	dfuse_inode_accessed(dfuse_of(reply->req), reply->dir, reply->h->flags);
-	reply->dir->readlease.lacks_atime = !dfuse_of(reply->req)->args.read_only;
 	reply->buf = malloc(reply->room);
 	if (reply->buf != NULL) {
 		ult_mutex_lock(&reply->h->lock);

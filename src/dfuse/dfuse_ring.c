@@ -438,7 +438,7 @@ queues_nudge(void *arg)
 	struct dfuse_ring *ring = arg;
 
 	for (struct queue *q = ring->queues; q < ring->queues + ring->queue_nr && ring->polled; q++) {
-		struct nudge n = {ring->attr.d->tell.mount_path, q->core};
+		struct nudge n = {ring->attr.d->mount_path, q->core};
 		int          rc;
 
 		if (!needs_nudge(q))

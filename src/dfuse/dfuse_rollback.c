@@ -195,7 +195,6 @@ root_renew(struct dfuse *d)
 		rc = successor_root_get(d, old->cont, &root);
 		if (rc == 0) {
 			old->was_root = true;
-			d->former_root = old;
 			restart_root_save(d, root);
 			d->root = root;
 		}
@@ -210,8 +209,6 @@ root_renew(struct dfuse *d)
 static MAY_YIELD void
 cont_retire(struct dfuse *d, struct dfuse_cont *cont)
 {
-	struct dfuse_inode *root = d->root;
-
 	D_WARN("container " DF_UUID " was closed for a rollback; programs must open their files again\n", DP_UUID(cont->uuid));
 	cont->rollback.state = DFUSE_CONT_DROPPING;
 	dfs_leases_stop(cont->dfs);
@@ -220,8 +217,6 @@ cont_retire(struct dfuse *d, struct dfuse_cont *cont)
 	cont->rollback.state = DFUSE_CONT_STALE;
 	if (!dfuse_has_ended())
 		root_renew(d);
-	if (root->cont == cont)
-		readlease_names_expire(root);
 	kernel_drop(cont, 0);
 }
 
@@ -314,8 +309,6 @@ dfuse_rollback_admit(struct dfuse *d, struct dfuse_running_req *run, const struc
 		dfuse_io_reply(d, hdr->unique, is_close_by_reader(buf) ? 0 : ESTALE);
 		return false;
 	}
-	if (UNLIKELY(d->former_root != NULL) && hdr->nodeid == FUSE_ROOT_ID && hdr->opcode == FUSE_GETATTR)
-		readlease_barrier(d->former_root, hdr->pid != 0 ? (pid_t)hdr->pid : -1);
 	return true;
 }
 

@@ -27,9 +27,6 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 		conn->want &= ~(unsigned)FUSE_CAP_READDIRPLUS_AUTO;
 	if ((d->args.read_leases && !d->args.atime) || d->args.snap[0] != '\0' || d->args.snap_epoch != 0)
 		conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
-	d->wb_cache = d->wb_cache && (conn->capable & FUSE_CAP_WRITEBACK_CACHE);
-	if (d->wb_cache)
-		conn->want |= FUSE_CAP_WRITEBACK_CACHE;
 	if (d->args.exported)
 		conn->want |= conn->capable & FUSE_CAP_EXPORT_SUPPORT;
 	if (d->locks == NULL)
@@ -130,14 +127,11 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	if (rc == 0 && !d->args.local_locks && !d->args.read_only)
 		rc = dfuse_locks_init(d);
 	if (rc == 0)
-		rc = readlease_watchdog_arm(&d->watchdog, fuse_session_fd(d->session));
-	if (rc == 0)
 		rc = restart_mounted(d);
 	if (rc == 0) {
 		if (d->restart == NULL) /* programs would go on trusting the marks of a dead daemon */
 			dfuse_marks_init(d);
-		dfuse_clock_init(d);
-		dfuse_gate_init(&d->gate, d->tell.mount_path);
+		dfuse_gate_init(&d->gate, d->mount_path);
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
 		if (d->args.leases && !d->args.read_only && d->gate.state == DFUSE_GATE_OFF)
@@ -145,7 +139,6 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		dfuse_dirs_init(d);
 		rc = dfuse_loop(d);
 		dfuse_dirs_fini(d);
-		dfuse_clock_fini(d);
 	}
 	if (rc != 0)
 		D_ERROR("the session with the kernel ended: %s\n", strerror(rc));
@@ -191,7 +184,7 @@ mount_nosymfollow(struct dfuse *d)
 
 	snprintf(opts, sizeof(opts), "fd=%d,rootmode=%o,user_id=%u,group_id=%u,default_permissions,max_read=%u%s", fd, S_IFDIR,
 		 getuid(), getgid(), DFUSE_IO_BYTES, a->multi_user || a->allow_other ? ",allow_other" : "");
-	if (fd >= 0 && mount(a->fs_name[0] != '\0' ? a->fs_name : "dfuse", d->tell.mount_path, DFUSE_MOUNT_TYPE,
+	if (fd >= 0 && mount(a->fs_name[0] != '\0' ? a->fs_name : "dfuse", d->mount_path, DFUSE_MOUNT_TYPE,
 			     mount_flags(a) | MS_NOSYMFOLLOW, opts) == 0)
 		return device_adopt(d, fd);
 	fprintf(stderr, "dfuse: cannot apply nosymfollow to %s: %s; this option needs root\n", a->mountpoint, strerror(errno));
@@ -205,9 +198,9 @@ session_mount(struct dfuse *d)
 {
 	if (restart_is_resuming(d))
 		return device_adopt(d, restart_device_fd(d));
-	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
-		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
-	return d->args.no_symfollow ? mount_nosymfollow(d) : fuse_session_mount(d->session, d->tell.mount_path);
+	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->mount_path) == NULL) /* the daemon leaves its directory */
+		snprintf(d->mount_path, sizeof(d->mount_path), "%s", d->args.mountpoint);
+	return d->args.no_symfollow ? mount_nosymfollow(d) : fuse_session_mount(d->session, d->mount_path);
 }
 
 /** Returns the device number of what is on the mount point, or 0. Sends no request. */
@@ -216,8 +209,7 @@ mount_point_device(const struct dfuse *d)
 {
 	struct statx stx;
 
-	return statx(AT_FDCWD, d->tell.mount_path, AT_STATX_DONT_SYNC, 0, &stx) == 0 ? makedev(stx.stx_dev_major, stx.stx_dev_minor)
-										     : 0;
+	return statx(AT_FDCWD, d->mount_path, AT_STATX_DONT_SYNC, 0, &stx) == 0 ? makedev(stx.stx_dev_major, stx.stx_dev_minor) : 0;
 }
 
 /** Notes the device number. Setting nosymfollow again fails on an old kernel, whose mount(2) has ignored that flag. */
@@ -228,8 +220,8 @@ mount_finish(struct dfuse *d)
 
 	if (d->args.on_descriptor || restart_is_resuming(d))
 		return true;
-	d->tell.device = mount_point_device(d);
-	if (!d->args.no_symfollow || mount_setattr(AT_FDCWD, d->tell.mount_path, 0, &attr, sizeof(attr)) == 0)
+	d->device = mount_point_device(d);
+	if (!d->args.no_symfollow || mount_setattr(AT_FDCWD, d->mount_path, 0, &attr, sizeof(attr)) == 0)
 		return true;
 	fprintf(stderr, "dfuse: cannot apply nosymfollow to %s: %s; this option needs Linux 5.14\n", d->args.mountpoint,
 		strerror(errno));
@@ -242,15 +234,14 @@ dfuse_session_unmount(struct dfuse *d)
 {
 	struct pollfd device = {.fd = fuse_session_fd(d->session)};
 
-	if (d->args.no_symfollow && poll(&device, 1, 0) == 0 && mount_point_device(d) == d->tell.device)
-		(void)umount2(d->tell.mount_path, MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
+	if (d->args.no_symfollow && poll(&device, 1, 0) == 0 && mount_point_device(d) == d->device)
+		(void)umount2(d->mount_path, MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
 	fuse_session_unmount(d->session);
 }
 
 void
 dfuse_session_close(struct dfuse *d)
 {
-	readlease_watchdog_stop(&d->watchdog); /* an unmount needs the device to be closed */
 	dfuse_session_unmount(d);
 	fuse_session_destroy(d->session);
 	d->session = NULL;
@@ -269,7 +260,6 @@ dfuse_session_open(struct dfuse *d)
 		fprintf(stderr, "dfuse: the FUSE library rejected the mount options\n");
 		return false;
 	}
-	ult_mutex_init(&d->tell.lock);
 	ult_mutex_init(&d->root_lock);
 	ult_rwlock_init(&d->names_lock);
 	if (session_mount(d) != 0) {

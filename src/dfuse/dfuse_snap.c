@@ -24,8 +24,6 @@ dfuse_snap_init(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, co
 {
 	*snap = (struct dfuse_cont){.pool = cont->pool, .live = cont, .snap = epoch, .caching = cont->caching, .read_only = true};
 	uuid_copy(snap->uuid, cont->uuid);
-	if (d->args.caching && !cont->caching.given)
-		dfuse_caching_forever(&snap->caching);
 	return dfs_mount_unpinned(cont->pool->poh, cont->coh, epoch, name, &snap->dfs);
 }
 

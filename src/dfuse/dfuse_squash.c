@@ -346,7 +346,7 @@ dfuse_squash_admit(struct dfuse *d, const struct dfuse_running_req *run, struct 
 	struct fuse_write_in  *write_in = (void *)(hdr + 1);
 	int                    rc;
 
-	if (!d->args.squashes_root || hdr->uid != 0 || hdr->opcode == FUSE_IOCTL || dfuse_tell_is_self(d, (pid_t)hdr->pid))
+	if (!d->args.squashes_root || hdr->uid != 0 || hdr->opcode == FUSE_IOCTL)
 		return true;
 	hdr->uid = hdr->gid = NOBODY;
 	if (hdr->opcode == FUSE_WRITE && !(write_in->write_flags & FUSE_WRITE_CACHE))

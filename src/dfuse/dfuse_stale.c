@@ -16,8 +16,6 @@
 #include "dfuse/dfuse_moment.h"
 
 #define JUST_NOW_NS   (900 * NSEC_PER_MSEC) /* less than the default time for which the kernel caches attributes */
-#define MISS_CHECK_NS (20 * NSEC_PER_MSEC)  /* a series of missing names checks their directory this often */
-#define SAME_CALL_NS  (100 * NSEC_PER_USEC)
 
 /** Runs @check, which returns ENOENT if the entry of @inode is missing. */
 static MAY_YIELD int
@@ -44,8 +42,6 @@ dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, 
 {
 	int rc = check_twice(d, inode, attrs_check, ret_st);
 
-	if (rc == 0 && S_ISDIR(ret_st->st_mode) && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
-		return dfuse_dir_refuse_once(inode); /* it is not open, so this is not fstat(2), which has no retry */
 	if (rc != ESTALE || of_open_file || S_ISDIR(inode->st.st_mode) || plat_now_ns() - inode->asked_ns >= JUST_NOW_NS)
 		return rc;
 	/* This may be the kernel's one retry of a call by path. That call must not fail with ESTALE because the name is gone. */
@@ -122,76 +118,6 @@ dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t by
 }
 
 /* ---- directories ---- */
-
-/** Can the kernel reach a directory by a name that another client has changed? With read leases, that name was recalled. */
-static bool
-kernel_has_old_dirs(const struct dfuse_cont *cont)
-{
-	return cont->readlease == NULL && cont->caching.dentry_dir_sec > 0;
-}
-
-/** Is it worth a request to learn whether the kernel has reached @dir by a name that is out of date? */
-static bool
-miss_check_is_due(struct dfuse_inode *dir)
-{
-	const struct dfuse_caching *c = &dir->cont->caching;
-	uint64_t                    now_ns = plat_now_ns();
-
-	if (c->given || !kernel_has_old_dirs(dir->cont) || dir->cont->snap != 0 || now_ns - dir->miss_check_ns < MISS_CHECK_NS ||
-	    now_ns - __atomic_load_n(&dir->asked_ns, __ATOMIC_RELAXED) < SAME_CALL_NS)
-		return false;
-	dir->miss_check_ns = now_ns;
-	return true;
-}
-
-/** Does @name exist in the directory that has taken the name of the removed directory @dir? */
-static MAY_YIELD bool
-successor_has(struct dfuse *d, struct dfuse_inode *dir, const char *name)
-{
-	char                 dir_name[DFS_MAX_NAME + 1];
-	struct dfuse_ientry *e;
-	struct dfuse_inode  *parent;
-	daos_obj_id_t        parent_oid;
-	dfs_obj_t           *successor;
-	struct stat          st;
-	int                  rc;
-
-	ult_rwlock_rdlock(&dir->lock);
-	snprintf(dir_name, sizeof(dir_name), "%s", dfs_obj_where(dir->obj, &parent_oid));
-	ult_rwlock_unlock(&dir->lock);
-	e = dfuse_itable_find(d->itable, dir->cont, parent_oid);
-	if (e == NULL)
-		return false;
-	parent = CONTAINER_OF(e, struct dfuse_inode, ie);
-	rc = dfs_lookup_rel(dir->cont->dfs, parent->obj, dir_name, O_RDONLY, &successor, NULL, NULL);
-	if (rc == 0) {
-		rc = dfs_stat(dir->cont->dfs, successor, name, &st);
-		(void)dfs_release(successor);
-	}
-	dfuse_inode_put(d, parent, 1);
-	return rc == 0;
-}
-
-/** The kernel does not retry mkdir(2) and its relatives if their lookup fails. So ESTALE is only for names that exist elsewhere. */
-MAY_YIELD int
-dfuse_lookup_result(struct dfuse *d, struct dfuse_inode *dir, const char *name, int result)
-{
-	if (result != ENOENT || dir->cont == NULL || !miss_check_is_due(dir))
-		return result;
-	if (dfuse_dir_error(dir, ENOENT) == ESTALE)
-		return successor_has(d, dir, name) ? ESTALE : ENOENT;
-	ult_rwlock_wrlock(&dir->lock);
-	if (dfs_obj_relocate(dir->obj))
-		dir->lost_name = true;
-	ult_rwlock_unlock(&dir->lock);
-	return ENOENT;
-}
-
-int
-dfuse_dir_refuse_once(struct dfuse_inode *dir)
-{
-	return dir->lost_name && atomic_exchange(&dir->lost_name, false) && kernel_has_old_dirs(dir->cont) ? ESTALE : 0;
-}
 
 MAY_YIELD int
 dfuse_dir_error(struct dfuse_inode *dir, int error)

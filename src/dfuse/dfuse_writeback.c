@@ -1,14 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/**
- * Data that programs have written to the kernel's page cache, and that is not stored yet.
- *
- * A cached write(2) sends no request, so dfuse cannot refuse it directly. But before it writes, the kernel refreshes stale
- * attributes with a GETATTR that names the open file, and write(2) fails if that request fails. So after a failed write-back dfuse
- * makes the attributes stale and answers that request with the error. A read or a seek to the end asks in the same way, so on a
- * descriptor that is also open for reading one of those calls may get the error instead.
- *
- * When a signal stops dfuse, cached writes are refused in the same way, and the kernel writes back the pages of all open files.
- */
+/** The dirty pages of mappings. When a signal stops dfuse, the kernel writes back those of all open files. */
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
@@ -19,22 +10,18 @@
 
 #define STALL_NS (10 * NSEC_PER_SEC) /* without any write, the engines count as unreachable */
 #define CHECK_NS (100 * NSEC_PER_MSEC)
-#define PASS_NR  2 /* the second one is for calls of write(2) that were running during the first */
+#define PASS_NR  2 /* the second one is for pages that became dirty during the first */
 
 /* ---- after a failed write-back ---- */
 
-MAY_YIELD void
-dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, off_t end, int error)
+void
+dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, int error)
 {
-	dfuse_file_reached(inode, end); /* as the kernel believes: so a lookup finds that the file has another size */
+	inode->pages_doubted = true;
 	if (error == EDQUOT)
 		dfuse_quota_refused_pages(inode);
 	if (d->phase != DFUSE_SERVING)
 		d->lost_pages = true;
-	inode->wb_error_fh_nr = d->fh_nr;
-	inode->wb_error_told = false;
-	if (atomic_exchange(&inode->wb_error, error) == 0)
-		dfuse_attrs_drop(d, inode);
 }
 
 bool
@@ -49,27 +36,34 @@ dfuse_write_error_persists(struct dfuse_inode *inode, int error)
 	return dfs_obj_is_lost(inode->obj);
 }
 
-MAY_YIELD int
-dfuse_writeback_error(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
-{
-	int error = inode->wb_error;
+/* ---- when dfuse is stopped ---- */
 
-	if (!S_ISREG(inode->st.st_mode) || !(fh & DFUSE_FH_WRITES) || (fh & DFUSE_FH_PAST))
-		return 0;
-	if (d->phase != DFUSE_SERVING)
-		return EIO;
-	if (error == 0 || fh / DFUSE_FH_SERIAL > inode->wb_error_fh_nr)
-		return 0;
-	if (!atomic_exchange(&inode->wb_error_told, true))
-		return error;
-	if (fh & DFUSE_FH_READS) /* this may be a read, which has to work on a full pool */
-		inode->wb_error = 0;
-	else if (!dfuse_write_error_persists(inode, error))
-		inode->wb_error = 0;
-	return inode->wb_error;
+struct self_call {
+	int (*fn)(void *arg);
+	void *arg;
+	int   rc;
+};
+
+/** A killed dfuse closes its device only after this thread has ended, and the thread may be waiting for that. */
+static void
+self_call_run(void *arg)
+{
+	struct self_call *call = arg;
+
+	(void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_UNSHARE); /* Linux 5.9 */
+	call->rc = call->fn(call->arg);
 }
 
-/* ---- when dfuse is stopped ---- */
+int
+dfuse_self_call(int (*fn)(void *arg), void *arg)
+{
+	struct self_call    call = {fn, arg, EAGAIN};
+	struct plat_thread *thread;
+
+	if (plat_thread_create("dfuse_self", self_call_run, &call, &thread) == 0)
+		plat_thread_join(thread);
+	return call.rc;
+}
 
 struct open_files {
 	struct dfuse *d;
@@ -103,7 +97,7 @@ static int
 syncfs_run(void *arg)
 {
 	const struct dfuse *d = arg;
-	int                 fd = (int)syscall(SYS_openat, AT_FDCWD, d->tell.mount_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int                 fd = (int)syscall(SYS_openat, AT_FDCWD, d->mount_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd >= 0) {
 		(void)syscall(SYS_syncfs, fd);
@@ -119,8 +113,6 @@ pages_write_run(void *arg)
 	const struct open_files *files = arg;
 	struct fuse_session     *session = files->d->session;
 
-	for (size_t i = 0; i < files->nr; i++)
-		(void)fuse_lowlevel_notify_inval_inode(session, files->nodes[i], -1, 0); /* only the attributes */
 	(void)dfuse_self_call(syncfs_run, files->d);
 	for (size_t i = 0; i < files->nr; i++)
 		(void)fuse_lowlevel_notify_inval_inode(session, files->nodes[i], 0, 0);

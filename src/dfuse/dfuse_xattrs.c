@@ -253,7 +253,7 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 			     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, value, size, flags);
 	inode->lacks_caps = false;
 	if (rc == 0)
-		dfuse_times_changed(dfuse_of(req), inode);
+		dfuse_inode_changed(inode);
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0 && strcmp(name, DUNS_XATTR_NAME) == 0 && S_ISDIR(inode->st.st_mode))
 		link_changed(dfuse_of(req), inode); /* before the answer: then it is seen at once */
@@ -294,7 +294,7 @@ dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 		rc = inode->gone_set ? dfuse_gone_removexattr(&inode->gone_xattrs, name)
 				     : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
 		if (rc == 0)
-			dfuse_times_changed(dfuse_of(req), inode);
+			dfuse_inode_changed(inode);
 		ult_rwlock_unlock(&inode->lock);
 	}
 	dfuse_reply_err(req, rc == ENODATA && dfs_acl_is_name(name) ? 0 : dfuse_inode_error(rc));

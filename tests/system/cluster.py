@@ -397,12 +397,7 @@ engines:
             self.umount(mnt)
 
     def umount(self, mnt):
-        """Works around the known defect unmount-says-busy: dfuse opens one of its files for a moment, to tell the kernel a size."""
-        def is_not_busy():
-            r = self.run('fusermount3', '-u', mnt, env={'LC_ALL': 'C'})
-            assert r.rc == 0 or 'busy' in r.err, f'fusermount3 -u {mnt}: {r}\n{self.logs()}'
-            return r.rc == 0
-        wait_until(f'{mnt} is not busy', is_not_busy)
+        self.run('fusermount3', '-u', mnt, check=True)
         self.mounts.remove(mnt)
 
     def wait_closed(self, pool, cont, env=None):

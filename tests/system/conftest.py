@@ -43,9 +43,3 @@ def namespaces_of_the_file():
         require_zero(libc.unshare(CLONE_FS))  # setns() refuses a thread that shares its working directory with other threads
         require_zero(libc.setns(mounts.fileno(), CLONE_NEWNS))
     os.chdir(folder)
-
-
-@pytest.fixture(scope='module', params=['defaults', 'no_read_leases'])
-def caching(request):
-    """The options of dfuse for each of its two ways to cache."""
-    return '-o', request.param

@@ -6,8 +6,12 @@
 
 void           __real_readlease_slot_recall(struct readlease *rl, uint32_t slot);
 void           __wrap_readlease_slot_recall(struct readlease *rl, uint32_t slot);
-MAY_YIELD void __real_readlease_barrier(struct dfuse_inode *inode, pid_t pid);
-MAY_YIELD void __wrap_readlease_barrier(struct dfuse_inode *inode, pid_t pid);
+MAY_YIELD void __real_readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode,
+					    struct fuse_entry_param *entry);
+MAY_YIELD void __wrap_readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode,
+					    struct fuse_entry_param *entry);
+MAY_YIELD void __real_readlease_flush(struct readlease *rl);
+MAY_YIELD void __wrap_readlease_flush(struct readlease *rl);
 
 static bool
 is_planted(const char *bug)
@@ -27,10 +31,18 @@ __wrap_readlease_slot_recall(struct readlease *rl, uint32_t slot)
 		__real_readlease_slot_recall(rl, slot);
 }
 
-/** no_barrier: the kernel keeps the old names of a directory. */
+/** stale_kernel: the kernel keeps names and attributes. test_names_and_users.py also needs that, to make a race certain. */
 MAY_YIELD void
-__wrap_readlease_barrier(struct dfuse_inode *inode, pid_t pid)
+__wrap_readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode, struct fuse_entry_param *entry)
 {
-	if (!is_planted("no_barrier"))
-		__real_readlease_barrier(inode, pid);
+	__real_readlease_entry_cache(reply, inode, entry);
+	if (is_planted("stale_kernel"))
+		entry->entry_timeout = entry->attr_timeout = DFUSE_FOREVER_TIMEOUT;
+}
+
+MAY_YIELD void
+__wrap_readlease_flush(struct readlease *rl)
+{
+	if (!is_planted("stale_kernel"))
+		__real_readlease_flush(rl);
 }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 if is_variable('dfuse')
   executable('dfuse_planted', 'dfuse_planted.c', objects: dfuse.extract_all_objects(recursive: false), include_directories: inc,
-    link_args: ['-Wl,--wrap=readlease_slot_recall', '-Wl,--wrap=readlease_barrier'], dependencies: dfuse_dep)
+    link_args: ['-Wl,--wrap=readlease_slot_recall', '-Wl,--wrap=readlease_entry_cache', '-Wl,--wrap=readlease_flush'],
+    dependencies: dfuse_dep)
 endif
 if not is_variable('daos_s3')
   subdir_done()

@@ -7,7 +7,7 @@ from configurations import System
 
 MIB = 1 << 20
 LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
-MOUNTS = {'cached': [], 'timed': ['-o', 'no_read_leases'], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}
+MOUNTS = {'cached': [], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}
 
 
 @cluster.shared

@@ -20,8 +20,8 @@ def c():
 
 
 @pytest.fixture(scope='module')
-def mounts(c, caching):
-    with c.mounted(default=caching, no_leases=[*caching, '-o', 'dirsync'], uncached=['--disable-caching']) as mounts:
+def mounts(c):
+    with c.mounted(default=[], no_leases=['-o', 'dirsync'], uncached=['--disable-caching']) as mounts:
         yield mounts
 
 
@@ -133,8 +133,8 @@ def test_learning_of_a_shorter_file_loses_no_cached_write(top):
             assert there.read_bytes()[10000:10004] == b'kept', round
 
 
-def test_a_mount_that_left_its_first_path_shows_new_sizes(c, top, caching):
-    first, bound = c.mount('tank', 'home', *caching, name='first'), c.dir / 'with space'
+def test_a_mount_that_left_its_first_path_shows_new_sizes(c, top):
+    first, bound = c.mount('tank', 'home', name='first'), c.dir / 'with space'
     bound.mkdir(exist_ok=True)
     c.run('mount', '--bind', first / top('uncached').name, bound, check=True)
     c.umount(first)

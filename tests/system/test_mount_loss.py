@@ -24,9 +24,9 @@ def c():
 
 
 @pytest.fixture(scope='module')
-def mounts(c, caching):
-    with c.mounted(one=caching, two=caching, uncached=['--disable-caching'], no_leases=[*caching, '-o', 'dirsync'],
-                   write_through=[*caching, '--disable-wb-cache']) as mounts:
+def mounts(c):
+    with c.mounted(one=[], two=[], uncached=['--disable-caching'], no_leases=['-o', 'dirsync'],
+                   write_through=['--disable-wb-cache']) as mounts:
         yield mounts
 
 
@@ -351,10 +351,10 @@ def test_directories_cannot_be_moved_into_each_other(top, mount):
 
 # ---- a full pool ----
 
-def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c, caching):
+def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c):
     c.pool('small', '160MB', '--tier-ratio', '30')
     c.cont('small')
-    mnt = c.mount('small', 'home', *caching, name='small')
+    mnt = c.mount('small', 'home', name='small')
     (mnt / 'ballast').write_bytes(OLD * 4)
     fd = os.open(mnt / 'f', os.O_CREAT | os.O_WRONLY)
     assert next(filter(None, (errno_of(os.write, fd, OLD[:MIB]) for _ in range(2000))), 0) == errno.ENOSPC

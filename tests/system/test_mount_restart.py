@@ -9,7 +9,6 @@ from configurations import System
 
 pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
-PIDFD_THREAD, SYS_PIDFD_GETFD = os.O_EXCL, 438
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -356,19 +355,6 @@ def test_busy_programs_notice_nothing(here, there, m):
     wait_until('no handle has leaked', lambda: m.open_nr() <= open_nr)
 
 
-def stops_in_its_mount(pid):
-    """Leaves the daemon stopped if it has a file of its own mount open. Returns the thread and its descriptor then."""
-    os.kill(pid, signal.SIGSTOP)
-    wait_until('it stops', lambda: text_of(f'/proc/{pid}/stat').split()[2] == 'T')
-    for fd in glob.glob(f'/proc/{pid}/task/*/fd/*'):
-        with contextlib.suppress(OSError):
-            if '.dfuse.self' in os.readlink(fd):
-                *_, thread, _, number = fd.split('/')
-                return int(thread), int(number)
-    os.kill(pid, signal.SIGCONT)
-    return None
-
-
 @contextlib.contextmanager
 def sizes_are_told(c, here, there):
     """One mount appends to a file that is locked again and again on the supervised one. No byte may be lost."""
@@ -388,37 +374,13 @@ def sizes_are_told(c, here, there):
 
 
 def test_a_crash_while_the_kernel_is_told_a_size_cuts_nothing(c, here, there, m):
-    """The daemon tells a size by truncating the file through its own mount. The next daemon must not carry that request out."""
     with sizes_are_told(c, here, there):
         for _ in range(3):
             pid = m.daemon()
-            wait_until('it uses its mount', lambda pid=pid: stops_in_its_mount(pid), 120)
-            os.kill(pid, signal.SIGKILL)
-        m.daemon()
-
-
-def copy_own_descriptor(pid):
-    """Returns a copy of a descriptor that the daemon has in its own mount, or None if it has none at the moment."""
-    if not (found := stops_in_its_mount(pid)):
-        return None
-    copy = -1
-    with contextlib.suppress(OSError):  # the thread may have ended before it stopped
-        thread = os.pidfd_open(found[0], PIDFD_THREAD)
-        copy = libc.syscall(SYS_PIDFD_GETFD, thread, found[1], 0)
-        os.close(thread)
-    os.kill(pid, signal.SIGCONT)
-    return copy if copy >= 0 else None
-
-
-def test_a_size_is_told_before_the_last_handle_for_that_is_released(c, here, there, m):
-    """The kernel releases a handle some time after the close. The test delays the release with a copy of the descriptor."""
-    pid = m.daemon()
-    with sizes_are_told(c, here, there), contextlib.ExitStack() as cleanup:
-        cleanup.callback(os.close, wait_until('it uses its mount', lambda: copy_own_descriptor(pid), 120))
-        for _ in range(3):
             size = os.path.getsize(here / 'f')
             wait_until('the kernel knows a larger size', lambda size=size: os.path.getsize(here / 'f') > size)
-        assert m.daemon() == pid
+            os.kill(pid, signal.SIGKILL)
+        m.daemon()
 
 
 # ---- the supervisor ----

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A change needs permission on the entry that it really changes, and not on the one that the kernel has seen under that name.
-The mount `stale` caches names for an hour, so its kernel certainly checks an entry that another mount has replaced."""
+The mount `stale` has a planted bug, so its kernel certainly checks an entry that another mount has replaced."""
 import concurrent.futures, contextlib, ctypes, errno, os, pathlib, pickle, stat, struct, threading
 import pytest
 import cluster
@@ -19,8 +19,10 @@ def system():
     c.cont()
     c.leased, c.other = (c.mount('tank', 'home', '--multi-user', name=name) for name in ('leased', 'other'))
     c.plain = c.mount('tank', 'home', '--disable-caching', name='plain')
-    c.daos('cont', 'set-attr', 'tank', 'home', 'dfuse-attr-time:1h,dfuse-dentry-time:1h,dfuse-ndentry-time:1h', check=True)
-    c.stale = c.mount('tank', 'home', '--multi-user', name='stale')
+    (c.dir / 'planted').mkdir()
+    (c.dir / 'planted/dfuse').symlink_to(cluster.build.resolve() / 'tests/system/dfuse_planted')
+    c.stale = c.mount('tank', 'home', '--multi-user', name='stale',
+                      env={'PATH': f'{c.dir}/planted:{os.environ["PATH"]}', 'DFUSE_PLANTED': 'stale_kernel'})
     return c
 
 

@@ -323,13 +323,6 @@ def test_the_cache_shows_what_a_killed_call_has_stored(call):
     assert cached == right
 
 
-@pytest.mark.known_defect('timed-caching-misses-killed-call')
-def test_timed_caching_shows_what_a_killed_call_has_stored():
-    for _ in attempts():  # the program may die before dfuse has its request
-        cached, right = cached_and_stored_after_killing(system(), PUNCH_HOLE, '-o', 'no_read_leases')
-        cluster.expect_right(cached == right, 'the mount shows bytes that the file has lost')
-
-
 @pytest.mark.parametrize('lock, call, is_killed', [('flock', 'os.ftruncate(fd, 0)', False), ('flock', 'os.pwrite(fd, b"stale", 0)', True),
                                                    ('lockf', 'os.pwrite(fd, b"stale", 0)', True)])
 def test_a_call_under_a_lost_lock_changes_nothing(lock, call, is_killed):

@@ -11,13 +11,10 @@ from test_s3 import Gateway
 
 SEED, ROUNDS, CALLS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2')), os.environ.get('CALLS', '300')
 OLD_RELEASE = {'PATH': f'{os.environ.get("OLD", cluster.bindir)}:{os.environ["PATH"]}'}
-KERNEL_CACHES_NAMES = cluster.kernel_version() >= (6, 5)
 only_this_release = pytest.mark.skipif('OLD' in os.environ, reason='the plain layout takes more requests')
 
 
 def leased(c, name, *options, cont='home', env=None):
-    if '--supervise' in options:  # other mounts have read leases by default
-        options += ('-o', 'read_leases')
     return c.mount('tank', cont, *options, name=name, env=env)
 
 
@@ -107,22 +104,16 @@ def large_tree():
     return c
 
 
-@pytest.mark.skipif(not KERNEL_CACHES_NAMES, reason='the kernel cannot expire names')
-@pytest.mark.parametrize('options, getattr_max', [('ro', 0), ('defaults', 1)])
-def test_a_second_reading_sends_no_request(large_tree, options, getattr_max):
-    """On a writable mount, listing a directory makes the kernel ask for its access time. Only the top one is not listed by another."""
-    second_reading_cost(large_tree, 'large', ['-o', options], lambda cost: cost['getattr'] <= getattr_max and not any(
-        cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')))
+@pytest.mark.parametrize('options', ['ro', 'defaults', 'no_read_leases', 'export'])
+def test_a_second_reading_sends_no_request(large_tree, options):
+    second_reading_cost(large_tree, 'large', ['-o', options], lambda cost: not any(cost[kind] for kind in ('engines', 'read', 'readlink')))
 
 
-@pytest.mark.skipif(not KERNEL_CACHES_NAMES, reason='the kernel cannot expire names')
-@pytest.mark.parametrize('top, getattr_max', [('large/dir', 0), ('large', 1)])
-def test_a_second_archive_needs_no_attributes(large_tree, top, getattr_max):
-    """tar(1) examines each directory after it has listed it. It does not do that for a symbolic link, which "large" has."""
+def test_a_second_archive_sends_no_request(large_tree):
     c = large_tree
     with mounted(c, leased(c, 'reader')) as mount:
-        _, cost = (cost_of(c, mount, lambda: c.run('tar', '-C', mount, '-cf', c.dir / 'tar', top, check=True)) for _ in range(2))
-    assert cost['getattr'] <= getattr_max and not any(cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')), cost
+        _, cost = (cost_of(c, mount, lambda: c.run('tar', '-C', mount, '-cf', c.dir / 'tar', 'large', check=True)) for _ in range(2))
+    assert not any(cost[kind] for kind in ('engines', 'read', 'readlink')), cost
 
 
 def test_an_open_directory_lists_a_new_name_although_its_time_is_the_same():
@@ -238,7 +229,7 @@ def test_each_kind_of_change_is_seen_at_once(writer):
     check_changes(c, c.one, getattr(c, writer), writer)
 
 
-@pytest.mark.parametrize('option', ['--read-only', '--supervise'])
+@pytest.mark.parametrize('option', ['--read-only', '--supervise', '--export', '-ono_read_leases'])
 def test_other_kinds_of_mounts_see_changes_too(option):
     c, name = system(), option.strip('-')
     tree_make(c.plain / name)
@@ -248,6 +239,21 @@ def test_other_kinds_of_mounts_see_changes_too(option):
             for data in (b'long' * 3000, b'short', b'equal'):
                 (c.plain / name / 'file2').write_bytes(data)
                 assert os.pread(f.fileno(), 20000, 0) == data and os.fstat(f.fileno()).st_size == len(data)
+
+
+def test_a_whole_pool_with_cache_times_caches_and_sees_changes():
+    c = system()
+    c.cont('tank', 'times')
+    c.daos('cont', 'set-attr', 'tank', 'times', 'dfuse-attr-time:1h,dfuse-dentry-time:1h,dfuse-ndentry-time:1h', check=True)
+    (pool := c.dir / 'whole_pool').mkdir()
+    c.run('dfuse', '--pool', 'tank', pool, check=True)
+    c.mounts.append(pool)
+    with mounted(c, pool), mounted(c, leased(c, 'writer', '--disable-caching', cont='times')) as writer:
+        tree_make(writer / 'top')
+        await_cached(c, pool / 'times', pool / 'times/top')
+        for change in CHANGES.values():
+            change(writer / 'top')
+            assert tree_read(pool / 'times/top') == tree_read(writer / 'top')
 
 
 def test_the_tail_of_a_progressive_file_is_recalled():
@@ -463,13 +469,6 @@ def test_the_acl_of_a_hard_link_is_recalled():
         assert os.getxattr(c.one / 'acl_link', name) == acl
 
 
-def test_options_that_exclude_read_leases_are_refused():
-    c = system()
-    for option in ('--disable-caching', '--export'):
-        r = c.run('dfuse', '-o', 'read_leases', option, c.dir, 'tank', 'home')
-        assert r.rc == 2 and 'read_leases cannot be used together' in r.err, r
-
-
 # ---- random calls ----
 
 def oracle(c, mode, mounts, seed=SEED, round_nr=ROUNDS, call_nr=CALLS, cont='home'):
@@ -489,7 +488,7 @@ def test_concurrent_calls_lose_no_file():
     assert r.rc == 0, r.err
 
 
-@pytest.mark.parametrize('bug', ['missed_recall'] + ['no_barrier'] * KERNEL_CACHES_NAMES)
+@pytest.mark.parametrize('bug', ['missed_recall', 'stale_kernel'])
 @pytest.mark.planted
 def test_the_oracle_finds_a_planted_bug(bug):
     c = system()

@@ -121,9 +121,8 @@ def load(*steps):
             thread.result()
 
 
-@pytest.mark.parametrize('options', [[], ['-o', 'no_read_leases']], ids=['default', 'timed'])
-def test_two_mounts_continue(c, options):
-    busy, idle = mount(c, 'busy', *options), mount(c, 'idle', *options)
+def test_two_mounts_continue(c):
+    busy, idle = mount(c, 'busy'), mount(c, 'idle')
     number = (idle / 'changed').stat().st_ino
     damage(busy)
     await_files(idle, files(busy))

@@ -131,20 +131,8 @@ def test_space_is_told_as_it_is():
             os.fsync(f.fileno())
 
 
-def stops_in_its_mount(pid):
-    """Else it goes on."""
-    os.kill(pid, signal.SIGSTOP)
-    wait_until('it stops', lambda: state_of(pid) == 'T')
-    for fd in glob.glob(f'/proc/{pid}/task/*/fd/*'):
-        with contextlib.suppress(OSError):
-            if '.dfuse.self' in os.readlink(fd):
-                return True
-    os.kill(pid, signal.SIGCONT)
-    return False
-
-
 def test_a_mount_that_is_killed_while_it_tells_the_kernel_ends():
-    """With timed caching, each lock is granted after the kernel has got the file's new size, through the mount itself."""
+    """Each lock is granted after the kernel has got the file's new size."""
     grow = 'import sys\nf = open(sys.argv[1], "ab", 0)\nwhile f.write(b"x"): pass'
     lock = 'import fcntl, sys\nf = open(sys.argv[1], "rb")\nwhile 1: fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(f, fcntl.LOCK_UN)'
     with System() as c:
@@ -155,12 +143,12 @@ def test_a_mount_that_is_killed_while_it_tells_the_kernel_ends():
             mnt, file = c.dir / f'killed{n}', other / str(n)
             mnt.mkdir()
             file.touch()
-            dfuse = c.start('dfuse', 'dfuse', '-f', '-o', 'no_read_leases', mnt, 'tank', 'home')
+            dfuse = c.start('dfuse', 'dfuse', '-f', mnt, 'tank', 'home')
             wait_until('mounted', mnt.is_mount)
             c.start('grow', sys.executable, '-c', grow, file)
             program = c.start('lock', sys.executable, '-c', lock, mnt / file.name)
             try:
-                wait_until('it uses its mount', lambda pid=dfuse.pid: stops_in_its_mount(pid), 120)
+                wait_until('it has granted locks', lambda mnt=mnt: c.daos('-j', 'fs', 'query', mnt).json['response']['statistics'].get('setlkw', 0) > 10)
                 dfuse.kill()
                 dfuse.wait(20)
                 assert program.wait(20) != 0

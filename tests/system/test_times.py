@@ -87,16 +87,16 @@ def times_stay(*options):
         assert not moved, moved
 
 
-def test_times_stay_under_leases(caching):
-    times_stay(*caching)
+def test_times_stay_under_leases():
+    times_stay()
 
 
-def test_times_stay_without_leases(caching):
-    times_stay(*caching, '-o', 'dirsync,local_locks')
+def test_times_stay_without_leases():
+    times_stay('-o', 'dirsync,local_locks')
 
 
-def test_closing_leaves_what_others_did_since(caching):
-    with mounts(*caching) as (mnt, plain):
+def test_closing_leaves_what_others_did_since():
+    with mounts() as (mnt, plain):
         for change in (lambda p: os.utime(p, (5, 6)), lambda p: write(p, flags=os.O_APPEND), lambda p: os.chmod(p, 0o600)):
             write(plain / 'f')
             with open(mnt / 'f', 'r+b', buffering=0) as file:
@@ -110,11 +110,11 @@ def test_closing_leaves_what_others_did_since(caching):
             assert after.st_mtime_ns == theirs.st_mtime_ns or theirs.st_mtime_ns == before.st_mtime_ns
 
 
-def test_attributes_are_changed_after_others_wrote(caching):
+def test_attributes_are_changed_after_others_wrote():
     """The kernel takes neither size nor time from the answer, and sends the time that it has."""
     changes = {'mode': lambda fd: os.fchmod(fd, 0o600), 'owner': lambda fd: os.fchown(fd, 0, 0),
                'set': lambda fd: os.setxattr(fd, 'user.b', b'c'), 'removed': lambda fd: os.removexattr(fd, 'user.a')}
-    with mounts(*caching) as (mnt, plain):
+    with mounts() as (mnt, plain):
         written = {}
         for name, change in changes.items():
             write(plain / name)
@@ -129,8 +129,8 @@ def test_attributes_are_changed_after_others_wrote(caching):
             wait_until(f'the time of "{name}" is seen', lambda name=name: os.stat(mnt / name).st_mtime_ns == written[name])
 
 
-def test_a_time_that_others_set_is_seen_where_it_was_written(caching):
-    with mounts(*caching) as (mnt, plain):
+def test_a_time_that_others_set_is_seen_where_it_was_written():
+    with mounts() as (mnt, plain):
         (plain / 'd').mkdir()
         write(plain / 'd' / 'f')
         with open(plain / 'd' / 'f', 'rb') as file:
@@ -143,7 +143,7 @@ def test_a_time_that_others_set_is_seen_where_it_was_written(caching):
                 os.close(directory)
 
 
-def test_a_file_that_grows_past_the_cache_never_seems_shorter(caching):
+def test_a_file_that_grows_past_the_cache_never_seems_shorter():
     """Each stat makes dfuse tell the kernel a time and a size, while the next write is under way."""
     def grow(fd):
         block = mmap.mmap(-1, 4096)
@@ -151,7 +151,7 @@ def test_a_file_that_grows_past_the_cache_never_seems_shorter(caching):
             os.write(fd, block)
             written[0] = end
 
-    with mounts(*caching) as (mnt, _), concurrent.futures.ThreadPoolExecutor() as pool:
+    with mounts() as (mnt, _), concurrent.futures.ThreadPoolExecutor() as pool:
         for flag in (os.O_DIRECT, os.O_APPEND):
             fd, written, short = os.open(mnt / str(flag), os.O_WRONLY | os.O_CREAT | flag), [0], 0
             writer = pool.submit(grow, fd)
@@ -162,11 +162,11 @@ def test_a_file_that_grows_past_the_cache_never_seems_shorter(caching):
             assert short == 0, short
 
 
-def test_reading_from_the_cache_shows_its_access_time_at_once(caching):
+def test_reading_from_the_cache_shows_its_access_time_at_once():
     def access_time(path):
         return subprocess.check_output(['stat', '-c', '%.9X', path])  # asks for that alone
 
-    with mounts(*caching, '-o', 'relatime') as (mnt, _):
+    with mounts('-o', 'relatime') as (mnt, _):
         for name in range(10):
             path = mnt / str(name)
             write(path)

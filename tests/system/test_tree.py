@@ -19,8 +19,8 @@ def c():
 
 
 @pytest.fixture(scope='module')
-def mounts(c, caching):
-    with c.mounted(one=caching, two=caching, uncached=['--disable-caching'], no_leases=['--disable-caching', '-o', 'dirsync']) as mounts:
+def mounts(c):
+    with c.mounted(one=[], two=[], uncached=['--disable-caching'], no_leases=['--disable-caching', '-o', 'dirsync']) as mounts:
         yield mounts
 
 
@@ -50,9 +50,8 @@ def oracle(c, mode, call_nr, *paths, **options):
     return set(r.out.split())
 
 
-def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts, caching):
-    """A mount with timed caching may be behind for seconds, so mounts without a cache take its place."""
-    names = ('uncached', 'no_leases') if 'no_read_leases' in caching else ('one', 'two')
+@pytest.mark.parametrize('names', [('one', 'two'), ('uncached', 'no_leases')], ids=['cached', 'uncached'])
+def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts, names):
     assert oracle(c, 'sequential', '400', *(mounts[name] for name in names)) >= {
         'mkdir', 'open_dir', 'open_file', 'rename', 'link', 'remove', 'list', 'describe', 'read', 'write', 'chmod', 'truncate'}
 

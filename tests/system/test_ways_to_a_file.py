@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """One file, used in several ways at once: mappings, and cached, write-only, appending and direct descriptors.
 The kernel's part in this differs between versions, so scripts/soak also runs these tests on Debian's kernel."""
-import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, random, signal, subprocess, sys, threading
+import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, random, signal, subprocess, sys, threading
 import pytest
 import cluster
 from cluster import wait_until
@@ -9,7 +9,7 @@ from configurations import System
 
 PAGE = mmap.PAGESIZE
 SEED, STEP_NR = int(os.environ.get('SEED', '1')), int(os.environ.get('WAYS_STEPS', '250'))
-MODES = {'default': (), 'unbuffered': ('--disable-wb-cache',), 'timed': ('-o', 'no_read_leases'), 'export': ('--export',),
+MODES = {'default': (), 'unbuffered': ('--disable-wb-cache',), 'export': ('--export',),
          'uncached': ('--disable-caching',)}
 WAYS = {'read-write': os.O_RDWR, 'write-only': os.O_WRONLY, 'append': os.O_WRONLY | os.O_APPEND, 'direct': os.O_RDWR | os.O_DIRECT,
         'read-only': os.O_RDONLY}
@@ -147,7 +147,7 @@ def busy_with(mapping):
 
 
 @pytest.mark.parametrize('way', ['write-only', 'append', 'direct'])
-@pytest.mark.parametrize('mode', ['default', 'timed', 'uncached'])
+@pytest.mark.parametrize('mode', ['default', 'uncached'])
 def test_a_busy_mapping_undoes_no_write_to_its_page(mode, way, name):
     if not can_map(mode):
         pytest.skip('the kernel cannot map an uncached file')
@@ -193,14 +193,14 @@ def test_o_append_can_be_set_later(mode, way, name):
 @pytest.mark.known_defect('unseen-writer-waits', under='pod')
 def test_a_killed_program_does_not_hold_up_a_mapping(name):
     """Its unlock waits until the dirty pages are written, one after the other. So the second page must not wait for the unlock."""
-    path = mount_of('timed') / name
+    path = mount_of('default') / name
     (system().other / name).write_bytes(b'.' * 3 * PAGE)
     script = 'import fcntl, sys\nf = open(sys.argv[1])\nfcntl.flock(f, fcntl.LOCK_EX)\nprint(flush=True)\ninput()\n' \
              'fcntl.flock(f, fcntl.LOCK_UN)'
     program = subprocess.Popen([sys.executable, '-c', script, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     proc = pathlib.Path(f'/proc/{program.pid}')
     assert program.stdout.readline()
-    with deadlock_guard('timed'), opened(path, os.O_RDWR) as fd, mmap.mmap(fd, 0) as mapping:
+    with deadlock_guard('default'), opened(path, os.O_RDWR) as fd, mmap.mmap(fd, 0) as mapping:
         mapping[0] = mapping[2 * PAGE] = ord('m')
         with system().engines_stopped(failure=cluster.WrongResult):
             os.write(program.stdin.fileno(), b'\n')
@@ -315,32 +315,14 @@ def test_a_copy_of_a_file_that_was_cut_has_no_padding(way, take, name):
             assert len(take(fd)) == size
 
 
-@pytest.mark.parametrize('mode', ['timed', 'export'])
-def test_timed_caching_does_not_pad_a_file_that_was_cut(mode, name):
+@pytest.mark.parametrize('way', ['read-only', 'read-write'])
+@pytest.mark.parametrize('mode', ['default', 'export'])
+def test_a_read_does_not_pad_a_file_that_was_cut(mode, way, name):
     theirs = system().other / name
     theirs.write_bytes(b'o' * 900000)
-    with opened(mount_of(mode) / name, os.O_RDONLY) as fd:
-        def read_ends_at_the_cut():
-            try:
-                data = os.pread(fd, 1 << 20, 0)
-            except OSError as e:
-                assert e.errno in (errno.ESTALE, errno.EIO)
-                return False
-            assert data.count(0) == 0
-            return len(data) == 5000
-
+    with opened(mount_of(mode) / name, WAYS[way]) as fd:
         os.truncate(theirs, 5000)
-        wait_until('the kernel has the new size', read_ends_at_the_cut)
-
-
-@pytest.mark.known_defect('timed-caching-pads-cut-file')
-def test_timed_caching_does_not_pad_a_file_that_is_open_for_writing(name):
-    theirs = system().other / name
-    theirs.write_bytes(b'o' * 900000)
-    with opened(mount_of('timed') / name, os.O_RDWR) as fd:
-        os.truncate(theirs, 5000)
-        data = os.pread(fd, 1 << 20, 0)
-    cluster.expect_right(data.count(0) == 0, 'the read returns zeros')
+        assert os.pread(fd, 1 << 20, 0) == b'o' * 5000
 
 
 @pytest.mark.known_defect('sendfile-uses-old-size')

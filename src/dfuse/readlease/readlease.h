@@ -41,17 +41,13 @@ struct readlease_inode {
 	off_t                 size_max;       /**< a file that grows beyond this spreads to targets that have granted no lease */
 	_Atomic uint64_t      shown_mtime_ns; /**< the modification time in the last reply to the kernel */
 	uint32_t              change_nr;      /**< requests of this mount in flight that change the inode, and buffered writes */
-	uint32_t              busy_nr;        /**< requests in flight for which the kernel may hold the inode's lock */
-	uint32_t              watch_idx;      /**< in the watchdog's table; 0: none */
-	pid_t                 lookup_pid;     /**< of a directory: the thread of the last LOOKUP */
 	bool                  has_told_acl;   /**< the kernel has cached an ACL since it last dropped the attributes */
-	_Atomic bool          lacks_atime;    /**< the kernel has read from dfuse, and now wants the access time again */
 	bool                  was_searched;   /**< see readlease_dir_was_searched() */
 };
 
 /* ---- containers and requests: readlease_sessions.c ---- */
 
-/** Gives @cont read leases if the options and the container's attributes allow them. ENOMEM */
+/** Gives @cont read leases if the options allow them. ENOMEM */
 int readlease_init(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
 /** Ends the leases of a container that is stale after a rollback. */
 MAY_YIELD void readlease_retire(struct dfuse_cont *cont);
@@ -114,7 +110,6 @@ struct readlease_reply {
 	struct dfuse_inode *dir;
 	const char         *name;
 	uint64_t            ticket;
-	pid_t               lookup_pid; /**< the thread that sent LOOKUP; 0: another request, which holds the directory's lock */
 	bool                is_new;     /**< the request has created the name */
 };
 /** Records the name, and sets the timeouts of @entry. @param inode  NULL: the name does not exist */
@@ -125,26 +120,12 @@ enum readlease_name_state { READLEASE_NAME_UNKNOWN, READLEASE_NAME_MISSING, READ
 enum readlease_name_state readlease_name_find(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid);
 /** This mount has removed the name, or is about to make the kernel forget it. */
 void readlease_name_removed(struct dfuse_inode *dir, const char *name);
-/** This mount has renamed or exchanged a name. The kernel keeps its timeout under the new name. Call this before the reply. */
-MAY_YIELD void readlease_name_moved(struct dfuse_inode *dir, const char *name, struct dfuse_inode *new_dir, const char *new_name,
-				    bool is_exchange);
 
 /** Keeps a complete listing, in a form of the caller's choice. Takes @data, which comes from malloc(). */
 void readlease_listing_store(struct dfuse_inode *dir, uint64_t ticket, void *data, size_t bytes);
 /** Returns a copy that the caller frees, or NULL if there is no valid listing. */
 void *readlease_listing_copy(struct dfuse_inode *dir, size_t *ret_bytes);
-/** What the kernel does with its own cache of a listing, for one open directory. */
-enum readlease_listing_use { READLEASE_LISTING_IGNORE, READLEASE_LISTING_REFILL, READLEASE_LISTING_KEEP };
-/** The kernel may keep a valid listing, unless a READDIRPLUS would save it further requests for attributes. */
-enum readlease_listing_use readlease_listing_use(struct dfuse_inode *dir);
 /** Has @dir been leased since before @ticket, and has this mount changed nothing in the container since then? */
 bool readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket);
 /** Has a program looked a name up in @dir since the last call? It then probably wants attributes with the listing. */
 bool readlease_dir_was_searched(struct dfuse_inode *dir);
-
-/* ---- the kernel: readlease_kernel.c ---- */
-
-/** Thread @pid has asked for the attributes of @inode. If that is a directory, this waits until its old names have expired. */
-MAY_YIELD void readlease_barrier(struct dfuse_inode *inode, pid_t pid);
-/** Expires the old names of @dir without waiting for a request. Only a task of dfuse_aside() may call this. */
-MAY_YIELD void readlease_names_expire(struct dfuse_inode *dir);

@@ -6,8 +6,7 @@
  *  1. Attributes are leased only while the inode depends on the slots of its object and of its entry.
  *  2. A directory has valid names or a listing only while it depends on the slot of its object.
  *  3. Nothing depends on any slot while the lease has lapsed.
- *  4. The kernel may cache the attributes of a directory only while it has no old name of that directory. Otherwise the directory
- *     is queued for readlease_flush().
+ *  4. The kernel caches no attributes beyond the end of the lease, so a stopped dfuse need not tell it anything.
  *  5. A recall takes only readlease.lock. It never waits for an engine, or for the lock of an inode here or in the kernel.
  *
  * test_two_mounts_change_one_directory_at_once in tests/system/test_read_leases.py covers item 5.
@@ -45,7 +44,6 @@ readlease_check_invariants(const struct readlease *rl, const struct dfuse_inode 
 	if (lease->dir != NULL && !dep_is_linked(&lease->object))
 		D_ASSERT(d_list_empty(&lease->dir->valid) && lease->dir->listing == NULL);
 	D_ASSERT(rl->until_ns != 0 || (!dep_is_linked(&lease->object) && !dep_is_linked(&lease->entry)));
-	D_ASSERT(!readlease_dir_has_old_names(inode) || lease->told_ns == 0 || !d_list_empty(&lease->drop_link));
 }
 
 /* ---- recalls ---- */
@@ -121,8 +119,6 @@ readlease_until_set(struct readlease *rl, uint64_t until_ns)
 	if (until_ns == 0 || rl->until_ns == 0)
 		readlease_recall_all(rl);
 	rl->until_ns = until_ns;
-	if (until_ns != 0 && rl->deadline_ns != NULL) /* after a lapse the old deadline stays, in case dfuse stops right now */
-		*rl->deadline_ns = until_ns;
 }
 
 void
@@ -184,8 +180,6 @@ readlease_inode_fini(struct dfuse_inode *inode)
 	if (rl->dropping == inode)
 		rl->dropping = NULL;
 	readlease_unlock(rl);
-	if (lease->watch_idx != 0)
-		readlease_watchdog_remove(&rl->d->watchdog, lease->watch_idx);
 }
 
 /** The size of a file that ends in its first chunk comes from one target: docs/internals/small-files.md. */
@@ -329,13 +323,9 @@ attrs_tell(struct readlease *rl, struct dfuse_inode *inode)
 	struct readlease_inode *lease = &inode->readlease;
 	double                  sec = attrs_state(inode) == READLEASE_ATTRS_EXACT ? DFUSE_FOREVER_TIMEOUT : ADJUSTED_SEC;
 
-	if (lease->watch_idx == 0 && rl->deadline_ns != NULL)
-		lease->watch_idx = readlease_watchdog_add(&rl->d->watchdog, dfuse_ino_of(rl->d, inode));
 	lease->told_ns = plat_boot_ns();
-	lease->lacks_atime = false;
-	if (lease->watch_idx == 0) /* nobody could make the kernel forget them if dfuse stopped */
-		sec = MIN_OF(sec, (double)(rl->until_ns - MIN_OF(lease->told_ns, rl->until_ns)) / 1e9);
-	return sec;
+	sec = MIN_OF(sec, (double)rl->cont->caching.attr_sec);
+	return MIN_OF(sec, (double)(rl->until_ns - MIN_OF(lease->told_ns, rl->until_ns)) / 1e9); /* invariant 4 */
 }
 
 MAY_YIELD double
@@ -346,18 +336,18 @@ readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_
 	double                  sec = 0;
 
 	lease->shown_mtime_ns = (uint64_t)st->st_mtim.tv_sec * NSEC_PER_SEC + (uint64_t)st->st_mtim.tv_nsec;
+	if (st->st_size < inode->cut_from) /* any notification, even for a later recall, could make the kernel ignore this size */
+		return 0;
 	if (!dfuse_pages_are_current(inode)) {
 		/* This makes the kernel ignore the reply. With a larger size it would show the zeros that pad its old last page. */
 		dfuse_attrs_drop(rl->d, inode);
 		return 0;
 	}
-	if (inode->wb_error != 0)
-		return 0;
 	if (inode->gone_set) /* it has no entry that another client could change */
 		return ADJUSTED_SEC;
 	readlease_lock(rl);
 	if (attrs_state(inode) != READLEASE_ATTRS_UNLEASED && readlease_covers(rl, lease->object.slot, ticket) &&
-	    readlease_covers(rl, lease->entry.slot, ticket) && !readlease_dir_has_old_names(inode))
+	    readlease_covers(rl, lease->entry.slot, ticket))
 		sec = attrs_tell(rl, inode);
 	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
 	readlease_unlock(rl);
@@ -374,7 +364,8 @@ readlease_attr_timeout_in_read(struct dfuse_inode *inode, struct stat *st, uint6
 	uint64_t        shown_ns = inode->readlease.shown_mtime_ns;
 	struct timespec shown = {(time_t)(shown_ns / NSEC_PER_SEC), (long)(shown_ns % NSEC_PER_SEC)};
 
-	if (!__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) || dfs_is_same_time(&shown, &st->st_mtim))
+	if (!__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) || dfs_is_same_time(&shown, &st->st_mtim) ||
+	    st->st_size < inode->cut_from)
 		return readlease_attr_timeout(inode, st, ticket);
 	st->st_mtim = shown;
 	(void)readlease_attr_timeout(inode, st, ticket);

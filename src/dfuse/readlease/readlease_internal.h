@@ -11,28 +11,23 @@ struct readlease_slot {
 	d_list_t         deps;  /**< struct readlease_dep; all zeros before its first use */
 };
 
-/** A name that dfuse or the kernel has cached. It can also say that the name does not exist. */
+/** A name that dfuse has cached. It can also say that the name does not exist. */
 struct readlease_name {
 	struct d_hash_node  node; /**< in readlease_dir.names, while the name is valid */
-	d_list_t            link; /**< in readlease_dir.valid or .old */
+	d_list_t            link; /**< in readlease_dir.valid */
 	struct dfuse_inode *dir;
 	daos_obj_id_t       oid; /**< nil: the name does not exist */
 	uint64_t            ticket;
-	uint64_t            told_ns;    /**< when the kernel was last allowed to cache it; 0: never */
-	pid_t               lookup_pid; /**< as in struct readlease_reply, at that time */
 	char                text[];
 };
 
-/** What is cached of a directory. A pass is one run of a helper thread that expires old names in the kernel. */
+/** What is cached of a directory. */
 struct readlease_dir {
 	struct d_hash    names;
-	d_list_t         valid, old; /**< struct readlease_name; the kernel may still use the old ones */
+	d_list_t         valid;      /**< struct readlease_name */
 	void            *listing;    /**< NULL: none */
 	size_t           listing_bytes;
 	uint64_t         listing_ticket;
-	uint64_t         begun_nr, done_nr; /**< passes */
-	_Atomic pid_t    helper_tid;        /**< 0: no helper is in a call that needs the directory's lock */
-	_Atomic uint64_t expired_nr;
 };
 
 /** The read leases of one container. */
@@ -44,7 +39,6 @@ struct readlease {
 	struct ult_eventual  tried;       /**< each session has been requested once */
 	struct ult_mutex     drop_lock;   /**< is held while the kernel is told of `drops' */
 	uint64_t             serial;      /**< of the last session; only the worker that keeps the sessions uses it */
-	_Atomic uint64_t    *deadline_ns; /**< in the watchdog's memory; NULL: no watchdog guards this container */
 
 	pthread_mutex_t     lock;         /**< of what follows, and of the parts of inodes; never held during a wait */
 	uint64_t            until_ns;     /**< the lease lasts until then, by plat_boot_ns(); 0: it has lapsed */
@@ -87,13 +81,11 @@ void readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode);
 
 /* ---- readlease_names.c. All need the lock. ---- */
 
-/** The name is not valid any more. This may free it. */
+/** The name is not valid any more. This frees it. */
 void readlease_name_recall(struct readlease *rl, struct readlease_name *name);
 /** The same for all names of @dir, and for its listing. */
 void readlease_dir_recall(struct readlease *rl, struct dfuse_inode *dir);
 void readlease_dir_free(struct readlease *rl, struct dfuse_inode *dir);
-/** Might the kernel use a name of @dir that is not valid? */
-bool readlease_dir_has_old_names(const struct dfuse_inode *dir);
 
 /* ---- readlease_kernel.c ---- */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The names and listings of leased directories. dfuse has a record of each name that the kernel may cache, because the kernel can
- * expire names only one by one. The records also answer lookups, until this mount changes their directory.
+ * The names and listings of leased directories. They answer lookups until this mount changes their directory. The kernel gets none
+ * of them to cache, because it forgets a name only under the lock of its directory, for which a recall cannot wait.
  */
 #include "dfuse/readlease/readlease_internal.h"
 
@@ -30,7 +30,6 @@ dir_get(struct dfuse_inode *inode)
 	if (dir != NULL) {
 		d_hash_init(&dir->names, name_has_text);
 		d_list_init(&dir->valid);
-		d_list_init(&dir->old);
 	}
 	return dir;
 }
@@ -92,21 +91,15 @@ readlease_name_recall(struct readlease *rl, struct readlease_name *name)
 	d_hash_remove(&dir->names, &name->node);
 	d_list_del(&name->link);
 	rl->name_nr--;
-	if (name->told_ns == 0) {
-		free(name);
-		return;
-	}
-	d_list_add_tail(&name->link, &dir->old);
-	readlease_drop_queue(rl, name->dir);
+	free(name);
 }
 
-/** Frees a valid record of a name that the kernel does not cache any more. @name may be NULL. */
+/** @name may be NULL. */
 static void
 name_free(struct readlease *rl, struct readlease_name *name)
 {
 	if (name == NULL)
 		return;
-	name->told_ns = 0;
 	readlease_name_recall(rl, name);
 }
 
@@ -136,37 +129,19 @@ void
 readlease_dir_free(struct readlease *rl, struct dfuse_inode *inode)
 {
 	struct readlease_dir  *dir = inode->readlease.dir;
-	struct readlease_name *name, *next;
 
 	if (dir == NULL)
 		return;
 	readlease_dir_recall(rl, inode);
-	d_list_for_each_safe(name, next, &dir->old, link)
-		free(name);
 	d_hash_fini(&dir->names);
 	free(dir);
 	inode->readlease.dir = NULL;
 }
 
-bool
-readlease_dir_has_old_names(const struct dfuse_inode *inode)
-{
-	const struct readlease_dir *dir = inode->readlease.dir;
-
-	return dir != NULL && (!d_list_empty(&dir->old) || dir->begun_nr != dir->done_nr);
-}
-
 /* ---- lookups ---- */
 
-/** Without a watchdog, a stopped dfuse could not end the caching. Older kernels cannot expire a name without detaching it. */
-static bool
-kernel_may_cache_names(const struct readlease *rl)
-{
-	return rl->deadline_ns != NULL && rl->d->can_expire_names;
-}
-
-/** The caller holds the lock. Returns the timeout of the name. */
-static double
+/** The caller holds the lock. */
+static void
 name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_id_t oid)
 {
 	struct readlease_name *name;
@@ -174,43 +149,29 @@ name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_i
 	if (rl->name_nr >= NAME_NR_MAX)
 		readlease_recall_all(rl);
 	if (!dir_is_leased(rl, reply->dir, reply->ticket) || (!reply->is_new && !dir_is_unchanged(reply->dir, reply->ticket)))
-		return 0;
+		return;
 	name = name_get(rl, reply->dir, reply->name);
 	if (name == NULL)
-		return 0;
+		return;
 	name->oid = oid;
 	name->ticket = reply->ticket;
-	if (!kernel_may_cache_names(rl))
-		return 0;
-	name->told_ns = plat_boot_ns();
-	name->lookup_pid = reply->lookup_pid;
-	return DFUSE_FOREVER_TIMEOUT;
 }
 
 MAY_YIELD void
 readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode, struct fuse_entry_param *entry)
 {
 	struct readlease *rl = readlease_of(reply->dir);
-	double            sec;
 
 	if (inode != NULL && readlease_of(inode) != NULL)
 		entry->attr_timeout = readlease_attr_timeout(inode, &entry->attr, reply->ticket);
 	if (rl == NULL)
 		return;
 	entry->entry_timeout = 0;
-	if (inode != NULL ? inode->cont == NULL : strcmp(reply->name, DFUSE_SELF_DIR) == 0) /* no engine knows these names */
+	if (inode != NULL && inode->cont != rl->cont) /* .snapshots, or a container that may be destroyed without a recall */
 		return;
 	readlease_lock(rl);
-	sec = name_cache(rl, reply, inode == NULL ? DAOS_OBJ_NIL : inode->ie.oid);
-	if (inode != NULL && inode->cont != rl->cont) { /* a link to a container, which may be destroyed without a recall */
-		struct readlease_name *name = name_find(reply->dir, reply->name);
-
-		if (name != NULL)
-			name->ticket = 0;
-		sec = MIN_OF(sec, dfuse_timeout(rl->cont->caching.dentry_dir_sec));
-	}
+	name_cache(rl, reply, inode == NULL ? DAOS_OBJ_NIL : inode->ie.oid);
 	readlease_unlock(rl);
-	entry->entry_timeout = sec;
 }
 
 enum readlease_name_state
@@ -244,65 +205,6 @@ readlease_name_removed(struct dfuse_inode *dir, const char *text)
 	readlease_lock(rl);
 	name_free(rl, name_find(dir, text));
 	readlease_unlock(rl);
-}
-
-static bool
-kernel_may_have_name(const struct dfuse_inode *dir, const char *text)
-{
-	const struct readlease_name *name = name_find(dir, text);
-
-	return readlease_dir_has_old_names(dir) || (name != NULL && name->told_ns != 0);
-}
-
-/** Records that the kernel has a name which it must look up again. */
-static void
-old_name_add(struct readlease *rl, struct dfuse_inode *dir, const char *text)
-{
-	struct readlease_name *name = name_get(rl, dir, text);
-
-	if (name == NULL) {
-		D_ERROR("out of memory: this mount may go on showing %s after another client has removed it\n", text);
-		return;
-	}
-	name->told_ns = plat_boot_ns();
-	name->lookup_pid = 0;
-	readlease_name_recall(rl, name);
-}
-
-/** Within one directory a valid name stays valid under @new_text. Returns false if there is no memory. */
-static bool
-name_rename(struct readlease *rl, struct readlease_name *name, const char *new_text)
-{
-	struct readlease_name *renamed = name_get(rl, name->dir, new_text);
-
-	if (renamed == NULL)
-		return false;
-	renamed->ticket = 0;
-	renamed->told_ns = name->told_ns;
-	renamed->lookup_pid = name->lookup_pid;
-	return true;
-}
-
-/** The old name keeps its record, because a rename between two links of one file leaves both names. */
-MAY_YIELD void
-readlease_name_moved(struct dfuse_inode *dir, const char *text, struct dfuse_inode *new_dir, const char *new_text, bool is_exchange)
-{
-	struct readlease      *rl = readlease_of(dir);
-	struct readlease_name *name;
-	bool                   has_name, has_new_name;
-
-	if (rl == NULL)
-		return;
-	readlease_lock(rl);
-	name = name_find(dir, text);
-	has_name = kernel_may_have_name(dir, text);
-	has_new_name = kernel_may_have_name(new_dir, new_text);
-	if (has_name && (is_exchange || dir != new_dir || name == NULL || name->told_ns == 0 || !name_rename(rl, name, new_text)))
-		old_name_add(rl, new_dir, new_text);
-	if (has_new_name && is_exchange)
-		old_name_add(rl, dir, text);
-	readlease_unlock(rl);
-	readlease_flush(rl);
 }
 
 /* ---- listings ---- */
@@ -349,63 +251,6 @@ readlease_listing_copy(struct dfuse_inode *inode, size_t *ret_bytes)
 	}
 	readlease_unlock(rl);
 	return copy;
-}
-
-/** Returns the objects of the valid names of @dir, which the caller frees, or NULL. The caller holds the lock. */
-static daos_obj_id_t *
-named_oids(const struct readlease_dir *dir, size_t *ret_nr)
-{
-	daos_obj_id_t               *oids = malloc((dir->names.node_nr + 1) * sizeof(*oids));
-	const struct readlease_name *name;
-
-	*ret_nr = 0;
-	if (oids == NULL)
-		return NULL;
-	d_list_for_each(name, &dir->valid, link)
-		if (!daos_obj_id_is_nil(name->oid))
-			oids[(*ret_nr)++] = name->oid;
-	return oids;
-}
-
-static bool
-kernel_has_attrs(struct readlease *rl, daos_obj_id_t oid)
-{
-	struct dfuse_ientry *e = dfuse_itable_find(rl->d->itable, rl->cont, oid);
-	struct dfuse_inode  *inode;
-	bool                 has_attrs;
-
-	if (e == NULL)
-		return false;
-	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
-	has_attrs = !inode->readlease.lacks_atime && readlease_attrs_state(inode) == READLEASE_ATTRS_EXACT;
-	dfuse_inode_put(rl->d, inode, 1);
-	return has_attrs;
-}
-
-enum readlease_listing_use
-readlease_listing_use(struct dfuse_inode *inode)
-{
-	struct readlease     *rl = readlease_of(inode);
-	struct readlease_dir *dir;
-	daos_obj_id_t        *oids = NULL;
-	size_t                nr = 0;
-	bool                  is_leased, keeps;
-
-	if (rl == NULL || !kernel_may_cache_names(rl) || rl->d->args.atime)
-		return READLEASE_LISTING_IGNORE;
-	readlease_lock(rl);
-	dir = inode->readlease.dir;
-	is_leased = !d_list_empty(&inode->readlease.object.link);
-	if (dir != NULL && dir->listing != NULL && dir_is_unchanged(inode, dir->listing_ticket))
-		oids = named_oids(dir, &nr);
-	readlease_unlock(rl);
-	keeps = oids != NULL;
-	for (size_t i = 0; keeps && i < nr; i++)
-		keeps = kernel_has_attrs(rl, oids[i]);
-	free(oids);
-	if (keeps)
-		return READLEASE_LISTING_KEEP;
-	return is_leased ? READLEASE_LISTING_REFILL : READLEASE_LISTING_IGNORE;
 }
 
 bool

@@ -98,8 +98,7 @@ refusal_log(struct session_set *set, int rc)
 	if (set->has_warned || daos_rc_is_transient(rc))
 		return;
 	set->has_warned = true;
-	D_WARN("a target refuses read leases, so each call asks the engines: " DF_RC
-	       "; if this lasts, upgrade the servers, or mount with -o no_read_leases\n",
+	D_WARN("a target refuses read leases, so each call asks the engines: " DF_RC "; if this lasts, upgrade the servers\n",
 	       DP_RC(rc));
 }
 
@@ -238,7 +237,7 @@ readlease_init(struct dfuse *d, struct dfuse_cont *cont)
 {
 	struct readlease *rl;
 
-	if (!d->args.read_leases || cont->caching.given)
+	if (!d->args.read_leases)
 		return 0;
 	rl = calloc(1, sizeof(*rl));
 	if (rl == NULL)
@@ -246,7 +245,6 @@ readlease_init(struct dfuse *d, struct dfuse_cont *cont)
 	rl->d = d;
 	rl->cont = cont;
 	rl->watch.on_unleased = read_unleased;
-	rl->deadline_ns = readlease_watchdog_deadline_get(&d->watchdog);
 	ult_eventual_init(&rl->tried);
 	ult_mutex_init(&rl->drop_lock);
 	pthread_mutex_init(&rl->lock, NULL);
@@ -270,11 +268,6 @@ readlease_retire(struct dfuse_cont *cont)
 	readlease_until_set(rl, 0);
 	readlease_unlock(rl);
 	readlease_flush(rl);
-	readlease_lock(rl);
-	if (rl->deadline_ns != NULL)
-		readlease_watchdog_deadline_put(rl->deadline_ns);
-	rl->deadline_ns = NULL;
-	readlease_unlock(rl);
 }
 
 void
@@ -286,8 +279,6 @@ readlease_fini(struct dfuse_cont *cont)
 		return;
 	D_ASSERT(d_list_empty(&rl->inodes) && rl->name_nr == 0);
 	(void)!dc_read_watch_set(client_current(), cont->coh, NULL);
-	if (rl->deadline_ns != NULL)
-		readlease_watchdog_deadline_put(rl->deadline_ns);
 	pthread_mutex_destroy(&rl->lock);
 	free(rl);
 	cont->readlease = NULL;
@@ -304,19 +295,15 @@ changes_data(const struct fuse_buf *buf)
 	return opcode == FUSE_WRITE || (opcode == FUSE_OPEN && open_in != NULL && (open_in->flags & O_TRUNC));
 }
 
-/** Counts a request in (@by is 1) or out (-1). @param lookup_pid  0: it is not a LOOKUP */
+/** Counts a request in (@by is 1) or out (-1). */
 static void
-request_count(struct dfuse_inode *inode, int by, bool changes, pid_t lookup_pid)
+request_count(struct dfuse_inode *inode, int by, bool changes, bool is_lookup)
 {
 	struct readlease_inode *lease = &inode->readlease;
 	struct readlease       *rl = readlease_of(inode);
 
 	readlease_lock(rl);
-	lease->busy_nr += (uint32_t)by;
-	if (lookup_pid != 0) {
-		lease->lookup_pid = lookup_pid;
-		lease->was_searched = true;
-	}
+	lease->was_searched |= is_lookup;
 	if (changes)
 		readlease_change_note(rl, inode, by);
 	readlease_unlock(rl);
@@ -327,11 +314,12 @@ readlease_request_begin(struct dfuse *d, const struct fuse_buf *buf, bool change
 {
 	const struct fuse_in_header *hdr = buf->mem;
 	fuse_ino_t                   nodes[] = {hdr->nodeid, dfuse_request_second_node(buf)};
-	pid_t                        pid = hdr->pid != 0 ? (pid_t)hdr->pid : -1;
 	bool uses_names = hdr->opcode == FUSE_LOOKUP || hdr->opcode == FUSE_READDIR || hdr->opcode == FUSE_READDIRPLUS;
 
 	*ret_request = (struct readlease_request){.changes = changes || changes_data(buf)};
-	if (!(ret_request->changes || uses_names || hdr->opcode == FUSE_GETATTR) || dfuse_tell_is_self(d, (pid_t)hdr->pid))
+	if (!(ret_request->changes || uses_names || hdr->opcode == FUSE_GETATTR))
+		return;
+	if (hdr->opcode == FUSE_LOOKUP && strcmp((const char *)(hdr + 1), ".") == 0) /* the node of a file handle may be unknown */
 		return;
 	for (unsigned i = 0; i < ARRAY_NR(nodes) && nodes[i] != 0; i++) {
 		struct dfuse_inode *inode = dfuse_inode_of(d, nodes[i]);
@@ -343,7 +331,7 @@ readlease_request_begin(struct dfuse *d, const struct fuse_buf *buf, bool change
 			return;
 		dfuse_itable_get(d->itable, &inode->ie);
 		ret_request->inodes[i] = inode;
-		request_count(inode, 1, ret_request->changes, hdr->opcode == FUSE_LOOKUP ? pid : 0);
+		request_count(inode, 1, ret_request->changes, hdr->opcode == FUSE_LOOKUP);
 	}
 }
 
@@ -353,7 +341,7 @@ readlease_request_end(struct dfuse *d, struct readlease_request *request)
 	for (unsigned i = 0; i < ARRAY_NR(request->inodes); i++) {
 		if (request->inodes[i] == NULL)
 			continue;
-		request_count(request->inodes[i], -1, request->changes, 0);
+		request_count(request->inodes[i], -1, request->changes, false);
 		dfuse_inode_put(d, request->inodes[i], 1);
 	}
 }

@@ -46,8 +46,6 @@ void restart_node_count(const struct dfuse_inode *inode, int64_t by);
 /** Its container is stale. The next daemon cannot learn that from the engines if the rollback has failed. */
 void restart_node_retire(const struct dfuse_inode *inode);
 void restart_node_remove(struct dfuse_inode *inode);
-/** The calling thread is about to use the mount for d->tell. With @begins false it has finished, and the result is saved. */
-void restart_tell_save(struct dfuse *d, bool begins);
 /** Saves the locks of a file after they were stored. *@record is the previous record, or NULL. */
 void restart_locks_save(struct dfuse *d, struct restart_record **record, const struct dfuse_saved_locks *locks);
 

@@ -143,7 +143,7 @@ session_save(struct dfuse *d, const struct fuse_in_header *request, const struct
 	struct saved_session  *saved = (void *)record->data;
 	uint32_t               phase = RESTART_MOUNTING;
 
-	saved->wb_cache = d->wb_cache;
+	saved->wb_cache = 0;
 	saved->reply_flags = reply->flags;
 	memcpy(saved->request, request, request->len);
 	restart_record_publish(record, SAVED_SESSION);
@@ -207,25 +207,6 @@ restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 }
 
 /* ---- requests ---- */
-
-/** The helper of dfuse_tell.c only pretends to set sizes. Its last request must not be taken for a real one after its death. */
-static bool
-is_from_dead_helper(const struct dfuse *d, const struct fuse_in_header *request)
-{
-	const struct restart_header *header = d->restart->state.header;
-
-	if (request->opcode != FUSE_SETATTR && request->opcode != FUSE_OPEN && request->opcode != FUSE_LOOKUP)
-		return false;
-	for (unsigned i = 0; i < RESTART_DEAD_HELPER_NR; i++) {
-		uint64_t helper = header->helpers[i];
-		pid_t    pid = (pid_t)(helper >> 32);
-
-		/* The thread exists for as long as it waits for this request. Afterwards a program may get its ID. */
-		if (helper != 0 && (uint32_t)helper == request->pid && pid != getpid() && tgkill(pid, (pid_t)request->pid, 0) == 0)
-			return true;
-	}
-	return false;
-}
 
 /** Returns the second node that a request names, or 0. */
 static uint64_t
@@ -296,7 +277,7 @@ is_left_for_next_daemon(struct dfuse *d, const struct fuse_in_header *request, b
 {
 	enum restart_hold hold = d->restart->hold;
 
-	if (hold == RESTART_HOLD_NONE || dfuse_tell_is_self(d, (pid_t)request->pid))
+	if (hold == RESTART_HOLD_NONE)
 		return false;
 	return hold == RESTART_HOLD_ALL || is_change || request->opcode == FUSE_IOCTL;
 }
@@ -314,7 +295,7 @@ restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fus
 		return true;
 	if (is_left_for_next_daemon(d, request, is_change))
 		return false;
-	rc = is_from_dead_helper(d, request) ? EIO : handle_translate(d, run, (uint64_t *)(request + 1));
+	rc = handle_translate(d, run, (uint64_t *)(request + 1));
 	if (rc == 0)
 		rc = inodes_hold(d, run);
 	if (rc != 0) {

@@ -221,14 +221,11 @@ file_reopen(struct dfuse *d, const struct saved_node *saved, const struct saved_
 		rc = dfuse_inode_revive(d, cont, saved->facts.oid, ret_inode);
 	if (rc != 0)
 		return rc;
-	cont->wb_cache = saved->flags & SAVED_CONT_WB_CACHE; /* the container's attributes may have changed, but not the kernel */
 	(*ret_inode)->cont = cont;
 	(*ret_inode)->obj = obj;
 	dfs_obj_follow_renames(obj, S_ISDIR(saved->facts.mode) || d->args.exported);
 	(*ret_inode)->lost_name = saved->flags & SAVED_LOST_NAME;
 	(*ret_inode)->kernel_size = saved->kernel_size;
-	(*ret_inode)->kernel_mtime = saved->kernel_mtime;
-	(*ret_inode)->time_passed = saved->time_passed;
 	(*ret_inode)->seen_at = (*ret_inode)->pages_at = saved->pages_at;
 	(*ret_inode)->set_at = saved->set_at;
 	return xattrs_take(*ret_inode, link + strlen(link) + 1, name->xattr_nr);
@@ -237,7 +234,7 @@ file_reopen(struct dfuse *d, const struct saved_node *saved, const struct saved_
 static MAY_YIELD int
 virtual_dir_reopen(struct dfuse *d, const struct saved_node *saved, struct dfuse_inode **ret_inode)
 {
-	const void        *space = saved->type == SAVED_DIR_OF_TELL ? (const void *)&d->tell : d;
+	const void        *space = saved->type == SAVED_DIR_OF_TELL ? (const void *)saved : d;
 	struct dfuse_pool *pool = NULL;
 	struct dfuse_cont *cont = NULL;
 	int                rc = 0;
@@ -274,8 +271,6 @@ node_restore(struct dfuse *d, struct restart_record *record)
 		restart_record_free(&d->restart->state, record);
 		return 0;
 	}
-	if (node == header->resizing_node) /* the kernel has the old size or the new one; with the old one it is told again */
-		saved->kernel_size = (int64_t)header->resizing_from_bytes;
 	rc = saved->type == SAVED_FILE ? file_reopen(d, saved, (void *)name->data, &inode) : virtual_dir_reopen(d, saved, &inode);
 	if (rc == ESTALE)
 		return 0;
@@ -355,7 +350,6 @@ nodes_restore(struct dfuse *d)
 		rc = records_each(d, SAVED_NODE, false, node_restore);
 	if (rc != 0)
 		return rc;
-	header->resizing_node = 0;
 	d->root = dfuse_saved_inode(d, header->root_node);
 	if (d->root == NULL) {
 		const struct restart_record *record = restart_record_at(&d->restart->state, header->root_node, SAVED_NODE);
@@ -420,13 +414,11 @@ session_restore(struct dfuse *d, struct restart_record *record)
 	struct saved_session *saved = (void *)record->data;
 	struct fuse_buf       request = {.mem = saved->request, .size = record->bytes - sizeof(*saved)};
 
-	d->wb_cache = saved->wb_cache;
 	d->restart->setxattr_is_extended = saved->reply_flags & FUSE_SETXATTR_EXT;
 	d->restart->replays_init = true;
 	dfuse_io_arrived(d, request.mem, request.size);
 	fuse_session_process_buf(d->session, &request);
 	d->restart->replays_init = false;
-	dfuse_clock_init(d);
 	return fuse_session_exited(d->session) ? EPROTO : 0;
 }
 

@@ -9,6 +9,15 @@
 
 /* ---- the mount ---- */
 
+/** Earlier releases could turn the kernel's write-back cache on, and only an unmount turns it off. */
+static bool
+has_kernel_write_back(const struct restart_state *state)
+{
+	const struct restart_record *record = restart_record_next(state, NULL, SAVED_SESSION);
+
+	return record != NULL && ((const struct saved_session *)(const void *)record->data)->wb_cache != 0;
+}
+
 int
 restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 {
@@ -19,6 +28,8 @@ restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 	header = mmap(NULL, RESTART_STATE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, inherited->state_fd, 0);
 	rc = header == MAP_FAILED ? errno : restart_state_attach(&restart.state, header, RESTART_STATE_BYTES);
 	close(inherited->state_fd);
+	if (rc == 0 && has_kernel_write_back(&restart.state))
+		rc = EPROTO;
 	if (rc == EPROTO)
 		D_ERROR("another release of dfuse has written the state of this mount; unmount it to use this release\n");
 	else if (rc != 0)
@@ -33,8 +44,8 @@ restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 	restart_handles_init(&restart);
 	d->restart = &restart;
 	if (restart_is_resuming(d)) {
-		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", header->mount_path);
-		d->tell.device = header->device;
+		snprintf(d->mount_path, sizeof(d->mount_path), "%s", header->mount_path);
+		d->device = header->device;
 	}
 	return 0;
 }
@@ -60,8 +71,8 @@ restart_mounted(struct dfuse *d)
 	if (d->restart == NULL || restart_is_resuming(d))
 		return 0;
 	header = d->restart->state.header;
-	snprintf(header->mount_path, sizeof(header->mount_path), "%s", d->tell.mount_path);
-	header->device = d->tell.device;
+	snprintf(header->mount_path, sizeof(header->mount_path), "%s", d->mount_path);
+	header->device = d->device;
 	if (d->root != NULL)
 		header->root_node = d->root->node;
 	if (d->restart->inherited.socket_fd < 0) /* dfuse_early_mount() has sent the device */
@@ -196,7 +207,6 @@ restart_node_save_size(struct dfuse_inode *inode)
 	if (inode->record == NULL)
 		return;
 	saved = saved_node_of(inode);
-	saved->time_passed = __atomic_load_n(&inode->time_passed, __ATOMIC_RELAXED);
 	do /* another thread may be saving a newer size */
 		saved->kernel_size = dfuse_file_size(inode);
 	while (saved->kernel_size != dfuse_file_size(inode));
@@ -212,18 +222,16 @@ restart_node_save(struct dfuse_inode *inode)
 	saved = saved_node_of(inode);
 	dfs_obj_facts_get(inode->obj, &saved->facts);
 	saved->st = inode->st;
-	saved->kernel_mtime = inode->kernel_mtime;
 	saved->pages_at = inode->pages_at;
 	saved->set_at = inode->set_at;
 	restart_node_save_size(inode);
 	name_save(inode);
 	saved->flags = (inode->gone_set ? SAVED_GONE : 0) | (inode->may_have_name ? SAVED_MAY_HAVE_NAME : 0) |
-		       (inode->is_tmpfile ? SAVED_TMPFILE : 0) | (inode->cont->wb_cache ? SAVED_CONT_WB_CACHE : 0) |
-		       (inode->lost_name ? SAVED_LOST_NAME : 0);
+		       (inode->is_tmpfile ? SAVED_TMPFILE : 0) | (inode->lost_name ? SAVED_LOST_NAME : 0);
 }
 
 static enum saved_node_type
-node_type_of(const struct dfuse *d, const struct dfuse_inode *inode)
+node_type_of(const struct dfuse_inode *inode)
 {
 	if (inode->cont != NULL)
 		return SAVED_FILE;
@@ -231,7 +239,7 @@ node_type_of(const struct dfuse *d, const struct dfuse_inode *inode)
 		return SAVED_DIR_OF_SNAPS;
 	if (inode->pool != NULL)
 		return SAVED_DIR_OF_CONTS;
-	return inode->ie.space == &d->tell ? SAVED_DIR_OF_TELL : SAVED_DIR_OF_POOLS;
+	return SAVED_DIR_OF_POOLS;
 }
 
 void
@@ -249,7 +257,7 @@ restart_node_add(struct dfuse *d, struct dfuse_inode *inode)
 	inode->node = restart_record_offset(&d->restart->state, inode->record);
 	inode->generation = (uint32_t)inode->record->serial;
 	saved = saved_node_of(inode);
-	saved->type = node_type_of(d, inode);
+	saved->type = node_type_of(inode);
 	saved->st = inode->st;
 	if (pool != NULL)
 		uuid_copy(saved->pool, pool->uuid);
@@ -284,23 +292,6 @@ restart_node_remove(struct dfuse_inode *inode)
 		return;
 	restart_record_free(&inode->restart->state, inode->name_record); /* first, because the node's number will be used again */
 	restart_record_free(&inode->restart->state, inode->record);
-}
-
-void
-restart_tell_save(struct dfuse *d, bool begins)
-{
-	struct restart_header *header;
-
-	if (d->restart == NULL)
-		return;
-	header = d->restart->state.header;
-	if (begins) {
-		header->helpers[header->generation % RESTART_DEAD_HELPER_NR] = (uint64_t)getpid() << 32 | (uint32_t)gettid();
-		header->resizing_from_bytes = (uint64_t)d->tell.believed;
-	} else {
-		restart_node_save_size(d->tell.inode);
-	}
-	header->resizing_node = begins && d->tell.resize ? d->tell.inode->node : 0;
 }
 
 /* ---- locks ---- */

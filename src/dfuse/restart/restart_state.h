@@ -45,8 +45,8 @@ struct restart_header {
 	_Atomic uint64_t end;
 	uint64_t         root_node;
 	uint32_t         generation;                         /**< the number of daemons that have resumed the session */
-	_Atomic uint64_t helpers[RESTART_DEAD_HELPER_NR];    /**< by generation: process << 32 | thread of dfuse_tell.c */
-	_Atomic uint64_t resizing_node, resizing_from_bytes; /**< that thread is changing the kernel's size of this node; 0: none */
+	_Atomic uint64_t helpers[RESTART_DEAD_HELPER_NR];    /**< only earlier releases use it */
+	_Atomic uint64_t resizing_node, resizing_from_bytes; /**< likewise */
 };
 _Static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");
 

@@ -2,7 +2,6 @@
 """The entries of docs/reference/known-defects.md that `--avoid` can name, and what the test then does differently."""
 
 AVOIDABLE = {
-    'busy-mount-misses-changes': 'Each mount has one worker instead of two.',
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
     'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',
     'library-misses-the-first-quota': 'After the first quota is set, libraries connect again, and the usage is recounted.',

@@ -276,8 +276,7 @@ class Clients:
         self.services = [*self.mounts, *others, uncached]
 
         workers = [Worker(life, service.process()) for service in self.mounts + others]
-        if not life.avoids('busy-mount-misses-changes'):
-            workers += [Worker(life, mount.process('second')) for mount in self.mounts]
+        workers += [Worker(life, mount.process('second')) for mount in self.mounts]
         self.rivals = [Rival(life, mount.process('rival')) for mount in self.mounts]
         self.programs = workers + self.rivals
         self.uncached = uncached.process()

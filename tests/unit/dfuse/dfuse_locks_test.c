@@ -11,7 +11,7 @@ static struct mount one, two;
 static int
 start(void **state)
 {
-	const struct dfuse_args args = {.caching = true, .wb_cache = true, .lock_sec = 1000, .thread_nr = 2};
+	const struct dfuse_args args = {.caching = true, .write_behind = true, .lock_sec = 1000, .thread_nr = 2};
 
 	mount_cluster_start();
 	mount_start_with(&one, "pool", "cont", &args);

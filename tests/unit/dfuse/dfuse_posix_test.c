@@ -19,7 +19,7 @@ static int
 start(void **state)
 {
 	mount_cluster_start();
-	mount_start_with(&one, "pool", "cont", &(struct dfuse_args){.caching = true, .wb_cache = true, .multi_user = true});
+	mount_start_with(&one, "pool", "cont", &(struct dfuse_args){.caching = true, .write_behind = true, .multi_user = true});
 	mount_start_with(&two, "pool", "cont", &(struct dfuse_args){.multi_user = true, .atime = true});
 	umask(022);
 	return 0;

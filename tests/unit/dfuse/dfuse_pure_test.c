@@ -11,7 +11,6 @@
 #include "dfuse/dfuse_caching.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
-#include "dfuse/dfuse_missing.h"
 #include "platform/platform.h"
 
 /* ---- options ---- */
@@ -73,7 +72,7 @@ options_that_mount(void **state)
 		assert_string_equal(a.mountpoint, "/mnt");
 		assert_string_equal(a.pool, "p");
 		assert_string_equal(a.cont, "c");
-		assert_true(a.caching && a.read_leases && a.write_behind && !a.wb_cache);
+		assert_true(a.caching && a.read_leases && a.write_behind);
 		assert_false(a.read_only || a.multi_user);
 	}
 }
@@ -92,19 +91,15 @@ options_one_by_one(void **state)
 	assert_string_equal(a.sys, "sys");
 	assert_string_equal(a.path, "/p");
 	assert_int_equal(parse("--disable-caching --enable-wb-cache /mnt", &a), 0);
-	assert_false(a.caching || a.wb_cache || a.read_leases || a.write_behind);
+	assert_false(a.caching || a.read_leases || a.write_behind);
 	assert_int_equal(parse("--disable-wb-cache /mnt", &a), 0);
-	assert_true(a.caching && a.read_leases && !a.wb_cache && !a.write_behind);
+	assert_true(a.caching && a.read_leases && !a.write_behind);
 	assert_int_equal(parse("--enable-caching /mnt", &a), 0);
 	assert_true(a.caching && a.write_behind);
-	dfuse_args_prefer_timed_caching(&a);
-	assert_true(a.wb_cache && !a.read_leases && !a.write_behind);
-	assert_true(parse("/mnt -o no_read_leases", &a) == 0 && a.wb_cache && !a.read_leases && !a.write_behind);
-	assert_true(parse("/mnt -o sync", &a) == 0 && a.read_leases && !a.wb_cache && !a.write_behind);
+	assert_true(parse("/mnt -o no_read_leases", &a) == 0 && a.read_leases && a.write_behind);
+	assert_true(parse("/mnt -o sync", &a) == 0 && a.read_leases && !a.write_behind);
 	assert_true(parse("/mnt -o dirsync", &a) == 0 && a.write_behind && !a.leases);
-	assert_true(parse("/mnt -o supervise,read_leases", &a) == 0 && a.read_leases && !a.wb_cache && !a.write_behind);
-	dfuse_args_prefer_timed_caching(&a);
-	assert_true(a.read_leases);
+	assert_true(parse("/mnt -o supervise,read_leases", &a) == 0 && a.read_leases && !a.write_behind);
 	assert_int_equal(parse("--thread-count=3 --eq-count=1 --multi-user --read-only --sys-name=s /mnt", &a), 0);
 	assert_int_equal(a.thread_nr, 3);
 	assert_int_equal(parse("/mnt -o ro,multi_user,noexec,nosuid,allow_other", &a), 0);
@@ -118,8 +113,8 @@ options_one_by_one(void **state)
 	assert_true(parse("/mnt -o allow_suid,nosuid", &a) == 0 && !a.suid);
 	assert_true(parse("/mnt -o nodiratime", &a) == 0 && a.atime && a.no_dir_atime);
 	assert_true(parse("/mnt -o noatime,nodiratime", &a) == 0 && !a.atime);
-	assert_true(parse("/dev/fd/7", &a) == 0 && a.on_descriptor && !a.wb_cache && !a.leases && a.no_io_uring);
-	assert_true(parse("/mnt -o supervise", &a) == 0 && a.supervised && a.wb_cache && !a.leases && a.no_io_uring);
+	assert_true(parse("/dev/fd/7", &a) == 0 && a.on_descriptor && !a.leases && a.no_io_uring);
+	assert_true(parse("/mnt -o supervise", &a) == 0 && a.supervised && a.read_leases && !a.leases && a.no_io_uring);
 	assert_true(parse("--upgrade /mnt", &a) == 0 && a.upgrade);
 	assert_true(parse("/dev/fd/7/dir", &a) == 0 && !a.on_descriptor);
 	assert_int_equal(parse("--help", &a), 0);
@@ -205,10 +200,10 @@ caching_attributes(void **state)
 
 	(void)state;
 	set(&c, NULL, NULL, NULL, NULL, NULL, NULL);
-	assert_true(c.attr_sec == 1 && c.dentry_sec == 1 && c.dentry_dir_sec == 5 && c.ndentry_sec == 0 && !c.given);
-	assert_int_equal(c.data_sec, 600);
+	assert_int_equal(c.attr_sec & c.dentry_sec & c.dentry_dir_sec & c.ndentry_sec, DFUSE_FOREVER_SEC);
+	assert_int_equal(c.data_sec, DFUSE_FOREVER_SEC);
 	set(&c, "5m", NULL, NULL, NULL, NULL, NULL);
-	assert_true(c.attr_sec == 300 && c.dentry_sec == 0 && c.dentry_dir_sec == 0 && c.data_sec == 0);
+	assert_true(c.attr_sec == 300 && (c.dentry_sec & c.dentry_dir_sec & c.data_sec) == DFUSE_FOREVER_SEC);
 	set(&c, NULL, "7", NULL, NULL, "on", NULL);
 	assert_true(c.dentry_sec == 7 && c.dentry_dir_sec == 7 && c.data_sec == DFUSE_FOREVER_SEC);
 	set(&c, NULL, "7", "9", "2", "off", NULL);
@@ -218,7 +213,7 @@ caching_attributes(void **state)
 	set(&c, NULL, NULL, NULL, NULL, "off", "on");
 	assert_true(c.data_sec == DFUSE_FOREVER_SEC && c.no_direct);
 	set(&c, "what", NULL, NULL, NULL, "ever", "maybe");
-	assert_true(c.attr_sec == 0 && c.data_sec == 0 && !c.no_direct);
+	assert_true((c.attr_sec & c.data_sec) == DFUSE_FOREVER_SEC && !c.no_direct);
 }
 
 /* ---- inode table ---- */
@@ -348,67 +343,6 @@ table_with_threads(void **state)
 /* ---- names known to be missing ---- */
 
 static void
-missing_names(void **state)
-{
-	struct dfuse_missing m;
-	char                 name[16];
-	uint32_t             begun;
-
-	(void)state;
-	dfuse_missing_init(&m);
-	assert_int_equal(dfuse_missing_find(&m, "a", 0), 0);
-	dfuse_missing_add(&m, dfuse_missing_begin(&m), "a", 100);
-	assert_int_equal(dfuse_missing_find(&m, "a", 99), 100);
-	assert_int_equal(dfuse_missing_find(&m, "a", 100), 0); /* too old */
-	assert_int_equal(dfuse_missing_find(&m, "b", 1), 0);
-	begun = dfuse_missing_begin(&m);
-	dfuse_missing_forget(&m, "c"); /* a name is added while another lookup is under way */
-	assert_int_equal(dfuse_missing_find(&m, "a", 1), 0);
-	dfuse_missing_add(&m, begun, "a", 100);
-	assert_int_equal(dfuse_missing_find(&m, "a", 1), 0);
-	for (int i = 0; i < DFUSE_MISSING_NR + 1; i++) {
-		snprintf(name, sizeof(name), "n%d", i);
-		dfuse_missing_add(&m, dfuse_missing_begin(&m), name, 100);
-	}
-	assert_int_equal(dfuse_missing_find(&m, "n0", 1), 0); /* no room */
-	assert_int_equal(dfuse_missing_find(&m, "n1", 1), 100);
-	assert_int_equal(dfuse_missing_find(&m, name, 1), 100);
-	dfuse_missing_fini(&m);
-}
-
-static void
-missing_in_a_fresh_directory(void **state)
-{
-	struct dfuse_missing m;
-	char                 name[16];
-
-	(void)state;
-	dfuse_missing_init(&m);
-	dfuse_missing_forget(&m, "before"); /* not fresh: nothing is remembered of it */
-	dfuse_missing_fresh(&m, 100);
-	assert_int_equal(dfuse_missing_find(&m, "a", 1), 100);
-	dfuse_missing_forget(&m, "a");
-	assert_int_equal(dfuse_missing_find(&m, "a", 1), 0);
-	assert_int_equal(dfuse_missing_find(&m, "b", 1), 100);
-	for (int i = 0; i < DFUSE_MADE_MAX - 1; i++) {
-		snprintf(name, sizeof(name), "n%d", i);
-		assert_int_equal(dfuse_missing_find(&m, name, 1), 100);
-		dfuse_missing_forget(&m, name);
-		dfuse_missing_forget(&m, name);
-		assert_int_equal(dfuse_missing_find(&m, name, 1), 0);
-	}
-	assert_int_equal(dfuse_missing_find(&m, "a", 1), 0);
-	assert_int_equal(dfuse_missing_find(&m, "b", 99), 100);
-	dfuse_missing_forget(&m, "one too many");
-	assert_int_equal(dfuse_missing_find(&m, "b", 99), 0); /* asked for from now on */
-	dfuse_missing_fresh(&m, 100);
-	assert_int_equal(dfuse_missing_find(&m, "b", 99), 100);
-	assert_int_equal(dfuse_missing_find(&m, "b", 100), 0);
-	assert_int_equal(dfuse_missing_find(&m, "b", 99), 0); /* it is over for good */
-	dfuse_missing_fini(&m);
-}
-
-static void
 requests_under_way(void **state)
 {
 	static struct dfuse_running running;
@@ -465,8 +399,6 @@ main(void)
 		cmocka_unit_test(table_like_counters),
 		cmocka_unit_test(table_replaces),
 		cmocka_unit_test(table_with_threads),
-		cmocka_unit_test(missing_names),
-		cmocka_unit_test(missing_in_a_fresh_directory),
 		cmocka_unit_test(requests_under_way),
 		cmocka_unit_test(who_is_dying),
 		cmocka_unit_test(who_has_a_signal),

@@ -185,39 +185,17 @@ opened_while_written(void **state)
 	assert_int_equal(unlink(in(&one, "w")), 0);
 }
 
-/* ---- a time that is set during a refresh ---- */
+/* ---- a time that is set before a refresh ---- */
 
 static const struct timespec set_times[] = {{.tv_sec = 1000}, {.tv_sec = 2000, .tv_nsec = 3}};
-static _Atomic int           set_fd = -1; /* the file whose times the next refresh sets */
-static _Atomic int           set_error;
-static sem_t                 set_done;
-
-/**
- * Replaces the function of the C library. The helper thread of dfuse_tell.c calls it after dfuse has read the file's attributes,
- * and before the kernel gets them. Until it returns, dfuse treats the thread's requests like those of any program.
- */
-int
-close_range(unsigned first, unsigned last, int flags)
-{
-	int fd = atomic_exchange(&set_fd, -1);
-
-	if (fd >= 0) {
-		set_error = futimens(fd, set_times) == 0 ? 0 : errno;
-		sem_post(&set_done);
-	}
-	return (int)syscall(SYS_close_range, first, last, flags);
-}
 
 /** The time that a program sets stays, and the program still gets the size and the data that another client has written. */
 static void
-time_set_during_refresh(void **state)
+time_set_before_refresh(void **state)
 {
 	static const char *const texts[] = {"other", "much longer", "cut"};
 
 	(void)state;
-	if (!two.d.wb_cache) /* only the kernel's write-back cache needs such a refresh */
-		skip();
-	succeeds(sem_init(&set_done, 0, 0));
 	for (unsigned i = 0; i < ARRAY_NR(texts); i++) {
 		char        name[16], buf[16];
 		struct stat st;
@@ -229,13 +207,7 @@ time_set_during_refresh(void **state)
 		succeeds(reader);
 		assert_int_equal(read(reader, buf, sizeof(buf)), 5);
 		fill(in(&one, name), texts[i]);
-		set_fd = reader;
-		succeeds(close(open(in(&two, name), O_RDONLY))); /* starts the refresh, but waits for it only for a limited time */
-		while (sem_wait(&set_done) != 0)
-			assert_int_equal(errno, EINTR);
-		while (two.d.tell.waiting_nr > 0)
-			sched_yield();
-		assert_int_equal(set_error, 0);
+		succeeds(futimens(reader, set_times));
 		succeeds(fstat(reader, &st));
 		assert_int_equal(st.st_mtim.tv_sec, set_times[1].tv_sec);
 		assert_int_equal(st.st_mtim.tv_nsec, set_times[1].tv_nsec);
@@ -245,7 +217,6 @@ time_set_during_refresh(void **state)
 		succeeds(close(reader));
 		succeeds(unlink(in(&one, name)));
 	}
-	succeeds(sem_destroy(&set_done));
 }
 
 /* ---- appends ---- */
@@ -428,7 +399,7 @@ main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(opened_after_closed),     cmocka_unit_test(written_after_replaced),
 		cmocka_unit_test(opened_while_open),       cmocka_unit_test(opened_while_written),
-		cmocka_unit_test(time_set_during_refresh), cmocka_unit_test(appends_in_turn),
+		cmocka_unit_test(time_set_before_refresh), cmocka_unit_test(appends_in_turn),
 		cmocka_unit_test(appends_meet_pages),      cmocka_unit_test(appends_change_times),
 		cmocka_unit_test(appends_together),        cmocka_unit_test(names_fought_over),
 	};

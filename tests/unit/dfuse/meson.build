@@ -11,10 +11,7 @@ if is_variable('testcluster_dep')
     program = executable('dfuse_' + name + '_test', 'dfuse_' + name + '_test.c', 'mount_util.c', include_directories: inc,
       dependencies: [dfuse_dep, testcluster_dep])
     test('dfuse/' + name, program, suite: 'dfuse', protocol: 'exitcode', timeout: 300)
-    if name != 'locks'
-      test('dfuse/' + name + '_leases', program, args: 'leases', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
-    endif
-    test('dfuse/' + name + '_read_leases', program, args: 'read_leases', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
+    test('dfuse/' + name + '_leases', program, args: 'leases', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     if name in ['data', 'locks', 'mount', 'shared']
       test('dfuse/' + name + '_io_uring', program, args: 'io_uring', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     endif

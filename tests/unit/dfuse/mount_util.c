@@ -15,7 +15,7 @@
 #define URING_SWITCH "/sys/module/fuse/parameters/enable_uring"
 
 static struct testcluster *cluster;
-static bool                with_leases, with_read_leases;
+static bool                with_leases;
 static char                uring_wanted; /* 'Y' or 'N'; 0: as the machine has it */
 
 bool
@@ -30,8 +30,7 @@ mount_use_io_uring(bool use)
 bool
 mount_can_test(int argc, char **argv)
 {
-	with_read_leases = argc > 1 && strcmp(argv[1], "read_leases") == 0;
-	with_leases = with_read_leases || (argc > 1 && strcmp(argv[1], "leases") == 0);
+	with_leases = argc > 1 && strcmp(argv[1], "leases") == 0;
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0)
 		fprintf(stderr, "needs root and /dev/fuse\n");
 	/* Otherwise a mount namespace that another program creates would get a copy of our mounts, and keep them from ending. */
@@ -119,7 +118,7 @@ serve(void *arg)
 void
 mount_start(struct mount *m, const char *pool, const char *cont, bool wb, bool caching)
 {
-	mount_start_with(m, pool, cont, &(struct dfuse_args){.wb_cache = wb, .caching = caching});
+	mount_start_with(m, pool, cont, &(struct dfuse_args){.write_behind = wb, .caching = caching});
 }
 
 void
@@ -133,11 +132,7 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 	memset(m, 0, sizeof(*m));
 	m->d.args = *args;
 	m->d.args.leases |= with_leases && args->caching && !args->exported;
-	if (with_read_leases && args->caching && !args->exported && cont != NULL) {
-		m->d.args.read_leases = true;
-		m->d.args.write_behind = args->wb_cache;
-		m->d.args.wb_cache = false;
-	}
+	m->d.args.read_leases = args->caching;
 	snprintf(m->dir, sizeof(m->dir), "/tmp/dfuse_mount_XXXXXX");
 	assert_non_null(mkdtemp(m->dir));
 	snprintf(m->d.args.mountpoint, sizeof(m->d.args.mountpoint), "%s", m->dir);
@@ -149,7 +144,6 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 	if (cont != NULL)
 		assert_int_equal(dfuse_cont_get(&m->d, p, cont, &c), 0);
 	assert_int_equal(dfuse_root_make(&m->d, p, c), 0);
-	m->d.wb_cache = c != NULL ? c->wb_cache : args->wb_cache;
 	sem_init(&m->ready, 0, 0);
 	fd = uring_switch(&before);
 	assert_int_equal(plat_thread_create("dfuse", serve, m, &m->thread), 0);
@@ -163,11 +157,6 @@ mount_stop(struct mount *m)
 {
 	int rc = umount2(m->dir, 0);
 
-	/* dfuse may still have a file of its own mount open, to tell the kernel a size (dfuse_tell.c). */
-	for (unsigned tries = 0; rc != 0 && errno == EBUSY && tries < 2000; tries++) {
-		usleep(10000);
-		rc = umount2(m->dir, 0);
-	}
 	if (rc != 0) /* a test that failed left files open: else the process could not end */
 		umount2(m->dir, MNT_FORCE | MNT_DETACH);
 	plat_thread_join(m->thread);

@@ -26,7 +26,7 @@ void mount_start_with(struct mount *m, const char *pool, const char *cont, const
 /** Mounts from now on are made while the kernel offers io_uring, or while it does not. False: it has no such switch. */
 bool mount_use_io_uring(bool use);
 /** For main(): with the argument "io_uring" all mounts use that, with "leases" those that cache have them.
- *  With "read_leases" they have both kinds of leases, as by default. False, with a message: the tests cannot run here. */
+ *  False, with a message: the tests cannot run here. */
 bool mount_can_test(int argc, char **argv);
 void mount_stop(struct mount *m);
 /** Good until four more were asked for. */
