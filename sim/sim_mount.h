@@ -42,7 +42,7 @@ int sim_mount_write(struct sim_mount *mount, dfs_obj_t *file, const void *buf, s
 #define SIM_LISTING_MAX 512u
 struct sim_listing {
 	uint32_t nr;
-	char     names[SIM_LISTING_MAX][24];
+	char     names[SIM_LISTING_MAX][64];
 };
 int sim_mount_list(dfs_obj_t *dir, struct sim_listing *ret_listing);
 

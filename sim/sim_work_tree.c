@@ -67,7 +67,7 @@ struct mover {
 /** A name in an open directory. */
 struct place {
 	dfs_obj_t *dir;
-	char       name[24];
+	char       name[64];
 };
 
 static const char *const dir_names[] = {"a", "b", "c"};
@@ -556,10 +556,13 @@ name_visit(struct mover *mover, dfs_obj_t *dir, const char *name)
 {
 	dfs_obj_t *obj;
 	bool      *is_found;
-	int        err = dfs_lookup_rel(mover->mount.dfs, dir, name, O_RDWR, &obj, NULL, NULL);
+	mode_t     mode;
+	int        err = dfs_lookup_rel(mover->mount.dfs, dir, name, O_RDWR, &obj, &mode, NULL);
 
 	if (err != 0)
 		return err;
+	if (S_ISREG(mode) && !name_is_file(name)) /* a substitute can be that of another workload */
+		return dfs_release(obj);
 	is_found = name_is_file(name) ? &files[name_to_number(name)].is_found : &stored_dir_note(obj)->is_found;
 	SIM_CHECK(!*is_found, "'%s' in directory %lx has a second name", name, (unsigned long)dfs_oid2ino(oid_of(dir)));
 	*is_found = true;
@@ -577,6 +580,23 @@ subtree_walk(struct mover *mover, dfs_obj_t *dir)
 	for (uint32_t i = 0; err == 0 && i < listing->nr; i++)
 		err = name_visit(mover, dir, listing->names[i]);
 	psim_world_free(listing);
+	return err;
+}
+
+/** A late batch keeps the names of a removed directory in a substitute, which is beside the top. */
+static int
+substitutes_walk(struct mover *mover)
+{
+	dfs_obj_t *root;
+	int        err = dfs_lookup(mover->mount.dfs, "/", O_RDWR, &root, NULL, NULL);
+
+	if (err != 0)
+		return err;
+	err = sim_mount_list(root, &mover->listing);
+	for (uint32_t i = 0; err == 0 && i < mover->listing.nr; i++)
+		if (strstr(mover->listing.names[i], ".conflict-") != NULL)
+			err = name_visit(mover, root, mover->listing.names[i]);
+	(void)dfs_release(root);
 	return err;
 }
 
@@ -602,6 +622,8 @@ tree_verify(struct mover *mover)
 
 	sim_call_begin(mover->mount.w, "walking the tree");
 	err = subtree_walk(mover, mover->mount.top);
+	if (err == 0)
+		err = substitutes_walk(mover);
 	for (uint32_t i = 0; err == 0 && i < stored_dir_nr; i++)
 		if (!stored_dirs[i].is_found)
 			err = unreachable_dir_check(mover, &stored_dirs[i]);

@@ -6,7 +6,7 @@ dfs_sources += files('dfs_listing.c', 'dfs_mtime.c', 'dfs_progressive.c')
 dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_lock.c', 'dfs_lockset.c', 'dfs_place.c', 'dfs_table.c', 'dfs_types.c')
 dfs_sources += files('dfs_confirm.c', 'dfs_feature.c', 'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_ledger.c')
 dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_files.c', 'writeback/wb_lease.c',
-  'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_space.c')
+  'writeback/wb_conflict.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_space.c')
 dfs_sources += files('undo/undo_attrs.c', 'undo/undo_file.c', 'undo/undo_install.c', 'undo/undo_moment.c', 'undo/undo_node.c',
   'undo/undo_object.c', 'undo/undo_run.c', 'undo/undo_space.c', 'undo/undo_tree.c')
 dfs_sources += files('dfs_bucket.c', 'dfs_sorted.c', 'undo/undo_bucket.c')

@@ -351,6 +351,10 @@ MAY_YIELD bool dfuse_leases_are_clean(struct dfuse *d);
 MAY_YIELD int dfuse_leases_flush(struct dfuse *d) MUST_CHECK;
 /** After the workers have ended: has any container dropped changes? */
 bool dfuse_leases_lost_changes(struct dfuse *d);
+/** May the request @req of user @uid change anything? See dfs_leases_admit(). */
+MAY_YIELD bool dfuse_leases_admit(struct dfuse *d, const struct dfuse_running_req *req, uid_t uid) MUST_CHECK;
+/** From now on, cached files of @cont that the engines refuse are kept on this host: dfuse_unsaved.c. */
+void dfuse_unsaved_init(struct dfuse_cont *cont);
 /** A name of it is about to change. */
 MAY_YIELD void dfuse_lease_want(struct dfuse_inode *dir);
 /** A program is about to change its attributes. */

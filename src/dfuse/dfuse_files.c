@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "dfuse/dfuse_names.h"
 #include "dfuse/dfuse_permit.h"
+#include "dfs/writeback/wb_conflict.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/dfuse_moment.h"
 
@@ -170,6 +171,8 @@ create_file(const struct creating *c, dfs_obj_t **ret_obj, struct stat *st)
 
 		*st = owner;
 		rc = dfuse_dir_open(c->d, c->dir, c->name, c->mode, c->who->umask, O_CREAT | O_EXCL | O_RDWR, NULL, ret_obj, st);
+		if (rc == 0 && !(c->flags & O_EXCL))
+			dfs_leases_disclaim(*ret_obj);
 		if (rc != EEXIST || (c->flags & O_EXCL))
 			return rc;
 		rc = open_instead(c, ret_obj, st);

@@ -2,6 +2,7 @@
 /** A mount with leases: libdfs keeps changes of directories in memory, its tasks are ULTs of the workers, and fsync matters. */
 #include "dfuse/dfuse.h"
 
+#include "dfs/writeback/wb_conflict.h"
 #include "dfuse/dfuse_dirs.h"
 #include "platform/platform.h"
 
@@ -19,6 +20,7 @@ dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont)
 		return rc;
 	cont->lent_to = d;
 	dfs_leases_watch(cont->dfs, dfuse_mark_kept, cont);
+	dfuse_unsaved_init(cont);
 	return 0;
 }
 
@@ -73,6 +75,18 @@ dfuse_leases_lost_changes(struct dfuse *d)
 		if (cont->lent_to != NULL && dfs_leases_lost_changes(cont->dfs))
 			return true;
 	return false;
+}
+
+MAY_YIELD bool
+dfuse_leases_admit(struct dfuse *d, const struct dfuse_running_req *req, uid_t uid)
+{
+	for (unsigned i = 0; i < ARRAY_NR(req->nodes) && req->nodes[i] != 0; i++) {
+		struct dfuse_inode *inode = dfuse_inode_of(d, req->nodes[i]);
+
+		if (inode->cont != NULL && inode->cont->lent_to != NULL && dfs_leases_admit(inode->obj, uid) != 0)
+			return false;
+	}
+	return true;
 }
 
 /** Runs @fn with the name that the inode has: invariant 2. */

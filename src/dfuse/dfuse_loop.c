@@ -168,6 +168,14 @@ is_change(const struct fuse_buf *buf)
 	return false;
 }
 
+static bool
+truncates_at_open(const struct fuse_buf *buf)
+{
+	const struct fuse_open_in *in = dfuse_request_body(buf, sizeof(*in));
+
+	return ((const struct fuse_in_header *)buf->mem)->opcode == FUSE_OPEN && in != NULL && (in->flags & O_TRUNC);
+}
+
 /* ---- requests ---- */
 
 static struct request *
@@ -393,6 +401,10 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 	struct readlease_request     leased = {0};
 	struct dfuse_behind_request  flushed;
 
+	if ((changes || truncates_at_open(&r->buf)) && !dfuse_leases_admit(d, &r->run, hdr->uid)) {
+		dfuse_io_reply(d, hdr->unique, EIO);
+		return;
+	}
 	if (dfuse_behind_request_begin(d, &r->buf, &flushed) != 0) {
 		dfuse_io_reply(d, hdr->unique, EIO);
 		dfuse_behind_request_end(d, &flushed);

@@ -159,7 +159,8 @@ class Cluster:
         self.engines, self.targets, self.disk, self.secure, self.ram = engines, targets, disk, secure, ram
         self.providers, self.helpers = providers, helpers
         self.procs, self.mounts = {}, []
-        self.env = {**os.environ, 'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
+        self.env = {**os.environ, 'DFUSE_UNSAVED_DIR': str(self.dir),
+                    'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
                     'D_LOG_FILE': str(self.dir / 'client.log'), 'XDG_CACHE_HOME': str(self.dir / 'cache')}
         if secure:
             self.make_certificates()

@@ -239,32 +239,6 @@ def test_a_container_is_closed_when_its_unmount_returns(c):
     expect_right(handle_nr == 1, 'the query has not the only handle')
 
 
-@pytest.mark.known_defect('conflict-drops-closed-files')
-def test_a_conflict_on_one_name_spares_the_other_files(c, mount, name):
-    slow = mount(name)
-    daemon = daemon_of(slow)
-    for nr in attempts():
-        (c.plain / (dir := f'{name}{nr}')).mkdir()
-        for file in 'first', 'result', 'status':
-            (slow / dir / file).write_text('slow')
-        with paused(daemon):
-            write_synced(c.plain / dir / 'status', b'other')
-        c.run('sync', slow / dir)
-        expect_right((c.plain / dir / 'result').exists(), 'a closed file that no other client has touched is lost')
-
-
-@pytest.mark.known_defect('two-mounts-create-one-name')
-def test_only_one_mount_creates_a_lock_directory(c, mount, name):
-    slow = mount(name)
-    daemon = daemon_of(slow)
-    for nr in attempts():
-        (c.plain / (dir := f'{name}{nr}')).mkdir()
-        (slow / dir / 'first').touch()
-        (slow / dir / 'lock').mkdir()
-        with paused(daemon):
-            expect_right(outcome(os.mkdir, c.plain / dir / 'lock') == 'EEXIST', 'both mounts have the lock')
-
-
 # ---- appends ----
 
 def test_o_append_by_fcntl_keeps_all_records(c, mount, name):

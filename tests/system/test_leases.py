@@ -459,7 +459,7 @@ def calls_that_meet(who):
 
 
 def test_each_call_of_a_holder_that_is_away_meets_each_call_of_others():
-    """The end is that of one after the other. Or the holder's is dropped, and its fsync says so."""
+    """The end is that of one after the other. Or the holder's is dropped or gets another name, and its fsync says so."""
     def begin(top):
         (top / 'd').mkdir(parents=True)
         for name in 'fg':
@@ -487,6 +487,15 @@ def test_each_call_of_a_holder_that_is_away_meets_each_call_of_others():
         unmount(c, one)
         wrong = {}
         for name, (first, second) in cases.items():
+            for kept in list((other / name).glob('*.conflict-*')):
+                assert told[name], name
+                if first in (ours['rename'], ours['replace']):
+                    kept.rename(kept.with_name('f' if first is ours['rename'] else 'g'))
+                elif first is ours['mkdir']:
+                    kept.rmdir()
+                else:
+                    assert kept.read_text() == 'holder', name
+                    kept.unlink()
             end = state(other / name)
             allowed = [local_end(f'{name} 1', first, second)]
             (theirs_said, ours_said), reverse = local_end(f'{name} 2', second, first)

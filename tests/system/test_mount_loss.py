@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A mount never reports success for data that is not stored, and never returns bytes that were not written."""
-import contextlib, errno, mmap, os, pathlib, signal, subprocess, sys, threading
+import contextlib, errno, mmap, os, pathlib, signal, subprocess, sys
 import pytest
 import cluster
 from cluster import Cluster, wait_until
@@ -188,39 +188,109 @@ def test_sigterm_without_engines_ends_with_a_failure(c, holder):
         errno_of(os.close, fd)
 
 
-# ---- dropped names ----
+# ---- conflicts ----
 
-def test_every_file_whose_name_was_dropped_fails_for_good(c, holder):
-    process, dir, observed = holder
-    names = ('empty', 'small', 'large', 'sub/deeper/inner')
-    old = os.open(dir / 'old', os.O_CREAT | os.O_WRONLY)
-    bystander = os.open(dir / 'bystander', os.O_CREAT | os.O_WRONLY)
-    os.fsync(old)
+@contextlib.contextmanager
+def unsent(c, process, dir, *names):
+    """The holder stops before it has sent the changes of @names that are made in @dir meanwhile."""
+    wait_until('the holder has the lease, and knows that the pool has space', lambda: caches_data(c, dir))
+    assert not any((dir / name).exists() for name in ('first', *names))  # the directory may be older than its lease
     with cluster.stopped(c.engine_pid()):
-        lock = os.open(dir / 'lock', os.O_CREAT | os.O_WRONLY | os.O_APPEND)
-        os.write(lock, b'ours')  # its batch now waits for the engine before it sends the name, however early it starts
-        (dir / 'sub/deeper').mkdir(parents=True)
-        fds = {name: os.open(dir / name, os.O_CREAT | os.O_WRONLY | os.O_APPEND) for name in names}
-        os.write(fds['small'], b'small')
-        writer = threading.Thread(target=errno_of, args=(os.write, fds['large'], mmap.mmap(-1, MIB)))  # too large to wait in memory
-        writer.start()
-        wait_until('the write waits', lambda: is_in_call_on(f'self/task/{writer.native_id}', fds['large']))
-        os.fchmod(old, 0o600)
+        append(dir / 'first', 'first')  # a batch waits for the engine to store this before it sends names, however early it starts
+        yield
         process.send_signal(signal.SIGSTOP)
-    (observed / 'lock').write_text('theirs')
+        wait_until('it has stopped', lambda: is_stopped(process.pid))
+
+
+def is_stopped(pid):
+    return pathlib.Path(f'/proc/{pid}/stat').read_text().split()[2] == 'T'
+
+
+def append(path, text):
+    with open(path, 'a') as file:
+        file.write(text)
+
+
+def settle(dir):
+    """Stores the times of directories too. While one is in flight, a lookup of its directory waits for the engine."""
+    os.statvfs(dir)
+    os.stat(dir)
+
+
+def caches_data(c, dir):
+    settle(dir)
+    with cluster.stopped(c.engine_pid(), may_wait=True):
+        wait_until('the engine has stopped', lambda: is_stopped(c.engine_pid()))
+        append(dir / 'probe', 'probe')
+        is_cached = is_stopped(c.engine_pid())
+    (dir / 'probe').unlink()
+    settle(dir)
+    return is_cached
+
+
+def test_a_conflict_spares_the_other_files_and_keeps_both_versions(c, holder):
+    process, dir, observed = holder
+    long_name = 'ä' * 127
+    with unsent(c, process, dir, 'status', 'sub', 'result', long_name):
+        status = os.open(dir / 'status', os.O_CREAT | os.O_WRONLY | os.O_APPEND)
+        os.write(status, b'ours')
+        (dir / 'sub/deeper').mkdir(parents=True)
+        for name in 'result', 'sub/deeper/inner', long_name:
+            append(dir / name, 'ours')
+    for name in 'status', long_name:
+        (observed / name).write_text('theirs')
     process.send_signal(signal.SIGCONT)
-    writer.join()
-    for name, fd in fds.items():
-        assert [errno_of(os.fsync, fd), errno_of(os.fsync, fd), errno_of(os.close, fd)] == [errno.EIO] * 3, name
-    assert errno_of(sync, dir) == errno.EIO, 'the directory reports the loss too, although a file has'
-    assert [errno_of(os.fsync, old), errno_of(os.fsync, old), errno_of(os.fsync, bystander)] == [errno.EIO, 0, 0]
-    assert errno_of((dir / 'sub/deeper/later').touch) in (errno.ENOENT, errno.ESTALE)
-    errno_of(os.close, lock)
-    os.close(old)
-    os.close(bystander)
-    assert sorted(os.listdir(observed)) == ['bystander', 'lock', 'old']
+    assert [errno_of(os.fsync, status), errno_of(os.fsync, status), errno_of(os.close, status)] == [errno.EIO] * 3
+    assert [errno_of(sync, dir), errno_of(sync, dir)] == [errno.EIO, 0], 'the directory reports it too, although a file has'
     c.run('fusermount3', '-u', dir.parent, check=True)
     assert process.wait(60) == 1
+    assert {str(path.relative_to(observed)).split('-')[0]: path.read_text() for path in observed.rglob('*') if path.is_file()} == {
+        'first': 'first', 'result': 'ours', 'sub/deeper/inner': 'ours', 'status': 'theirs', 'status.conflict': 'ours',
+        long_name: 'theirs', f'{long_name[:110]}.conflict': 'ours'}
+
+
+@pytest.mark.parametrize('take, release', [(os.mkdir, os.rmdir), (lambda path: open(path, 'x').close(), os.unlink)], ids=['mkdir', 'excl'])
+def test_a_user_who_has_lost_a_lock_name_cannot_go_on(c, holder, take, release):
+    process, dir, observed = holder
+    elsewhere = dir.with_name(f'{dir.name}.work')
+    with unsent(c, process, dir, 'lock'):
+        take(dir / 'lock')
+    take(observed / 'lock')
+    process.send_signal(signal.SIGCONT)
+    assert [errno_of(elsewhere.mkdir), errno_of(elsewhere.mkdir), errno_of(release, dir / 'lock')] == [errno.EIO] * 3
+    assert [errno_of(elsewhere.mkdir), errno_of((dir / 'first').write_text, 'work')] == [0, errno.EIO]
+    assert [errno_of(sync, dir), errno_of((dir / 'work').touch)] == [errno.EIO, 0]
+    assert (observed / 'lock').exists() and (observed / 'first').read_text() == 'first'
+
+
+def test_the_files_of_a_removed_directory_are_kept(c, holder):
+    process, dir, observed = holder
+    fd = os.open(dir, os.O_RDONLY)
+    with unsent(c, process, dir, 'sub'):
+        (dir / 'sub').mkdir()
+        append(dir / 'sub/inner', 'inner')
+    observed.rmdir()
+    process.send_signal(signal.SIGCONT)
+    assert errno_of(os.fsync, fd) == errno.EIO
+    os.close(fd)
+    c.run('umount', dir.parent, check=True)
+    [kept] = observed.parent.glob(f'{observed.name}.conflict-*')
+    assert (kept.stat().st_mode & 0o777, (kept / 'first').read_text(), (kept / 'sub/inner').read_text()) == (0o700, 'first', 'inner')
+
+
+def test_files_that_the_engines_do_not_take_are_kept_on_the_host(c):
+    c.cont('tank', 'evicted')
+    (mnt := c.dir / 'evicted').mkdir()
+    process = c.start('evicted', 'dfuse', '-f', mnt, 'tank', 'evicted')
+    wait_until('it is mounted', lambda: is_mounted(mnt))
+    (mnt / 'dir').mkdir()
+    with unsent(c, process, mnt / 'dir', 'result'):
+        append(mnt / 'dir/result', 'the only copy')
+    c.daos('container', 'destroy', 'tank', 'evicted', '--force', check=True)
+    process.send_signal(signal.SIGCONT)
+    c.run('umount', '-c', mnt, check=True)
+    assert process.wait(60) == 1
+    assert ('the only copy', 0o600) in [(path.read_text(), path.stat().st_mode & 0o777) for path in c.dir.glob('dfuse-unsaved-*')]
 
 
 # ---- files that another client replaces ----

@@ -8,8 +8,8 @@
  * request for the whole directory is enough. Otherwise the batch reads each entry and compares it with the cached one.
  *
  * In both cases the transaction fails if another client changes those entries before the commit. It also fails if a directory that
- * it removes is not empty, or if its own directory was removed. A batch that conflicts with another client's change is lost, and so
- * are its directory's later changes.
+ * it removes is not empty, or if its own directory was removed. The next attempt then merges the batch with the changes
+ * of the other client (wb_conflict.c).
  */
 #include "dfs/writeback/wb_cache.h"
 
@@ -85,25 +85,26 @@ file_write_end(struct file_write *w)
 	return rc;
 }
 
-/** Writes the cached data of @nr files in parallel. Returns a DER. */
+/** Writes the cached data of @nr files in parallel. Returns a DER. DER_NOSPACE: the files without an epoch did not fit */
 static int
 files_write(dfs_t *dfs, struct wb_file **files, uint32_t nr)
 {
-	struct file_write *all = nr == 0 ? NULL : calloc(MIN_OF(nr, WRITE_NR), sizeof(*all));
+	uint32_t           slot_nr = MIN_OF(nr, WRITE_NR);
+	struct file_write *all = nr == 0 ? NULL : calloc(slot_nr, sizeof(*all));
+	bool               is_full = false;
 	int                rc = nr > 0 && all == NULL ? -DER_NOMEM : 0;
 
-	for (uint32_t i = 0; rc == 0 && i < nr; i++) {
-		rc = file_write_end(&all[i % WRITE_NR]);
-		if (rc == 0)
-			rc = file_write_begin(dfs, &all[i % WRITE_NR], files[i]);
-	}
-	for (uint32_t i = 0; all != NULL && i < MIN_OF(nr, WRITE_NR); i++) {
-		int one = file_write_end(&all[i]);
+	for (uint32_t i = 0; all != NULL && i < nr + slot_nr; i++) {
+		int one = file_write_end(&all[i % slot_nr]);
 
-		rc = rc != 0 ? rc : one;
+		is_full |= one == -DER_NOSPACE;
+		if (rc == 0 && one != -DER_NOSPACE)
+			rc = one;
+		if (rc == 0 && i < nr)
+			rc = file_write_begin(dfs, &all[i % slot_nr], files[i]);
 	}
 	free(all);
-	return rc;
+	return rc == 0 && is_full ? -DER_NOSPACE : rc;
 }
 
 MAY_YIELD int
@@ -124,6 +125,13 @@ wb_file_flush(struct wb_cache *wb, struct wb_file *file)
 	return daos_der2errno(rc);
 }
 
+static bool
+data_is_unsent(const struct wb_name *name)
+{
+	return name->file != NULL && name->file->data == WB_DATA_FLUSHING && name->file->size > 0 && name->file->epoch == 0;
+}
+
+/** Returns a DER. DER_NOSPACE: the names with `lacks_data' cannot be stored */
 static MAY_YIELD int
 batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 {
@@ -139,7 +147,7 @@ batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 		return -DER_NOMEM;
 	nr = 0;
 	d_list_for_each(name, &dir->batch, link) {
-		if (name->file != NULL && name->file->data == WB_DATA_FLUSHING && name->file->size > 0 && name->file->epoch == 0) {
+		if (data_is_unsent(name) && !name->lacks_data) {
 			name->file->has_data = true;
 			files[nr++] = name->file;
 		}
@@ -148,9 +156,11 @@ batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 	rc = files_write(wb->dfs, files, nr);
 	wb_lock(wb);
 	free(files);
-	d_list_for_each(name, &dir->batch, link)
+	d_list_for_each(name, &dir->batch, link) {
+		name->lacks_data |= rc == -DER_NOSPACE && data_is_unsent(name);
 		if (name->file != NULL && name->file->data <= WB_DATA_CLEAN)
 			wb_file_copy_mtime(name->file);
+	}
 	return rc;
 }
 
@@ -171,7 +181,9 @@ struct batch_tx {
 	enum batch_record record;
 	daos_handle_t     oh, th;
 	bool              compares;
-	bool              found; /* the engines already had the wanted entries, from an earlier attempt or another client */
+	bool              missed_dir; /* a try found no directory. It may have read before the name of that was stored. */
+	struct wb_merge   merge;
+	bool              found; /* the engines already had the wanted entries, from an earlier attempt */
 	daos_epoch_t      epoch;
 };
 
@@ -186,14 +198,6 @@ lease_is_valid(const struct batch_tx *s)
 	return lease_valid;
 }
 
-static bool
-entry_matches(int found_rc, const struct dfs_entry *found, bool there, daos_obj_id_t oid, const struct timespec *ctime)
-{
-	if (found_rc != 0 || !there)
-		return found_rc != 0 && !there;
-	return !found->is_pointer && dfs_same_oid(found->oid, oid) && dfs_is_same_time(&found->ctime, ctime);
-}
-
 /** Converts the errno of a failed read into the DER of the batch. */
 static int
 read_der(int err)
@@ -203,28 +207,20 @@ read_der(int err)
 	return err == EPERM ? -DER_NO_PERM : -DER_AGAIN;
 }
 
-/** Compares the stored entries with the cached ones. DER_ALREADY: the batch is stored. DER_EXIST: another client changed a name. */
+/** Gives each name its fate. DER_ALREADY: the batch is stored. DER_MISMATCH: nothing shows whether it is. */
 static int
-names_compare(const struct batch_tx *s)
+names_compare(struct batch_tx *s)
 {
 	const struct wb_name *name;
-	bool                  as_before = true, as_wanted = true;
+	int                   err = wb_merge_judge(&s->merge);
 
-	d_list_for_each(name, &s->dir->batch, link) {
-		struct dfs_entry found;
-		int              rc;
-
-		if (!name->had && name->state != WB_NAME_PRESENT)
-			continue;
-		rc = dfs_entry_fetch_tx(s->oh, s->th, name->text, false, &found);
-		if (rc != 0 && rc != ENOENT)
-			return read_der(rc);
-		as_before &= entry_matches(rc, &found, name->had, name->had_oid, &name->had_ctime);
-		as_wanted &= entry_matches(rc, &found, name->state == WB_NAME_PRESENT, name->entry.oid, &name->entry.ctime);
-	}
-	if (as_before || D_PLANTED(D_PLANTED_NO_COMPARE))
-		return 0;
-	return as_wanted ? -DER_ALREADY : -DER_EXIST;
+	if (err == EALREADY || err == EEXIST)
+		return err == EALREADY ? -DER_ALREADY : -DER_MISMATCH;
+	d_list_for_each(name, &s->dir->batch, link)
+		if (name->fate == WB_FATE_ASIDE && s->record == RECORD_UNUSED)
+			s->record = RECORD_GUARD;
+	s->obj.record_doubted = true;
+	return err == 0 ? 0 : read_der(err);
 }
 
 /** Makes the transaction fail if another client has changed a name that the batch replaces (invariant 4). */
@@ -253,7 +249,7 @@ dirs_retire(const struct batch_tx *s)
 	int                   err = 0;
 
 	d_list_for_each(name, &s->dir->batch, link)
-		if (err == 0 && name->had_dir && !wb_name_is_stored(name))
+		if (err == 0 && name->fate == WB_FATE_STORE && name->had_dir && !wb_name_is_stored(name))
 			err = dfs_dir_retire(s->wb->dfs, s->th, name->had_oid);
 	if (err == ENOTEMPTY)
 		return -DER_EXIST;
@@ -332,17 +328,20 @@ record_write_first(struct batch_tx *s)
 static MAY_YIELD int
 record_use(struct batch_tx *s)
 {
-	s->obj.oh = s->oh;
+	if (s->merge.dir_is_removed)
+		return 0;
 	if (s->record == RECORD_FIRST)
 		return record_write_first(s);
 	return s->record == RECORD_GUARD ? record_der(dfs_dir_require(&s->obj, s->th, NULL)) : 0;
 }
 
 static int
-name_store(const struct batch_tx *s, const struct wb_name *name)
+name_store(struct batch_tx *s, const struct wb_name *name)
 {
 	int err;
 
+	if (name->fate != WB_FATE_STORE)
+		return name->fate == WB_FATE_ASIDE ? wb_merge_store_aside(&s->merge, name) : 0;
 	if (name->fields != 0)
 		return dfs_entry_change_tx(s->oh, s->th, name->text, name->fields, &name->entry);
 	err = name->had ? dfs_entry_remove(s->oh, s->th, name->text) : 0;
@@ -357,16 +356,25 @@ names_try(struct batch_tx *s)
 
 	if (rc != 0)
 		return rc;
+	s->merge.th = s->th;
+	s->merge.substitute = DAOS_OBJ_NIL;
 	rc = names_verify(s);
-	if (rc == 0)
-		rc = record_use(s);
+	if (rc == 0 && (rc = record_use(s)) == -DER_NONEXIST) {
+		s->merge.dir_is_removed = s->missed_dir;
+		s->missed_dir = s->compares = true;
+		rc = -DER_TX_RESTART;
+	}
 	d_list_for_each(name, &s->dir->batch, link)
 		if (rc == 0 && err == 0)
 			err = name_store(s, name);
 	if (rc == 0 && err == 0)
 		rc = dirs_retire(s);
-	if (rc == 0)
-		rc = err != 0 ? daos_errno2der(err) : daos_tx_commit(s->th, NULL);
+	if (rc == 0 && err != 0) {
+		rc = err == EEXIST ? -DER_EXIST : read_der(err);
+	} else if (rc == 0) {
+		rc = daos_tx_commit(s->th, NULL);
+		s->dir->commit_in_doubt |= rc != -DER_TX_RESTART && error_is_transient(rc);
+	}
 	if ((rc == 0 || rc == -DER_ALREADY) && dc_tx_epoch(client_current(), s->th, NULL, &s->epoch) != 0)
 		s->epoch = 0; /* the changes cancelled each other out */
 	(void)daos_tx_close(s->th, NULL);
@@ -381,10 +389,15 @@ names_store(struct batch_tx *s)
 
 	if (rc != 0)
 		return rc;
+	s->obj.oh = s->oh;
 	rc = -DER_TX_RESTART;
 	for (uint32_t nr = 0; rc == -DER_TX_RESTART && nr < TRY_NR_MAX; nr++) {
 		s->compares |= nr == TRUST_TRY_NR; /* the attributes of other names keep changing */
 		rc = names_try(s);
+		if ((rc == -DER_EXIST || rc == -DER_NONEXIST) && nr + 1 < TRY_NR_MAX) {
+			s->compares = true;
+			rc = -DER_TX_RESTART;
+		}
 	}
 	(void)daos_obj_close(s->oh, NULL);
 	return rc;
@@ -418,6 +431,28 @@ wb_batch_start(struct wb_dir *dir)
 }
 
 static void
+name_report_aside(struct wb_cache *wb, const struct wb_merge *merge, struct wb_name *name)
+{
+	struct wb_dir *dir = name->dir;
+
+	if (merge->dir_is_removed)
+		D_ERROR("conflict: another client has removed directory \"%s\", so \"%s\" is kept in \"/%s\"\n", dir->name,
+			name->text, wb_aside_place(wb->dfs->root.oid, dir->name, dir->oid).name);
+	else
+		D_ERROR("conflict: \"%s\" in directory \"%s\" cannot have that name, and is kept as \"%s\"\n", name->text,
+			dir->name, wb_merge_place(merge, name).name);
+	if (merge->dir_is_removed && wb->end_ops != NULL)
+		wb->end_ops->on_dir(wb->end_arg, wb->dfs->root.oid, 0);
+	if (name->file != NULL)
+		name->file->is_aside = true;
+	if (name->child != NULL) {
+		name->child->state = WB_DIR_ASIDE;
+		wb_loss_record(wb, name->child->oid, WB_LOSS_DIR);
+	}
+	wb_name_set(name, WB_NAME_UNKNOWN);
+}
+
+static void
 name_lose(struct wb_cache *wb, struct wb_name *name)
 {
 	bool        is_there = name->state == WB_NAME_PRESENT;
@@ -426,6 +461,10 @@ name_lose(struct wb_cache *wb, struct wb_name *name)
 
 	if (name->had || is_there)
 		D_ERROR("lost: \"%s\" was %s in directory \"%s\"\n", name->text, is_amended ? "changed" : what, name->dir->name);
+	if (name->file != NULL && name->file->data == WB_DATA_FLUSHING && name->file->size > 0 && wb->on_unsaved != NULL)
+		wb->on_unsaved(wb->unsaved_arg,
+			       &(struct dfs_unsaved_file){name->dir->name, name->text, dfs_oid2ino(name->entry.oid),
+							  name->entry.uid, name->file->buf, name->file->size});
 	if (name->file != NULL && !name->file->named) /* even if its data is stored, no name leads to it */
 		wb_file_drop_data(wb, name->file, WB_DATA_LOST);
 	else if (is_there && (S_ISREG(name->entry.mode) || S_ISDIR(name->entry.mode)))
@@ -461,73 +500,102 @@ unlink_finish(struct wb_cache *wb, struct wb_file *file, bool unlink_lost)
 		wb_file_put(wb, file);
 }
 
+/** Did the batch leave the old name of @file alone? The file may then have a name. */
+static bool
+unlink_is_dropped(const struct wb_dir *dir, const struct wb_file *file)
+{
+	const struct wb_name *old = wb_batch_old_name(dir, file->oid);
+
+	return old != NULL && old->fate != WB_FATE_STORE;
+}
+
+static void
+name_finish(struct wb_cache *wb, const struct wb_merge *merge, struct wb_name *name)
+{
+	if (name->fate != WB_FATE_STORE && name->is_claim && name->found == WB_FOUND_CHANGED)
+		wb_claim_lose(wb, name);
+	if (name->fate == WB_FATE_DROP) {
+		name_lose(wb, name);
+	} else if (name->file != NULL) {
+		name->file->named = true;
+		if (name->file->data == WB_DATA_FLUSHING)
+			wb_file_drop_data(wb, name->file, WB_DATA_CLEAN);
+	}
+	if (name->fate == WB_FATE_ASIDE)
+		name_report_aside(wb, merge, name);
+	wb_name_mark_clean(wb, name);
+}
+
 /**
- * Finishes a batch, which is stored if @rc is 0 and lost otherwise. @found says that the engines already had the wanted entries.
- * Another client may then have renamed the files that the batch unlinks.
+ * Finishes a batch. If @rc is 0, each name has met its fate, and otherwise all are dropped. If an earlier attempt has stored the
+ * batch, another client may have renamed the files that it unlinks.
  */
 static void
-batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
+batch_end(struct batch_tx *s, int rc)
 {
-	bool            lease_valid = plat_boot_ns() < dir->lease->until_ns;
-	struct wb_name *name;
-	struct wb_file *file;
+	struct wb_cache *wb = s->wb;
+	struct wb_dir   *dir = s->dir;
+	bool             lease_valid = plat_boot_ns() < dir->lease->until_ns, is_whole = true;
+	struct wb_name  *name;
+	struct wb_file  *file;
 
 	if (rc != 0) {
 		D_ERROR("changes of directory \"%s\" that were not synced are lost: %s\n", dir->name,
-			rc == -DER_EXIST || rc == -DER_NONEXIST ? "its lease expired, and another client changed the same names"
-								  " or removed it"
-								: d_errdesc(rc));
+			rc == -DER_MISMATCH ? "their commit got no answer, and another client has changed the same names"
+					    : d_errdesc(rc));
 		batch_add_dirty(dir);
+	}
+	d_list_for_each(name, &dir->batch, link) {
+		name->fate = rc == 0 ? name->fate : WB_FATE_DROP;
+		is_whole &= name->fate == WB_FATE_STORE || name->fate == WB_FATE_SKIP;
+		if (rc == -DER_NOSPACE || name->lacks_data)
+			wb->full_ns = plat_boot_ns() + FULL_PAUSE_NS;
+	}
+	if (!is_whole) {
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
 		dir->complete = false;
 		dir->mtime_state = WB_MTIME_UNKNOWN;
-		wb->full_ns = rc == -DER_NOSPACE ? plat_boot_ns() + FULL_PAUSE_NS : wb->full_ns;
 		wb_lease_end(wb, dir->lease);
-	}
-	while ((name = d_list_first(&dir->batch, struct wb_name, link)) != NULL) {
-		if (rc != 0)
-			name_lose(wb, name);
-		else if (name->file != NULL && name->file->data == WB_DATA_FLUSHING)
-			wb_file_drop_data(wb, name->file, WB_DATA_CLEAN);
-		if (rc == 0 && name->file != NULL)
-			name->file->named = true;
-		wb_name_mark_clean(wb, name);
 	}
 	while ((file = d_list_first(&dir->batch_unlinked, struct wb_file, link)) != NULL) {
 		file->has_data |= !lease_valid && S_ISREG(file->mode); /* another client may have written to the file */
 		unlink_finish(wb, file,
-			      rc != 0 || (found && !lease_valid) ||
+			      rc != 0 || (s->found && !lease_valid) || (s->compares && unlink_is_dropped(dir, file)) ||
 				      (S_ISDIR(file->mode) && (!lease_valid || (file->as_dir != NULL && !file->as_dir->complete))));
 	}
+	while ((name = d_list_first(&dir->batch, struct wb_name, link)) != NULL)
+		name_finish(wb, &s->merge, name);
 	dir->batch_state = WB_BATCH_NONE;
+	dir->commit_in_doubt = false;
 	dir->done_nr++;
 }
 
 /** Stores the started batch: removed directories first, then file data, then names. Returns a DER. */
 static MAY_YIELD int
-batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
+batch_store(struct batch_tx *s)
 {
-	struct batch_tx s = {.wb = wb, .dir = dir};
-	struct wb_file *file;
-	int             rc = 0;
+	struct wb_cache *wb = s->wb;
+	struct wb_dir   *dir = s->dir;
+	struct wb_file  *file;
+	int              rc = 0;
 
 	d_list_for_each(file, &dir->batch_unlinked, link)
 		if (rc == 0 && file->as_dir != NULL && wb_dir_flush(wb, file->as_dir) != 0)
 			rc = -DER_AGAIN;
 	if (rc == 0 && !D_PLANTED(D_PLANTED_NAME_FIRST))
 		rc = batch_write_data(wb, dir);
-	if (rc != 0)
+	if (rc != 0 && rc != -DER_NOSPACE)
 		return rc;
-	s.compares = dir->batch_state == WB_BATCH_COMMITTING; /* an earlier attempt may have stored the names */
-	s.obj = wb_dir_object(wb, dir);
-	s.record = record_choose(dir);
+	s->compares = rc != 0 || dir->batch_state == WB_BATCH_COMMITTING; /* an earlier attempt may have stored the names */
+	s->obj = wb_dir_object(wb, dir);
+	s->merge = (struct wb_merge){.dir = dir, .dir_obj = &s->obj};
+	s->record = record_choose(dir);
 	dir->batch_state = WB_BATCH_COMMITTING;
 	wb_unlock(wb);
-	rc = names_store(&s);
+	rc = names_store(s);
 	wb_lock(wb);
-	dir->epoch = MAX_OF(dir->epoch, s.epoch);
-	*ret_found = s.found;
-	dir->has_record |= rc == 0 && s.record != RECORD_UNUSED;
+	dir->epoch = MAX_OF(dir->epoch, s->epoch);
+	dir->has_record |= rc == 0 && s->record != RECORD_UNUSED;
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_write_data(wb, dir) : rc;
 }
 
@@ -537,7 +605,7 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 	int rc = 0;
 
 	while (rc == 0 && dir->done_nr < wanted_nr && wb_dir_is_dirty(dir)) {
-		bool found = false;
+		struct batch_tx s = {.wb = wb, .dir = dir};
 
 		if (wb_batch_is_flushing(dir)) {
 			wb_wait(wb, &wb->changed, NSEC_PER_SEC);
@@ -545,10 +613,10 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 		}
 		(void)wb_batch_start(dir);
 		dir->batch_state = dir->batch_state == WB_BATCH_STARTED ? WB_BATCH_WRITING : WB_BATCH_COMMITTING;
-		rc = batch_store(wb, dir, &found);
+		rc = batch_store(&s);
 		dir->batch_state = dir->batch_state == WB_BATCH_WRITING ? WB_BATCH_STARTED : WB_BATCH_IN_DOUBT;
 		if (rc == 0 || !error_is_transient(rc) || wb->stopping) {
-			batch_end(wb, dir, rc, found);
+			batch_end(&s, rc);
 			rc = 0;
 		}
 		ult_cond_broadcast(&wb->changed);
@@ -580,7 +648,7 @@ wb_path_flush(struct wb_cache *wb, struct wb_dir *dir, bool all)
 		above->refs++;
 		if (!d_list_empty(&dir->entry->link))
 			rc = wb_dir_flush(wb, above);
-		rc = rc == 0 && dir->state == WB_DIR_ORPHANED ? EIO : rc;
+		rc = rc == 0 && (dir->state == WB_DIR_ORPHANED || dir->state == WB_DIR_ASIDE) ? EIO : rc;
 		wb_dir_put(dir);
 		dir = above;
 	}

@@ -309,6 +309,12 @@ name_evict(struct d_hash_node *node, void *wb)
 		wb_file_drop_data(wb, name->file, WB_DATA_LOST);
 	if (name->dir->state == WB_DIR_ORPHANED && name->child != NULL)
 		name->child->state = WB_DIR_ORPHANED;
+	if (name->dir->state == WB_DIR_ASIDE && name->file != NULL)
+		name->file->is_aside = true;
+	if (name->dir->state == WB_DIR_ASIDE && name->child != NULL && name->child->state == WB_DIR_LINKED) {
+		name->child->state = WB_DIR_ASIDE;
+		wb_loss_record(wb, name->child->oid, WB_LOSS_DIR);
+	}
 	if (name->child != NULL && wb_is_orphan(wb, name->dir->oid))
 		wb_loss_record(wb, name->child->oid, WB_LOSS_ORPHAN);
 	name_free(wb, name);
@@ -419,8 +425,19 @@ wb_name_detach_file(struct wb_cache *wb, struct wb_name *name)
 }
 
 void
+wb_name_set_claim(struct wb_name *name, bool is_claim)
+{
+	name->dir->lease->claim_nr += is_claim - name->is_claim;
+	name->is_claim = is_claim;
+}
+
+void
 wb_name_mark_clean(struct wb_cache *wb, struct wb_name *name)
 {
+	wb_name_set_claim(name, false);
+	name->found = WB_FOUND_UNCHANGED;
+	name->fate = WB_FATE_STORE;
+	name->lacks_data = false;
 	wb->dirty_nr -= !d_list_empty(&name->link);
 	d_list_del(&name->link);
 	name->in_batch = false;

@@ -25,6 +25,7 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/planted.h"
+#include "dfs/writeback/wb_conflict.h"
 #include "dfs/writeback/wb_ops.h"
 #include "ult/ult.h"
 
@@ -57,6 +58,7 @@ struct wb_lease {
 	uint64_t            until_ns; /**< expiry time, by plat_boot_ns(); 0: the lease is not valid */
 	uint64_t            used_ns, retry_ns;
 	bool                requested; /**< the engines may have recorded the lease, so it must be returned */
+	uint32_t            claim_nr;  /**< the number of its names with wb_name.is_claim */
 };
 
 /** The states of a directory's batch. */
@@ -81,6 +83,7 @@ enum wb_mtime_state {
 enum wb_dir_state {
 	WB_DIR_LINKED,
 	WB_DIR_REMOVED,  /**< the directory was unlinked in the cache */
+	WB_DIR_ASIDE,    /**< the directory was stored under another name */
 	WB_DIR_ORPHANED, /**< the directory's own name was lost */
 };
 
@@ -121,6 +124,7 @@ struct wb_dir {
 	d_list_t            batch_unlinked; /**< struct wb_file: the files that the batch unlinks */
 	uint64_t            done_nr;        /**< counts the batches that were stored or lost */
 	daos_epoch_t        epoch;          /**< the epoch of the last batch */
+	bool                commit_in_doubt; /**< a commit of the batch got no answer */
 
 	enum wb_mtime_state mtime_state;
 	struct timespec     mtime;
@@ -129,6 +133,22 @@ struct wb_dir {
 
 /** What the cache knows about a name. */
 enum wb_name_state { WB_NAME_UNKNOWN, WB_NAME_MISSING, WB_NAME_PRESENT };
+
+/** What a late batch has found on the engines under one of its names. */
+enum wb_found {
+	WB_FOUND_UNCHANGED,
+	WB_FOUND_REMOVED,
+	WB_FOUND_CHANGED,
+	WB_FOUND_OURS, /**< an earlier attempt has stored the batch */
+};
+
+/** What a batch does with one of its names. Only the first value changes the entry that is stored under that name. */
+enum wb_fate {
+	WB_FATE_STORE,
+	WB_FATE_SKIP,  /**< the name was to be removed, and is gone already */
+	WB_FATE_ASIDE, /**< the object is stored under another name */
+	WB_FATE_DROP,
+};
 
 /** A name in a cached directory. The record can also say that the name does not exist. */
 struct wb_name {
@@ -148,6 +168,11 @@ struct wb_name {
 	struct timespec    had_ctime;
 	struct wb_file    *file;  /**< a reference; NULL: the file was not created under this lease */
 	struct wb_dir     *child; /**< the directory, if it was created under this lease; no reference */
+	bool               is_claim; /**< the dirty name was created exclusively, so it may be a lock */
+	uid_t              creator;
+	bool               lacks_data; /**< the pool had no space for the file's data */
+	enum wb_found      found;      /**< this field and the next belong to the task that stores the batch */
+	enum wb_fate       fate;
 	char               text[];
 };
 
@@ -185,6 +210,7 @@ struct wb_file {
 	bool                 has_data;  /**< the engines may hold data that must be destroyed */
 	bool                 is_placed; /**< a row of a table must be destroyed with the data: DFS_SIZE_PLACED */
 	bool                 named;     /**< a batch has stored a name for the file */
+	bool                 is_aside;  /**< that name is not the one that the program has chosen */
 	bool                 closed;    /**< no program has the file open any more */
 	struct wb_name      *name;      /**< NULL: the file has no cached name */
 	struct wb_dir       *as_dir;    /**< a reference, if the unlinked object is a cached directory */
@@ -224,6 +250,10 @@ struct wb_cache {
 
 	const struct dfs_lease_end_ops *end_ops; /**< may be NULL */
 	void                           *end_arg;
+
+	d_list_t         lost_claims; /**< wb_loss.c */
+	dfs_unsaved_cb_t on_unsaved;  /**< may be NULL */
+	void            *unsaved_arg;
 };
 
 /* ---- questions about states. These need the lock. ---- */
@@ -298,6 +328,7 @@ void wb_name_set(struct wb_name *name, enum wb_name_state state);
 bool wb_name_is_stored(const struct wb_name *name);
 /** Detaches the file from @name. From now on only the engines know its size and mtime. */
 void wb_name_detach_file(struct wb_cache *wb, struct wb_name *name);
+void wb_name_set_claim(struct wb_name *name, bool is_claim);
 /** Marks @name as clean. May free the record. */
 void wb_name_mark_clean(struct wb_cache *wb, struct wb_name *name);
 
@@ -327,6 +358,27 @@ MAY_YIELD void wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir);
 /** Stores the data of a file that has no name. */
 MAY_YIELD int wb_file_flush(struct wb_cache *wb, struct wb_file *file) MUST_CHECK;
 
+/* ---- wb_conflict.c: late batches. Only the task that stores the batch calls these. ---- */
+
+/** One attempt to merge the batch of a directory with the changes of other clients. */
+struct wb_merge {
+	struct wb_dir *dir;
+	dfs_obj_t     *dir_obj;
+	daos_handle_t  th;
+	bool           dir_is_removed;
+	daos_obj_id_t  substitute; /**< the directory that gets the new names of a removed one; nil: there is none yet */
+};
+
+/** Reads the stored entries, and gives each name its fate. EALREADY: the batch is stored | EEXIST: it may be stored */
+int wb_merge_judge(struct wb_merge *merge) MUST_CHECK;
+int wb_merge_store_aside(struct wb_merge *merge, const struct wb_name *name) MUST_CHECK;
+/** Returns where the batch stores the entry of @name. */
+struct dfs_place wb_merge_place(const struct wb_merge *merge, const struct wb_name *name);
+/** Returns the place in @dir for object @oid, which cannot be called @name. */
+struct dfs_place wb_aside_place(daos_obj_id_t dir, const char *name, daos_obj_id_t oid);
+/** Returns the name in the batch of @dir under which the engines had @oid, or NULL. */
+const struct wb_name *wb_batch_old_name(const struct wb_dir *dir, daos_obj_id_t oid);
+
 /* ---- wb_loss.c: lost changes that fsync has to report. These need the lock. ---- */
 
 enum wb_loss {
@@ -340,6 +392,8 @@ void wb_losses_init(struct wb_cache *wb);
 void wb_losses_fini(struct wb_cache *wb);
 /** @param kinds  set of enum wb_loss */
 void wb_loss_record(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds);
+/** Another client has @name, which is a claim. From now on dfs_leases_admit() refuses its creator. */
+void wb_claim_lose(struct wb_cache *wb, const struct wb_name *name);
 bool wb_is_orphan(struct wb_cache *wb, daos_obj_id_t dir);
 /** Must an fsync of @obj fail? Losses that are reported only once are cleared. */
 bool wb_loss_report(struct wb_cache *wb, const dfs_obj_t *obj);
@@ -360,5 +414,7 @@ void wb_batch_start_if_due(struct wb_cache *wb, struct wb_dir *dir);
 void wb_delete_queue(struct wb_cache *wb, struct wb_file *file);
 /** Starts to end @lease: a background task flushes its directories and returns it. */
 void wb_lease_end(struct wb_cache *wb, struct wb_lease *lease);
+/** Flushes the expired leases that have claims. Drops the lock meanwhile. */
+MAY_YIELD int wb_expired_claims_flush(struct wb_cache *wb) MUST_CHECK;
 /** Ends @lease and waits until it is returned. Drops the lock meanwhile. */
 MAY_YIELD int wb_lease_end_wait(struct wb_cache *wb, struct wb_lease *lease) MUST_CHECK;

@@ -222,6 +222,31 @@ lease_flush_names(struct wb_cache *wb, struct wb_lease *lease)
 	return dirs_foreach(wb, lease, wb_dir_flush);
 }
 
+static struct wb_lease *
+expired_claims_find(struct wb_cache *wb)
+{
+	struct wb_lease *lease;
+
+	d_list_for_each(lease, &wb->leases, link)
+		if (lease->claim_nr > 0 && plat_boot_ns() >= lease->until_ns)
+			return lease;
+	return NULL;
+}
+
+MAY_YIELD int
+wb_expired_claims_flush(struct wb_cache *wb)
+{
+	struct wb_lease *lease;
+	int              rc = 0;
+
+	while (rc == 0 && (lease = expired_claims_find(wb)) != NULL) {
+		lease->refs++;
+		rc = lease_flush_names(wb, lease);
+		lease_put(lease);
+	}
+	return rc;
+}
+
 /** Flushes and returns @lease (invariant 2). The caller has made it WB_LEASE_FLUSHING, and holds a reference. */
 static MAY_YIELD int
 lease_finish(struct wb_cache *wb, struct wb_lease *lease)

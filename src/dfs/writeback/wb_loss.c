@@ -2,6 +2,10 @@
 /**
  * Remembers which files and directories lost changes when a batch was dropped, so that fsync can report it. A record outlives the
  * lease and the open object: a program may open the file again later and only then call fsync.
+ *
+ * A name that was created exclusively is a *claim*: it may be a lock, and programs do not sync locks. If another client has got the
+ * name, its creator must neither work on nor remove the other client's lock. A lock can protect any file. So all changes of that
+ * user fail until one has failed in the directory of the claim. There they go on failing until the directory or the root is synced.
  */
 #include "dfs/writeback/wb_cache.h"
 
@@ -10,6 +14,91 @@ struct loss_record {
 	daos_obj_id_t      oid;
 	unsigned           kinds; /* set of enum wb_loss, never empty */
 };
+
+struct lost_claim {
+	d_list_t      link; /* in wb_cache.lost_claims */
+	daos_obj_id_t dir;
+	uid_t         uid;
+	bool          is_reported; /* a change in the directory has failed */
+};
+
+/** Forgets the lost claims in @dir, or all of them if that is the root. Returns whether there were any. */
+static bool
+claims_forget(struct wb_cache *wb, daos_obj_id_t dir)
+{
+	struct lost_claim *claim, *next;
+	bool               found = false;
+
+	d_list_for_each_safe(claim, next, &wb->lost_claims, link) {
+		if (dfs_same_oid(claim->dir, dir) || dfs_is_root(wb->dfs, dir)) {
+			d_list_del(&claim->link);
+			free(claim);
+			found = true;
+		}
+	}
+	return found;
+}
+
+void
+wb_claim_lose(struct wb_cache *wb, const struct wb_name *name)
+{
+	struct lost_claim *claim;
+
+	d_list_for_each(claim, &wb->lost_claims, link)
+		if (dfs_same_oid(claim->dir, name->dir->oid) && claim->uid == name->creator)
+			return;
+	D_ERROR("\"%s\" in directory \"%s\" may be a lock, which another client has now. Changes of user %u fail with EIO. Stop the"
+		" program that has created it, and then run `sync MOUNTPOINT`\n",
+		name->text, name->dir->name, name->creator);
+	claim = malloc(sizeof(*claim));
+	if (claim == NULL) {
+		wb->loss_unrecorded = true;
+		return;
+	}
+	*claim = (struct lost_claim){.dir = name->dir->oid, .uid = name->creator};
+	d_list_add_tail(&claim->link, &wb->lost_claims);
+}
+
+MAY_YIELD void
+dfs_leases_disclaim(dfs_obj_t *file)
+{
+	if (file->wb_file == NULL)
+		return;
+	wb_lock(file->dfs->wb);
+	if (file->wb_file->name != NULL)
+		wb_name_set_claim(file->wb_file->name, false);
+	wb_unlock(file->dfs->wb);
+}
+
+MAY_YIELD int
+dfs_leases_admit(dfs_obj_t *obj, uid_t uid)
+{
+	struct wb_cache   *wb = obj->dfs->wb;
+	struct lost_claim *claim;
+	int                rc;
+
+	if (wb == NULL)
+		return 0;
+	wb_lock(wb);
+	rc = wb_expired_claims_flush(wb);
+	d_list_for_each(claim, &wb->lost_claims, link) {
+		bool is_inside = dfs_same_oid(claim->dir, obj->oid) || dfs_same_oid(claim->dir, dfs_obj_place(obj).dir);
+
+		if (claim->uid == uid && (is_inside || !claim->is_reported)) {
+			claim->is_reported |= is_inside;
+			rc = EIO;
+		}
+	}
+	wb_unlock(wb);
+	return rc;
+}
+
+void
+dfs_leases_watch_unsaved(dfs_t *dfs, dfs_unsaved_cb_t cb, void *arg)
+{
+	dfs->wb->on_unsaved = cb;
+	dfs->wb->unsaved_arg = arg;
+}
 
 static bool
 record_has_key(const struct d_hash_node *node, const void *key, size_t bytes)
@@ -37,6 +126,7 @@ void
 wb_losses_init(struct wb_cache *wb)
 {
 	d_hash_init(&wb->losses, record_has_key);
+	d_list_init(&wb->lost_claims);
 }
 
 void
@@ -44,6 +134,7 @@ wb_losses_fini(struct wb_cache *wb)
 {
 	(void)d_hash_foreach(&wb->losses, record_free, &wb->losses);
 	d_hash_fini(&wb->losses);
+	(void)claims_forget(wb, wb->dfs->root.oid);
 }
 
 void
@@ -95,7 +186,9 @@ wb_loss_report(struct wb_cache *wb, const dfs_obj_t *obj)
 
 	if (!S_ISDIR(obj->mode) && record_report(wb, obj->parent_oid, WB_LOSS_INSIDE | WB_LOSS_ORPHAN))
 		lost = true;
-	return lost || wb->loss_unrecorded || (obj->wb_file != NULL && obj->wb_file->data == WB_DATA_LOST);
+	lost |= claims_forget(wb, obj->oid);
+	return lost || wb->loss_unrecorded ||
+	       (obj->wb_file != NULL && (obj->wb_file->data == WB_DATA_LOST || obj->wb_file->is_aside));
 }
 
 /** The files below a lost directory are marked only when their lease has ended. Until then, this finds them. */
@@ -103,7 +196,7 @@ static bool
 is_below_orphan(const struct wb_name *name)
 {
 	for (; name != NULL; name = name->dir->entry)
-		if (name->dir->state == WB_DIR_ORPHANED)
+		if (name->dir->state == WB_DIR_ORPHANED || name->dir->state == WB_DIR_ASIDE)
 			return true;
 	return false;
 }
@@ -116,7 +209,7 @@ dfs_obj_is_lost(dfs_obj_t *obj)
 	if (obj->wb_file == NULL)
 		return false;
 	wb_lock(obj->dfs->wb);
-	lost = obj->wb_file->data == WB_DATA_LOST || is_below_orphan(obj->wb_file->name);
+	lost = obj->wb_file->data == WB_DATA_LOST || obj->wb_file->is_aside || is_below_orphan(obj->wb_file->name);
 	wb_unlock(obj->dfs->wb);
 	return lost;
 }

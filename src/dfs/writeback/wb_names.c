@@ -258,6 +258,7 @@ name_touch(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, size_t 
 	struct wb_dir *dir = name->dir;
 
 	name_mark_dirty(wb, name, 0, value_bytes);
+	wb_name_set_claim(name, false);
 	dir->mtime = wb_now(parent);
 	dir->mtime_state = WB_MTIME_DIRTY;
 	if (dir->changes == WB_CHANGES_NONE)
@@ -366,6 +367,8 @@ wb_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *entry)
 		name->entry = *entry;
 		name->entry.value = value;
 		name->plain = true;
+		name->creator = entry->uid;
+		wb_name_set_claim(name, true);
 		value = NULL;
 		rc = 0;
 	}

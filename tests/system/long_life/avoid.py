@@ -6,6 +6,5 @@ AVOIDABLE = {
     'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',
     'library-misses-the-first-quota': 'After the first quota is set, libraries connect again, and the usage is recounted.',
     'quota-usage-drifts': 'If a mount or the gateway was killed, the usage is recounted before the files are deleted.',
-    'two-mounts-create-one-name': 'A mount is not paused while it competes for a name.',
     'faults-leave-metadata': 'The container is destroyed before the metadata is measured.',
 }

@@ -207,8 +207,8 @@ def kill_gateway(life, host, dice):
 
 @fault(Effect.CLIENT)
 def pause_mount(life, host, dice):
-    """The mount loses its leases, and the other clients change what it has cached."""
+    """The mount loses its leases, and the other clients change what it has cached.
+    Its rival rests, because a lost claim rightly fails the changes of all programs of that user."""
     mount, rival = dice.choice(list(zip(life.clients.mounts, life.clients.rivals)))
-    rival_rests = rival.process.lock if life.avoids('two-mounts-create-one-name') else contextlib.nullcontext()
-    with rival_rests, paused(daemon_of(mount.path)):
+    with rival.process.lock, paused(daemon_of(mount.path)):
         yield

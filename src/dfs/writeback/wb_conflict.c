@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Merges a late batch with the changes that other clients have made since its lease expired. Their changes always stay, because
+ * they may be synced. A new object that cannot have its name gets another one, and a conflicting removal or attribute is dropped.
+ *
+ * These functions run in the transaction of the batch, without the lock. The names of a batch do not change.
+ */
+#include "dfs/writeback/wb_cache.h"
+
+#include "dfs/dfs_record.h"
+
+#define STEM_BYTES_MAX 220 /* leaves room for the suffix */
+
+/* ---- judging ---- */
+
+static bool
+is_present(const struct wb_name *name)
+{
+	return name->state == WB_NAME_PRESENT;
+}
+
+const struct wb_name *
+wb_batch_old_name(const struct wb_dir *dir, daos_obj_id_t oid)
+{
+	const struct wb_name *name;
+
+	d_list_for_each(name, &dir->batch, link)
+		if (name->had && dfs_same_oid(name->had_oid, oid))
+			return name;
+	return NULL;
+}
+
+/** Only this batch can have given a name to a new object, or its present ctime to an old one. */
+static bool
+is_our_entry(const struct wb_name *name, const struct dfs_entry *found)
+{
+	return is_present(name) && dfs_same_oid(found->oid, name->entry.oid) &&
+	       (dfs_is_same_time(&found->ctime, &name->entry.ctime) || wb_batch_old_name(name->dir, found->oid) == NULL);
+}
+
+static int
+name_compare(const struct wb_merge *m, struct wb_name *name)
+{
+	struct dfs_entry found;
+	bool             is_empty = true;
+	int rc = name->had || is_present(name) ? dfs_entry_fetch_tx(m->dir_obj->oh, m->th, name->text, false, &found) : ENOENT;
+
+	if (rc == ENOENT) {
+		name->found = name->had ? WB_FOUND_REMOVED : WB_FOUND_UNCHANGED;
+		return 0;
+	}
+	if (rc != 0)
+		return rc;
+	if (!name->had || found.is_pointer || !dfs_same_oid(found.oid, name->had_oid) ||
+	    !dfs_is_same_time(&found.ctime, &name->had_ctime)) {
+		name->found = is_our_entry(name, &found) ? WB_FOUND_OURS : WB_FOUND_CHANGED;
+		return 0;
+	}
+	if (name->had_dir && !wb_name_is_stored(name))
+		rc = dfs_dir_is_empty(m->dir_obj->dfs, m->th, name->had_oid, &is_empty);
+	name->found = is_empty ? WB_FOUND_UNCHANGED : WB_FOUND_CHANGED;
+	return rc;
+}
+
+/** @param keeps_old  some data did not fit. It may be a copy of any file that the batch removes, so the batch removes none. */
+static enum wb_fate
+fate_of(const struct wb_merge *m, const struct wb_name *name, bool keeps_old)
+{
+	if (name->lacks_data)
+		return WB_FATE_DROP;
+	if (name->found == WB_FOUND_REMOVED && !is_present(name))
+		return WB_FATE_SKIP;
+	if (wb_name_is_stored(name))
+		return name->found == WB_FOUND_UNCHANGED ? WB_FATE_STORE : WB_FATE_DROP;
+	if (name->found == WB_FOUND_UNCHANGED && !(keeps_old && name->had) && !(m->dir_is_removed && is_present(name)))
+		return WB_FATE_STORE;
+	return is_present(name) ? WB_FATE_ASIDE : WB_FATE_DROP;
+}
+
+/** A renamed file gets its new name only if it loses the old one. Returns true if that has dropped a further name. */
+static bool
+renames_drop(const struct wb_dir *dir)
+{
+	struct wb_name *name;
+	bool            has_dropped = false;
+
+	d_list_for_each(name, &dir->batch, link) {
+		const struct wb_name *old = is_present(name) ? wb_batch_old_name(dir, name->entry.oid) : NULL;
+
+		if (old != NULL && old->fate != WB_FATE_STORE && name->fate != WB_FATE_DROP) {
+			name->fate = WB_FATE_DROP;
+			has_dropped = true;
+		}
+	}
+	return has_dropped;
+}
+
+int
+wb_merge_judge(struct wb_merge *m)
+{
+	struct wb_name *name;
+	bool            lacks_data = false, differs = m->dir_is_removed, is_unsent = !m->dir->commit_in_doubt, adds = false;
+
+	d_list_for_each(name, &m->dir->batch, link) {
+		int rc = name_compare(m, name);
+
+		if (rc != 0 || name->found == WB_FOUND_OURS)
+			return rc != 0 ? rc : EALREADY;
+		lacks_data |= name->lacks_data;
+		differs |= name->found != WB_FOUND_UNCHANGED || name->fate == WB_FATE_ASIDE;
+		is_unsent |= name->had && name->found == WB_FOUND_UNCHANGED && name->fate == WB_FATE_STORE;
+		adds |= is_present(name);
+	}
+	if (differs && adds && !is_unsent) /* another client may have moved our files, and they must not get a second name */
+		return EEXIST;
+	d_list_for_each(name, &m->dir->batch, link)
+		name->fate = D_PLANTED(D_PLANTED_NO_COMPARE) ? WB_FATE_STORE : fate_of(m, name, lacks_data);
+	while (renames_drop(m->dir))
+		;
+	return 0;
+}
+
+/* ---- storing under another name ---- */
+
+struct dfs_place
+wb_aside_place(daos_obj_id_t dir, const char *name, daos_obj_id_t oid)
+{
+	struct dfs_place place = {.dir = dir};
+	int              len = (int)strnlen(name, STEM_BYTES_MAX);
+
+	while (len > 0 && (name[len] & 0xc0) == 0x80) /* the middle of a UTF-8 character */
+		len--;
+	snprintf(place.name, sizeof(place.name), "%.*s.conflict-%jx", len, name, (uintmax_t)dfs_oid2ino(oid));
+	return place;
+}
+
+static int
+entry_insert_at(const struct wb_merge *m, const struct dfs_place *place, struct dfs_entry entry)
+{
+	dfs_t        *dfs = m->dir_obj->dfs;
+	daos_handle_t oh;
+	int           rc = daos_der2errno(dfs_holder_open(dfs->coh, place->dir, DAOS_OO_RW, &oh));
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_place_moved(dfs, m->th, &entry, place); /* for programs that have it open */
+	if (rc == 0)
+		rc = dfs_entry_insert_tx(oh, m->th, place->name, &entry);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+/** Finds or creates the substitute of a removed directory. It is private, because the path to that directory may have been. */
+static int
+substitute_get(struct wb_merge *m, const struct dfs_entry *owner)
+{
+	dfs_t           *dfs = m->dir_obj->dfs;
+	struct dfs_place place = wb_aside_place(dfs->root.oid, m->dir_obj->name, m->dir_obj->oid);
+	struct timespec  now = dfs_now();
+	struct dfs_entry entry = {0};
+	int              rc = dfs_entry_fetch_tx(dfs->root.oh, m->th, place.name, false, &entry);
+
+	if (rc == 0 && (!S_ISDIR(entry.mode) || entry.uid != owner->uid))
+		return EEXIST;
+	if (rc == ENOENT) {
+		entry = (struct dfs_entry){
+			.mode = S_IFDIR | 0700, .uid = owner->uid, .gid = owner->gid, .mtime = now, .ctime = now};
+		rc = dfs_oid_new(dfs, &dfs->root, S_IFDIR, OC_UNKNOWN, &entry.oid);
+		if (rc == 0)
+			rc = entry_insert_at(m, &place, entry);
+	}
+	m->substitute = entry.oid;
+	return rc;
+}
+
+struct dfs_place
+wb_merge_place(const struct wb_merge *m, const struct wb_name *name)
+{
+	if (name->fate != WB_FATE_ASIDE)
+		return dfs_place_of(m->dir->oid, name->text);
+	return m->dir_is_removed ? dfs_place_of(m->substitute, name->text)
+				 : wb_aside_place(m->dir->oid, name->text, name->entry.oid);
+}
+
+int
+wb_merge_store_aside(struct wb_merge *m, const struct wb_name *name)
+{
+	int              rc = m->dir_is_removed && daos_obj_id_is_nil(m->substitute) ? substitute_get(m, &name->entry) : 0;
+	struct dfs_place place = wb_merge_place(m, name);
+
+	return rc != 0 ? rc : entry_insert_at(m, &place, name->entry);
+}
