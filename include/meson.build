@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 install_headers('daos.h', 'daos_api.h', 'daos_array.h', 'daos_changes.h', 'daos_cont.h', 'daos_damage.h', 'daos_errno.h',
-  'daos_event.h', 'daos_fs.h', 'daos_fs_flags.h', 'daos_fs_quota.h', 'daos_fs_sys.h', 'daos_kv.h', 'daos_mgmt.h', 'daos_obj.h',
+  'daos_event.h', 'daos_fs.h', 'daos_fs_flags.h', 'daos_fs_quota.h', 'daos_fs_session.h', 'daos_fs_sys.h', 'daos_kv.h', 'daos_mgmt.h', 'daos_obj.h',
   'daos_fs_diff.h', 'daos_history.h', 'daos_obj_class.h', 'daos_pipeline.h', 'daos_pool.h',
   'daos_prop.h', 'daos_s3.h', 'daos_security.h', 'daos_task.h', 'daos_types.h', 'daos_uns.h', 'daos_version.h',
   'daos_undo.h', 'daos_creation.h', 'dfuse_ioctl.h')

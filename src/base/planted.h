@@ -88,7 +88,12 @@
 	X(D_PLANTED_STALL_FLAPS, "an excluded rank returns while its path is still broken") \
 	X(D_PLANTED_OWN_CLOCK, "a host trusts its own clock") \
 	X(D_PLANTED_JUMP_AGES, "a jump of the epochs counts as time that has passed") \
-	X(D_PLANTED_NO_PARITY, "a corrupt page of metadata costs its whole shard")
+	X(D_PLANTED_NO_PARITY, "a corrupt page of metadata costs its whole shard") \
+	X(D_PLANTED_NO_FENCE, "engines accept the changes of a session that has lost its locks") \
+	X(D_PLANTED_LOCKS_UNRECALLED, "a lock is granted without a recall of the file's delegation") \
+	X(D_PLANTED_LOCKS_NO_GRACE, "a new leader grants locks before all sessions have reclaimed theirs") \
+	X(D_PLANTED_OPEN_UNASKED, "an orphan is freed without asking the other sessions") \
+	X(D_PLANTED_LATE_PIN, "a client opens a file after it has answered that the file is closed")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

@@ -330,6 +330,7 @@ dc_cont_open(tse_task_t *task)
 		return cont_task_fail(task, rc);
 	cont_name_fill(args->cont, &in.label, in.cont.b);
 	uuid_copy(in.cont_hdl.b, cont->dc_hdl);
+	in.knows_sessions = true;
 	return dc_pool_svc_call(task, cont->dc_pool, CONT_OPC(CONT_OPEN), &in, sizeof(in), open_done, cont);
 }
 

@@ -44,6 +44,8 @@ struct dc_cont {
 
 	_Atomic(struct dc_read_watch *) dc_read_watch; /**< NULL: the handle has no read leases (obj_client_read_lease.h) */
 
+	_Atomic(struct dc_fence *) dc_fence; /**< NULL: the handle has no session (cont_client_fence.h) */
+
 	daos_epoch_t             dc_last_rollback; /**< The last rollback before the handle was opened, or 0. */
 	_Atomic uint64_t         dc_rollback_nr;   /**< The rollbacks that were tried through this handle. */
 	_Atomic bool             dc_was_refused;   /**< See cont_client_eviction.h. */

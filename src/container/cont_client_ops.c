@@ -5,6 +5,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "container/cont_client_fence.h"
 #include "container/cont_client_int.h"
 #include "dc/dc_call.h"
 #include "platform/platform.h"
@@ -247,6 +248,8 @@ attr_start(tse_task_t *task, daos_handle_t coh, uint32_t idx, const struct dc_at
 		rc = -DER_INVAL;
 	else
 		rc = dc_attrs_make(args, idx == CONT_ATTR_SET, &op->attrs);
+	if (rc == 0 && (idx == CONT_ATTR_SET || idx == CONT_ATTR_DEL))
+		rc = dc_cont_fence_check(op->cont, DAOS_OBJ_NIL, &in.generation);
 	in.attrs = op->attrs;
 	return rc != 0 ? op_fail(task, op, rc) : op_call(task, op, &in, sizeof(in), attr_done);
 }

@@ -12,6 +12,7 @@
  *              props   property number -> value
  *              attrs   attribute -> value
  *              snaps   epoch (8 bytes) -> number of the call that took it (8 bytes), then its name, without NUL
+ *              sessions  ID -> struct svc_session_df (session/svc_session.h); made with its first entry
  *            and has the values
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
  *              timeline  struct cont_timeline, if the container has had a history or a rollback
@@ -40,6 +41,16 @@ struct cont_hdl_df {
 _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 /** In cont_hdl_df.capas: its rights to data have changed since the open, so an engine's copy may be out of date. */
 #define CONT_HDL_REVISED (1ull << 63)
+/** In cont_hdl_df.flags: the client is of release 4 or later. The bits above count how often a session of the handle was fenced. */
+#define CONT_HDL_KNOWS_SESSIONS (1ull << 32)
+#define CONT_HDL_FENCES_SHIFT   33
+
+/** Engines refuse a change through the handle that carries an earlier generation. 0 stands for a client without a session. */
+static inline uint64_t
+cont_hdl_generation(uint64_t flags)
+{
+	return 1 + (flags >> CONT_HDL_FENCES_SHIFT);
+}
 
 #define CONT_KVS_CONTS  "conts"
 #define CONT_KVS_LABELS "labels"
@@ -49,5 +60,6 @@ _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 #define CONT_SUB_PROPS  "props"
 #define CONT_SUB_ATTRS  "attrs"
 #define CONT_SUB_SNAPS  "snaps"
+#define CONT_SUB_SESSIONS "sessions"
 #define CONT_KEY_SEAL   "seal"
 #define CONT_KEY_TIMELINE "timeline"

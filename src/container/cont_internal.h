@@ -23,6 +23,8 @@ struct cont_svc {
 	d_list_t         budgets;    /**< of cont_svc_limit.c */
 	struct cont_holders *holders;    /**< of cont_svc_holders.c */
 	struct cont_calendar *calendar;   /**< of cont_svc_calendar.c */
+	d_list_t              rosters;    /**< of session/svc_roster.c */
+	uint64_t              up_ns;      /**< when it began to lead, by plat_boot_ns() */
 };
 
 /* cont_svc_db.c: records in the rdb */
@@ -105,12 +107,21 @@ void cont_holders_add(struct pool_svc *svc, const uuid_t hdl, const d_rank_list_
 int cont_holders_outdate(struct pool_svc *svc, const uuid_t hdl) MUST_CHECK;
 /** Makes the engines drop all closed handles that they may still have. Errors: UNREACH an engine does not answer | of the rdb */
 MAY_YIELD int cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing) MUST_CHECK;
+/** The same on all engines in service. They also drop revised handles, and complete the changes that sessions have begun. */
+MAY_YIELD int cont_holders_drain(struct pool_svc *svc) MUST_CHECK;
 /** Removes @hdls [nr] in @tx. *@ret_revocation must be NULL, and stays so on errors and without handles. */
 int cont_revoke_begin(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr,
 		      struct cont_revocation **ret_revocation) MUST_CHECK;
 /** ds_pool_cont_ops.hdls_revoke */
 MAY_YIELD int cont_revoke_end(struct pool_svc *svc, struct cont_revocation *revocation, enum ds_pool_closing closing,
 			      int tx_rc) MUST_CHECK;
+
+/* session/ */
+MAY_YIELD int cont_op_session(struct pool_svc *svc, crt_rpc_t *rpc);
+/** May @hdl be opened? Errors: NOTSUPPORTED it is a writer of an earlier release, and the container has sessions */
+MAY_YIELD int cont_sessions_admit_hdl(struct rdb_tx *tx, const struct cont_hdl_df *hdl) MUST_CHECK;
+/** Forgets the sessions of a destroyed container, or with NULL those of all. */
+void cont_rosters_drop(struct cont_svc *cs, const unsigned char *cont);
 
 /* cont_svc_label.c */
 /** Have the index find the container by @label, and no longer by the one it has. EXIST it is another's */
@@ -306,6 +317,7 @@ struct cont_hdl {
 	struct cont_child *child;
 	uuid_t             pool_hdl;
 	uint64_t           user; /**< ds_cont_hdl_user() */
+	uint32_t           change_nr; /**< of sessions, in flight */
 };
 /** Changes that found no space, and how far reclaiming has come. Moments are HLC readings. */
 struct cont_reclaim {
@@ -342,6 +354,7 @@ struct cont_tgt {
 	uint64_t              snaps_lost; /**< the target may have heard and forgotten lists of snapshots up to this version */
 	uint64_t              delay_ns;  /**< between passes, at least */
 	uint64_t              lag_ns;    /**< what is younger isn't aggregated */
+	uint32_t              late_nr;   /**< the change_nr of all handles that have left `hdls` */
 	struct cont_reclaim   reclaim;
 };
 
@@ -372,6 +385,8 @@ void cont_iv_pool_stopped(struct ds_pool *pool);
 MAY_YIELD void cont_tgt_fetch_handler(crt_rpc_t *rpc);
 /* cont_target.c */
 void cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter);
+/** Waits for the changes that sessions have begun through closed handles. Errors: BUSY */
+MAY_YIELD int cont_tgt_drain(struct cont_tgt *tgt) MUST_CHECK;
 MAY_YIELD int  cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont) MUST_CHECK;
 /** @none_new: as in CONT_TGT_SNAPS. Errors: AGAIN aggregation has passed the newest snapshot | NOMEM */
 MAY_YIELD int cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;

@@ -52,7 +52,8 @@
 	SVC(CREATE_BEGIN, create, cont_create) \
 	SVC(CREATE_END, create_end, cont_create_end) \
 	SVC(CALENDAR, calendar, cont_history) \
-	ENG(TGT_PURGED, tgt_purged, cont_tgt_purged)
+	ENG(TGT_PURGED, tgt_purged, cont_tgt_purged) \
+	SVC(SESSION, session, cont_session)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -112,7 +113,7 @@ CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 
 /** @seal_version: SEAL_CONF_VERSION of the sender; 0 of releases that seal nothing. @seal: empty if the values are plain. */
 #define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags) F(uint32_t, seal_version) \
-	F(bool, knows_copies)
+	F(bool, knows_copies) F(bool, knows_sessions)
 #define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props) \
 	F(uint32_t, seal_version) F(iov, seal) F(uint64_t, snapshot) /* not 0: all reads use it (cont_copy.h) */ \
 	F(uint64_t, last_rollback) F(iov, calendar)
@@ -149,7 +150,8 @@ CRT_RPC_DECLARE(cont_acl_change, CONT_ACL_CHANGE_IN, CONT_ACL_CHANGE_OUT)
 #define CONT_FILTER_OUT(F) POOL_OUT_HEAD(F) F(pool_attrs, conts) F(cont_infos, infos)
 CRT_RPC_DECLARE(cont_filter, CONT_FILTER_IN, CONT_FILTER_OUT)
 
-#define CONT_ATTR_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(pool_attrs, attrs)
+/** @generation: of the sender's session, or 0. A fenced one gets -DER_EVICTED for a change. */
+#define CONT_ATTR_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(pool_attrs, attrs) F(uint64_t, generation)
 #define CONT_ATTR_OUT(F) POOL_OUT_HEAD(F) F(pool_attrs, attrs)
 CRT_RPC_DECLARE(cont_attr_op, CONT_ATTR_IN, CONT_ATTR_OUT)
 
@@ -176,6 +178,16 @@ CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
 	POOL_OUT_HEAD(F) F(uint64_t, moment) F(uint64_t, oldest) F(uint64_t, hours_from) F(uint64_t, seconds_from) F(uint64_t, bytes) \
 	F(iov, calendar) F(uint64_t, confirmed_ns)
 CRT_RPC_DECLARE(cont_history, CONT_HISTORY_IN, CONT_HISTORY_OUT)
+
+/** @step: enum cont_session_step, which says what the other fields mean. Locks are in the form of cont_lock_encode(). */
+#define CONT_SESSION_IN(F) \
+	POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, step) F(uint32_t, flags) F(uint64_t, id) F(uint64_t, token) F(uint64_t, serial) \
+	F(uint32_t, timeout_s) F(uint32_t, pid) F(string, program) F(u64s, files) F(u64s, report) \
+	F(uint64_t, file) F(u64s, held) F(u64s, waiting) F(u64s, want)
+#define CONT_SESSION_OUT(F) \
+	POOL_OUT_HEAD(F) F(uint32_t, verdict) F(uint64_t, token) F(uint64_t, generation) F(uint64_t, serial) F(u64s, files) \
+	F(u64s, recalls) F(u64s, other) F(iov, text)
+CRT_RPC_DECLARE(cont_session, CONT_SESSION_IN, CONT_SESSION_OUT)
 
 /** @action: enum cont_pin_action, which says what the other fields mean. */
 #define CONT_MOMENT_PIN_IN(F) \
@@ -234,8 +246,11 @@ CRT_RPC_DECLARE(cont_limit_ask, CONT_LIMIT_ASK_IN, CONT_LIMIT_ASK_OUT)
 #define CONT_TGT_OPEN_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_open, CONT_TGT_OPEN_IN, CONT_TGT_OPEN_OUT)
 
-/** Closes @hdls, or with @closes_others all handles but @open_hdls, which are sorted. Both are UUIDs of 16 bytes each. */
-#define CONT_TGT_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls) F(bool, closes_others) F(iov, open_hdls)
+/**
+ * Closes @hdls, or with @closes_others all handles but @open_hdls, which are sorted. Both are UUIDs of 16 bytes each.
+ * With @drains, the reply waits for the changes of sessions that have passed the check of a closed handle.
+ */
+#define CONT_TGT_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls) F(bool, closes_others) F(iov, open_hdls) F(bool, drains)
 #define CONT_TGT_CLOSE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 

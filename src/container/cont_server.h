@@ -35,6 +35,12 @@ MAY_YIELD int ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct 
 /** Is it certain that the container has not been rolled back at or after @epoch? */
 bool ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch);
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
+/**
+ * A change of a session begins, with no wait since ds_cont_hdl_get(). ds_cont_change_end() must follow a success.
+ * Errors: AGAIN the session is fenced. Its client sends the change again if it still has the right to.
+ */
+int  ds_cont_change_begin(struct ds_cont_hdl *hdl, uint64_t generation) MUST_CHECK;
+void ds_cont_change_end(struct ds_cont_hdl *hdl);
 /** What a request was let through for. */
 struct ds_cont_pass {
 	bool     given;

@@ -354,8 +354,10 @@ open_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_open_in *in,
 	cont_holders_begin(svc, in->cont_hdl.b);
 	uuid_copy(o->df.cont, o->cont);
 	uuid_copy(o->df.pool_hdl, in->hdl.b);
-	o->df.flags = in->flags;
-	rc = cont_hdl_put(tx, in->cont_hdl.b, &o->df);
+	o->df.flags = in->flags | (in->knows_sessions ? CONT_HDL_KNOWS_SESSIONS : 0);
+	rc = cont_sessions_admit_hdl(tx, &o->df);
+	if (rc == 0)
+		rc = cont_hdl_put(tx, in->cont_hdl.b, &o->df);
 	if (rc != 0 || ((in->flags & DAOS_COO_RO) && (in->flags & DAOS_COO_RO_MDSTATS)))
 		return rc;
 	rc = cont_get(tx, o->cont, &df);
@@ -598,6 +600,7 @@ destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont)
 	if (rc == 0)
 		rc = destroy_end_tx(op.tx, cont);
 	cont_budgets_drop(svc->ps_cont, cont);
+	cont_rosters_drop(svc->ps_cont, cont);
 	return pool_op_end(&op, rc != 0 ? rc : cont_gone_note(svc, op.tx, cont, told_version));
 }
 
@@ -782,6 +785,8 @@ cont_step_up(struct pool_svc *svc)
 	D_ASSERT(svc->ps_cont == NULL);
 	d_list_init(&cs->destroying);
 	d_list_init(&cs->budgets);
+	d_list_init(&cs->rosters);
+	cs->up_ns = plat_boot_ns();
 	ult_mutex_init(&cs->snap_lock);
 	svc->ps_cont = cs;
 	return cont_calendar_open(svc);
@@ -796,6 +801,7 @@ cont_step_down(struct pool_svc *svc)
 	if (cs != NULL) {
 		cont_calendar_close(svc);
 		cont_budgets_drop(cs, NULL);
+		cont_rosters_drop(cs, NULL);
 		cont_holders_free(cs->holders);
 	}
 	free(cs);

@@ -54,7 +54,7 @@ present_capas(struct rdb_tx *tx, daos_prop_t *prop, const struct cont_hdl_df *df
 		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);
 	if (rc != 0)
 		return rc == -DER_NO_HDL ? -DER_NO_PERM : rc;
-	rc = sec_cont_capas(acl, &owner, ident, df->flags & ~(uint64_t)DAOS_COO_EVICT_ALL, &capas);
+	rc = sec_cont_capas(acl, &owner, ident, (uint32_t)df->flags & ~DAOS_COO_EVICT_ALL, &capas);
 	if (rc != 0 && is_shared)
 		rc = sec_cont_capas(acl, &owner, ident, DAOS_COO_RO, &capas);
 	may_suspend = why == DS_POOL_NEW_RULES && is_shared && (rc == 0 || sec_acl_depends_on_groups(acl, &owner, ident));

@@ -275,9 +275,9 @@ tell_ranks(struct telling *telling, const d_rank_list_t *ranks)
 }
 
 MAY_YIELD static int
-send_open_handles(struct pool_svc *svc, enum ds_pool_closing closing, const d_rank_list_t *ranks)
+send_open_handles(struct pool_svc *svc, enum ds_pool_closing closing, const d_rank_list_t *ranks, bool drains)
 {
-	struct telling   telling = {.svc = svc, .closing = closing, .in.closes_others = true};
+	struct telling   telling = {.svc = svc, .closing = closing, .in.closes_others = true, .in.drains = drains};
 	struct cont_hdls open = {0};
 	struct rdb_tx   *tx;
 	int              rc = pool_tx_begin(svc, false, &tx);
@@ -311,9 +311,24 @@ cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing)
 			ranks->rl_ranks[nr++] = ranks->rl_ranks[i];
 	ranks->rl_nr = nr;
 	if (nr > 0)
-		rc = send_open_handles(svc, closing, ranks);
+		rc = send_open_handles(svc, closing, ranks, false);
 	d_rank_list_free(ranks);
 	D_CHECK_INVARIANTS(holders_check_invariants(holders_of(svc)));
+	return rc;
+}
+
+MAY_YIELD int
+cont_holders_drain(struct pool_svc *svc)
+{
+	d_rank_list_t *ranks;
+	int            rc = doubts_grow(svc);
+
+	if (rc == 0)
+		rc = pool_svc_ranks_in(svc, &ranks);
+	if (rc != 0)
+		return rc;
+	rc = send_open_handles(svc, DS_POOL_EVICT, ranks, true);
+	d_rank_list_free(ranks);
 	return rc;
 }
 

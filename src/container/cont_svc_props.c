@@ -556,6 +556,8 @@ attr_write_tx(struct pool_op *op, void *arg)
 	int rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_WRITE_DATA, &df);
 
 	(void)arg;
+	if (rc == 0 && in->generation != 0 && in->generation < cont_hdl_generation(df.flags))
+		rc = -DER_EVICTED;
 	if (rc == 0)
 		rc = cont_attrs_check_reserved(op->tx, &df, &in->attrs, CRT_OPC_IDX(op->rpc->cr_opc) == CONT_ATTR_SET);
 	if (rc == 0)

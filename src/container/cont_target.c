@@ -25,6 +25,8 @@
 #include "vos/vos_changes.h"
 
 #define MEMBER_TRY_NR    4 /**< fetches for a change without a handle, if other messages keep overtaking them */
+#define DRAIN_TRY_NR     200 /**< then the service asks again */
+#define DRAIN_PAUSE_NS   (10ull * 1000000)
 #define DESTROY_WAIT_NS  (5ull * 1000000000)
 
 /* ---- containers ---- */
@@ -304,6 +306,7 @@ hdl_close(struct cont_hdl *hdl, const struct cont_hdl_filter *filter)
 {
 	/* The other filters also serve to make this target forget handles that are still open. */
 	hdl->pub.sch_closed = filter->kind == CONT_HDLS_NAMED || filter->kind == CONT_HDLS_OF_POOL_HDL;
+	hdl->child->cc_tgt->late_nr += hdl->change_nr;
 	d_hash_remove(&hdl->child->cc_tgt->hdls, &hdl->node);
 	ds_cont_hdl_put(&hdl->pub);
 }
@@ -330,6 +333,35 @@ cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter)
 		if (hdl != NULL)
 			hdl_close(hdl, filter);
 	}
+}
+
+int
+ds_cont_change_begin(struct ds_cont_hdl *pub, uint64_t generation)
+{
+	if (generation < cont_hdl_generation(pub->sch_flags))
+		return -DER_AGAIN;
+	CONTAINER_OF(pub, struct cont_hdl, pub)->change_nr++;
+	return 0;
+}
+
+void
+ds_cont_change_end(struct ds_cont_hdl *pub)
+{
+	struct cont_hdl *hdl = CONTAINER_OF(pub, struct cont_hdl, pub);
+	struct cont_tgt *tgt = hdl->child->cc_tgt;
+
+	D_ASSERT(hdl->change_nr > 0);
+	hdl->change_nr--;
+	if (tgt->late_nr > 0 && hdl_find(tgt, pub->sch_uuid) != hdl)
+		tgt->late_nr--;
+}
+
+MAY_YIELD int
+cont_tgt_drain(struct cont_tgt *tgt)
+{
+	for (uint32_t i = 0; i < DRAIN_TRY_NR && tgt->late_nr > 0; i++)
+		ult_sleep_ns(DRAIN_PAUSE_NS);
+	return tgt->late_nr > 0 ? -DER_BUSY : 0;
 }
 
 static const struct cont_hdl_filter all_hdls = {.kind = CONT_HDLS_ALL_BUT};

@@ -76,6 +76,13 @@ close_one(struct cont_tgt *tgt, const void *filter)
 	return 0;
 }
 
+MAY_YIELD static int
+drain_one(struct cont_tgt *tgt, const void *filter)
+{
+	cont_tgt_close(tgt, filter);
+	return cont_tgt_drain(tgt);
+}
+
 MAY_YIELD void
 cont_tgt_close_handler(crt_rpc_t *rpc)
 {
@@ -91,7 +98,7 @@ cont_tgt_close_handler(crt_rpc_t *rpc)
 	else if (list->iov_len % sizeof(uuid_t) != 0)
 		out->rc = -DER_INVAL;
 	else
-		out->rc = on_each(in->pool.b, close_in_iv, close_one, &filter);
+		out->rc = on_each(in->pool.b, close_in_iv, in->drains ? drain_one : close_one, &filter);
 	crt_reply_send(rpc);
 }
 

@@ -126,6 +126,8 @@ void client_xs_cancel(struct client *cl);
 void client_xs_detach(struct client *cl);
 /** The calling thread's context for waiting calls; in a ULT its xstream's, if it has one. */
 int dc_ctx_of_thread(struct client *cl, struct dc_ctx **ret_dctx) MUST_CHECK;
+/** The calling thread uses the context of the client's first thread, which saves the memory and the connections of another. */
+void dc_ctx_share_first(struct client *cl);
 /** The context that belongs to @sched; for a scheduler of the user that of its xstream, or one of the calling client's. */
 struct dc_ctx *dc_sched2dctx(tse_sched_t *sched);
 

@@ -311,20 +311,6 @@ client_reports_waits(const struct client *cl)
 	return cl->reports_waits;
 }
 
-void
-client_set_write_fence(struct client *cl, struct dc_write_fence *fence)
-{
-	cl->write_fence = fence;
-}
-
-int
-client_write_fence_check(const struct client *cl, const uuid_t cont, daos_obj_id_t oid)
-{
-	struct dc_write_fence *fence = cl->write_fence;
-
-	return fence == NULL ? 0 : fence->check(fence, cont, oid);
-}
-
 /* ---- what others ask ---- */
 
 struct crt *

@@ -476,6 +476,13 @@ sync_ctx_get(struct client *cl, uint32_t idx, struct dc_ctx **ret_dctx)
 	return rc;
 }
 
+void
+dc_ctx_share_first(struct client *cl)
+{
+	dc_thread.idx = 0;
+	dc_thread.client_id = cl->id;
+}
+
 int
 dc_ctx_of_thread(struct client *cl, struct dc_ctx **ret_dctx)
 {

@@ -117,7 +117,6 @@ struct client {
 	void               *module_data[DC_MODULE_NR];
 
 	_Atomic bool                     waits, reports_waits; /* dc_outage.h */
-	_Atomic(struct dc_write_fence *) write_fence;
 
 	pthread_mutex_t     lock; /* everything below; innermost */
 	struct dc_attach   *att;

@@ -281,9 +281,10 @@ svc_call_end(struct svc_call *call, crt_rpc_t *rpc, int rc)
 static void
 svc_call_give_up(struct svc_call *call)
 {
-	D_ERROR("request %08x: no replica of the service gave a final reply; the last attempt, at rank %u, "
-		"failed with " DF_RC "; check that its engines are running ('dmg system query')\n",
-		call->c.opc, call->rank, DP_RC(call->last_rc));
+	D_LOG_AT(call->c.is_quiet ? LOG_PRIO_INFO : LOG_PRIO_ERR,
+		 "request %08x: no replica of the service gave a final reply; the last attempt, at rank %u, "
+		 "failed with " DF_RC "; check that its engines are running ('dmg system query')\n",
+		 call->c.opc, call->rank, DP_RC(call->last_rc));
 	svc_call_end(call, NULL, call->last_rc);
 }
 

@@ -68,6 +68,7 @@ struct dc_svc_call {
 	bool           may_wait;  /**< it has no overall limit while client_waits() */
 	bool           may_repeat; /**< it does no harm if it is carried out twice, so it can take a new name at any time */
 	bool           may_renew;  /**< after -DER_NO_PERM, it uses ds_renew and tries once more */
+	bool           is_quiet;   /**< its caller tries again, so giving up is not logged as an error */
 	const void    *in;        /**< the struct of the request's input, copied for each attempt */
 	size_t         in_bytes;
 	/**

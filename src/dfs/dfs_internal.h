@@ -71,6 +71,8 @@ struct dfs_obj {
 	_Atomic uint32_t perm_change_nr, perm_flushed_nr; /**< changes of its mode or owner in memory; those known to be sent */
 	daos_obj_id_t    perm_dir;                        /**< where the last one was made */
 
+	_Atomic uint64_t named_at; /**< when it was last seen to have a name: dfs_session_now() */
+
 	_Atomic uint64_t findable_ns; /**< A diff from a state before this time can find the file's name: diff/diff_hint.h. */
 
 	_Atomic uint32_t end_checked_at; /**< the version of the pool map under which dfs_loss_check_end() has last succeeded */
@@ -110,6 +112,8 @@ struct dfs {
 	uint32_t            oid_hi;
 	struct dfs_filling *fillings; /**< of dfs_progressive.c; NULL until it is needed */
 	uint32_t            pool_gets, cont_gets;
+
+	_Atomic(struct dfs_session *) session; /**< NULL: it has none */
 
 	struct dfs_record_numbers *record_numbers; /**< of dfs_record.c; NULL until it is needed */
 

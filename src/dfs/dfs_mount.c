@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "container/cont_client.h"
 #include "dfs/dfs_feature.h"
+#include "dfs/session/dfs_session.h"
 
 /* ---- superblock ---- */
 
@@ -380,6 +381,7 @@ dfs_umount(dfs_t *dfs)
 	if (rc != 0)
 		D_ERROR("quotas have missed the last changes of this mount: %s. Run `daos fs recount-quota`\n", strerror(rc));
 	wb_cache_destroy(dfs);
+	dfs_session_end(dfs);
 	dfs_ledger_destroy(dfs->ledger);
 	rc = dfs_obj_close_handle(&dfs->root);
 	daos_obj_close(dfs->super_oh, NULL);

@@ -3,7 +3,7 @@ dfs_sources = files('dfs_check.c', 'dfs_class.c', 'dfs_connect.c', 'dfs_dir.c', 
   'dfs_format.c', 'dfs_mount.c', 'dfs_names.c', 'dfs_obj.c', 'dfs_open.c', 'dfs_rename.c', 'dfs_reopen.c', 'dfs_repair.c',
   'dfs_scan.c', 'dfs_share.c', 'dfs_snap.c', 'dfs_stat.c', 'dfs_sys.c', 'dfs_tree.c', 'dfs_walk.c', 'dfs_xattr.c')
 dfs_sources += files('dfs_listing.c', 'dfs_mtime.c', 'dfs_progressive.c')
-dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_lock.c', 'dfs_lockset.c', 'dfs_place.c', 'dfs_table.c', 'dfs_types.c')
+dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_lock.c', 'dfs_place.c', 'dfs_table.c', 'dfs_types.c')
 dfs_sources += files('dfs_confirm.c', 'dfs_feature.c', 'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_ledger.c')
 dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_files.c', 'writeback/wb_lease.c',
   'writeback/wb_conflict.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_space.c')
@@ -14,6 +14,7 @@ dfs_sources += files('dfs_item.c', 'dfs_path_lease.c', 'dfs_txn.c')
 dfs_sources += files('dfs_chunks.c', 'dfs_damage.c', 'dfs_health.c', 'dfs_hold.c', 'dfs_loss.c', 'dfs_record.c', 'dfs_split.c')
 dfs_sources += files('diff/diff_catalog.c', 'diff/diff_collect.c', 'diff/diff_compare.c', 'diff/diff_cursor.c', 'diff/diff_graph.c',
   'diff/diff_hint.c', 'diff/diff_locate.c', 'diff/diff_moment.c', 'diff/diff_report.c')
+dfs_sources += files('session/dfs_session.c', 'session/session_admin.c', 'session/session_locks.c', 'session/session_pins.c')
 duns_sources = files('duns.c', 'duns_path.c')
 ds3_sources = files('ds3/ds3_bucket.c', 'ds3/ds3_object.c', 'ds3/ds3_pool.c', 'ds3/ds3_upload.c', 'ds3/ds3_user.c')
 

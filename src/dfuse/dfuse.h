@@ -70,7 +70,7 @@ struct dfuse_cont {
 	daos_epoch_t         snap; /* 0: none */
 	unsigned             slot; /* in the order they were opened; goes into inode numbers */
 	struct dfuse_caching caching;
-	struct dfuse_holder  holder; /* not of a snapshot */
+	struct dfuse_restart *restart; /* of the mount, once the container has a session */
 	struct dfuse_holds   holds;  /* not of a snapshot */
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
@@ -115,7 +115,6 @@ struct dfuse {
 	char                 mount_path[PATH_MAX];
 	dev_t                device; /* of the mount */
 	struct dfuse_running running;
-	struct dfuse_locks  *locks;                   /* NULL: the kernel keeps them */
 	_Atomic uint64_t     fh_nr;                   /* files opened so far */
 	struct dfuse_retry   retries[DFUSE_RETRY_NR]; /* by thread */
 	uint64_t             init_unique; /* of the request that asks for capabilities; 0: answered */
@@ -219,7 +218,6 @@ struct dfuse_inode {
 	uint32_t               generation;           /* and what tells it from earlier nodes of that number */
 	bool                   may_have_name;        /* it lost its name during a crash, perhaps by a rename: its data must stay */
 
-	_Atomic(struct dfuse_locked *) locked; /* a reference; NULL: it never was */
 	_Atomic(_Atomic uint16_t *)    mark;   /* what it is counted in; NULL: nothing */
 };
 
@@ -510,23 +508,10 @@ void dfuse_mark_kept(void *arg, ino_t dir, bool begins);
 
 /* ---- file locks: dfuse_locks.c ---- */
 
-/** Ended with dfuse_locks_fini(), after the inodes; also if it fails. */
-int  dfuse_locks_init(struct dfuse *d) MUST_CHECK;
-void dfuse_locks_fini(struct dfuse *d);
-void dfuse_locked_put(struct dfuse_locked *f);
-/** The locks of a file, as one daemon leaves them to the next. */
-struct dfuse_saved_locks {
-	struct dfuse_cont *cont;
-	daos_obj_id_t      oid;
-	uint64_t           holder_id; /* under which they are stored */
-	struct dfs_holder  holder;    /* of the container */
-	struct dfs_lockset set;
-	bool               mending;
-};
-/** After a restart: @inode is open, so it may have locks. ENOMEM */
-int dfuse_locks_attach(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
-/** After a restart, for the newest locks first. Takes @record. EEXIST: the file has its locks already */
-MAY_YIELD int dfuse_locks_restore(struct dfuse *d, const struct dfuse_saved_locks *saved, struct restart_record *record) MUST_CHECK;
+/** As dfs_session_prepare(). */
+int dfuse_session_prepare(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
+/** Does a program of this mount hold a lock on it? */
+bool dfuse_is_locked(const struct dfuse_inode *inode);
 /** An open file ends, and the locks that were taken through it. */
 MAY_YIELD void dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh);
 /** Before data changes. EIO: programs believe that they have it locked, and others may have by now */

@@ -767,7 +767,7 @@ must_run(const struct fuse_buf *buf, const struct dfuse_inode *inode)
 {
 	uint32_t opcode = ((const struct fuse_in_header *)buf->mem)->opcode;
 
-	return opcode == FUSE_RELEASE || (opcode == FUSE_FLUSH && inode->locked != NULL);
+	return opcode == FUSE_RELEASE || (opcode == FUSE_FLUSH && dfuse_is_locked(inode));
 }
 
 MAY_YIELD int

@@ -5,6 +5,7 @@
 #include <daos_damage.h>
 #include "dfs/dfs_feature.h"
 #include "dfuse/restart/restart.h"
+#include "dfs/session/dfs_session.h"
 
 static struct dfuse_pool *
 pool_find(struct dfuse *d, const uuid_t uuid)
@@ -132,7 +133,6 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	if (dfs_has_feature(cont->dfs, DFS_FEATURE_OBJECT_LOCK))
 		cont->read_only = true;
 	dfuse_quota_init(cont);
-	dfuse_holder_init(&cont->holder, cont->dfs, d->args.lock_sec);
 	dfuse_holds_init(&cont->holds, cont->dfs);
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
@@ -160,6 +160,15 @@ cont_open(struct dfuse *d, struct dfuse_pool *pool, const char *name, struct dfu
 	return cont_mount(d, pool, cont);
 }
 
+/** A daemon that resumes a mount starts its sessions when it has restored the open files and their locks. */
+static int
+cont_join(struct dfuse *d, struct dfuse_cont *cont)
+{
+	int rc = dfuse_session_prepare(d, cont);
+
+	return rc != 0 || restart_is_restoring(d) ? rc : dfs_session_start(cont->dfs, NULL);
+}
+
 MAY_YIELD int
 dfuse_cont_get(struct dfuse *d, struct dfuse_pool *pool, const char *name,
 	       struct dfuse_cont **ret_cont)
@@ -175,6 +184,8 @@ dfuse_cont_get(struct dfuse *d, struct dfuse_pool *pool, const char *name,
 		cont = calloc(1, sizeof(*cont));
 		rc   = cont == NULL ? ENOMEM : cont_open(d, pool, name, cont);
 		other = rc == 0 ? cont_find(d, pool, cont->uuid) : NULL;
+		if (rc == 0 && other == NULL)
+			rc = cont_join(d, cont);
 		if (cont != NULL && (rc != 0 || other != NULL)) {
 			cont_free(cont);
 			cont = other;
@@ -234,7 +245,8 @@ dfuse_conts_add(struct dfuse *d, daos_handle_t poh, daos_handle_t coh, struct df
 	d->pools = *ret_pool = pool; /* the first of the mount */
 	d->conts = *ret_cont = cont;
 	ult_mutex_unlock(&d->lock);
-	return cont_mount(d, pool, cont);
+	rc = cont_mount(d, pool, cont);
+	return rc != 0 ? rc : cont_join(d, cont);
 }
 
 void

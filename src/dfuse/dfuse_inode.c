@@ -11,6 +11,7 @@
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 #include "dfs/dfs_listing.h"
+#include "dfs/session/dfs_session.h"
 
 #define DAY_SEC       86400
 #define LOOKUP_TRY_NR 100
@@ -87,7 +88,6 @@ inode_free(struct dfuse_inode *inode)
 	restart_node_remove(inode);
 	if (inode->obj != NULL)
 		(void)dfs_release(inode->obj);
-	dfuse_locked_put(inode->locked);
 	dfuse_mark_clear(inode);
 	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
 	dfuse_moment_put(inode->cont);
@@ -106,7 +106,6 @@ dfuse_inodes_free(struct dfuse *d)
 	dfuse_quotas_stop(d);
 	dfuse_itable_destroy(d->itable, inode_free_cb);
 	d->itable = NULL;
-	dfuse_locks_fini(d);
 	dfuse_marks_fini(d);
 	dfuse_moments_fini(d);
 }
@@ -705,8 +704,10 @@ count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 MAY_YIELD int
 dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 {
-	int rc = 0;
+	int rc = S_ISREG(inode->st.st_mode) ? dfs_session_pin(inode->obj) : 0;
 
+	if (rc != 0)
+		return rc == ENOENT ? ESTALE : rc;
 	if (fh & DFUSE_FH_WRITES)
 		dfuse_mark_set(d, inode);
 	ult_rwlock_wrlock(&inode->lock);
@@ -722,6 +723,8 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	if (rc == 0) {
 		dfuse_itable_get(d->itable, &inode->ie);
 		d->open_nr++;
+	} else if (S_ISREG(inode->st.st_mode)) {
+		dfs_session_unpin(inode->obj);
 	}
 	return rc;
 }
@@ -752,6 +755,8 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	}
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
 	ult_rwlock_unlock(&inode->lock);
+	if (S_ISREG(inode->st.st_mode))
+		dfs_session_unpin(inode->obj);
 	rc = inode->cont == NULL || dfuse_cont_is_stale(inode->cont) ? 0 : dfs_gone_destroy(inode->cont->dfs, &gone);
 	if (rc != 0)
 		D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));

@@ -255,6 +255,8 @@ reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 	bool is_mapped = inode->has_written_back;
 	int  rc = is_mapped || dfs_may_have_quotas(inode->cont->dfs) ? EXDEV : dfuse_locks_check(inode);
 
+	if (rc == 0 && dfuse_is_locked(inode)) /* The engines can fence only the writes of the session. */
+		rc = EXDEV;
 	if (rc == 0 && (fh & DFUSE_FH_WRITES))
 		rc = dfuse_caps_remove(inode);
 	if (rc == 0)

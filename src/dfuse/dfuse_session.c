@@ -29,7 +29,7 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 		conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
 	if (d->args.exported)
 		conn->want |= conn->capable & FUSE_CAP_EXPORT_SUPPORT;
-	if (d->locks == NULL)
+	if (d->args.local_locks)
 		conn->want &= ~(unsigned)(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
 	conn->max_background       = 64;
 	conn->congestion_threshold = 48;
@@ -124,8 +124,6 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 {
 	int rc = dfuse_io_hook(d);
 
-	if (rc == 0 && !d->args.local_locks && !d->args.read_only)
-		rc = dfuse_locks_init(d);
 	if (rc == 0)
 		rc = restart_mounted(d);
 	if (rc == 0) {

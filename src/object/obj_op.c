@@ -32,6 +32,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "base/hlc.h"
 #include "container/cont_client_eviction.h"
+#include "container/cont_client_fence.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "dc/dc_outage.h"
@@ -218,7 +219,7 @@ obj_op_set_all_grps(struct obj_op *op)
 /* ---- one request ---- */
 
 static void
-fill_hdr(struct obj_part *part, const struct obj_where *where, struct obj_hdr *hdr)
+fill_hdr(struct obj_part *part, const struct obj_where *where, uint64_t epoch, struct obj_hdr *hdr)
 {
 	struct obj_op     *op   = part->op;
 	struct dc_cont    *cont = op->obj->cont;
@@ -233,7 +234,7 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, struct obj_hdr *h
 		.conds = op->conds,
 		.dti = part->dti,
 		.settled = settled,
-		.epoch = op->epoch,
+		.epoch = epoch,
 	};
 	if (!op->kind->changes) /* it may have a lease */
 		d_uuid_copy(hdr->dti.uuid, obj_client_of(op->obj->cl)->uuid);
@@ -467,15 +468,6 @@ try_timeout_s(const struct obj_op *op)
 	return op->timeout_nr == 0 ? OBJ_FIRST_TIMEOUT_S : OBJ_NEXT_TIMEOUT_S;
 }
 
-/** The first copy is checked too: it may be a later step of a call that has waited in a read, as a truncation does. */
-static int
-op_check_fence(const struct obj_op *op)
-{
-	if (!op->kind->changes)
-		return 0;
-	return client_write_fence_check(op->obj->cl, op->obj->cont->dc_uuid, op->obj->oid);
-}
-
 /** Returns an error if nothing was sent. */
 static int
 part_send(struct obj_part *part)
@@ -483,12 +475,13 @@ part_send(struct obj_part *part)
 	struct obj_op   *op = part->op;
 	struct obj_where where;
 	crt_rpc_t       *rpc;
+	uint64_t         epoch = op->epoch;
 	int              rc;
 
 	D_ASSERT(!part->done && op->pending > 0); /* invariant 3 */
 	if (part->sent && names_have_expired(op)) /* servers may have forgotten that they carried it out */
 		return client_waits(op->obj->cl) ? -DER_AGAIN : -DER_TX_UNCERTAIN;
-	rc = op_check_fence(op);
+	rc = op->kind->changes ? dc_cont_fence_check(op->obj->cont, op->obj->oid, &epoch) : 0;
 	if (rc == 0)
 		rc = obj_grp_where(op->obj, part->grp, part_turn(part), &where);
 	if (rc == 0)
@@ -496,7 +489,7 @@ part_send(struct obj_part *part)
 				   OBJ_OPC(op->kind->opc), &rpc);
 	if (rc != 0)
 		return rc;
-	fill_hdr(part, &where, rpc->cr_input);
+	fill_hdr(part, &where, epoch, rpc->cr_input);
 	rc = op->kind->fill(op, part, rpc->cr_input);
 	if (rc == 0)
 		rc = crt_req_set_timeout(rpc, try_timeout_s(op));

@@ -120,7 +120,7 @@ struct obj_hdr {
 	uint32_t        map_version; /**< of the map the target was found in */
 	uint32_t        flags;       /**< enum obj_req_flags */
 	uint64_t        conds;       /**< DAOS_COND_* */
-	uint64_t        epoch;       /**< 0: now */
+	uint64_t        epoch;       /**< 0: now. In a client's change: the generation of its session, or 0. */
 	struct dtx_id   dti;         /**< names a change, so that its second copy is not applied again; of a look only the client */
 	uint64_t        settled;     /**< all changes of this client that began before have been answered */
 	/** With OBJ_RF_DRAFT: what the transaction has changed in the group, without the values. An OBJ_TX_READ is a condition of

@@ -369,6 +369,20 @@ check_turn(struct obj_call *call)
 	return rc;
 }
 
+/** Only the leader that a client asks checks the fence. Members and parts follow its decision. */
+static MAY_YIELD int
+admit_change(struct obj_call *call)
+{
+	if (call->in->epoch != 0 && !call->member && !call->part) {
+		int rc = ds_cont_change_begin(call->hdl, call->in->epoch);
+
+		if (rc != 0)
+			return rc;
+		call->of_session = true;
+	}
+	return obj_call_warm(call);
+}
+
 MAY_YIELD int
 obj_call_open(struct obj_call *call, crt_rpc_t *rpc, enum obj_access needed)
 {
@@ -409,7 +423,7 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 		rc = ds_cont_hdl_member(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0)
 		return not_yet(rc);
-	rc = access == OBJ_CHANGES ? obj_call_warm(call) : 0;
+	rc = access == OBJ_CHANGES ? admit_change(call) : 0;
 	if (rc != 0)
 		return rc;
 	if (call->member || call->part)
@@ -563,6 +577,8 @@ obj_call_end(struct obj_call *call, int rc)
 	D_ASSERT(call->ent == NULL || call->access == OBJ_CHANGES);
 	D_CHECK_INVARIANTS(obj_call_check_invariants(call));
 	obj_lease_change_end(call);
+	if (call->of_session)
+		ds_cont_change_end(call->hdl);
 	vos_draft_free(call->draft);
 	if (!call->answered)
 		obj_call_answer(call, result_of(call, rc));

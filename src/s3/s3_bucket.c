@@ -28,7 +28,7 @@
 #include "platform/platform.h"
 #include "s3/s3_dead.h"
 #include "s3/s3_folders.h"
-#include "s3/s3_settings_lock.h"
+#include "dfs/session/dfs_session.h"
 #include "s3/s3_text.h"
 
 #define CONFIG_NS     NSEC_PER_SEC
@@ -558,15 +558,26 @@ stop_older_transactions(struct s3_bucket *b, const char *member)
 	return 0;
 }
 
+/** The settings are one attribute, which a gateway reads, changes and writes back. EBUSY: others have held it for minutes */
+static int
+settings_lock(dfs_t *dfs)
+{
+	const struct cont_lock all = {.last = CONT_LOCK_END, .type = CONT_LOCK_WRITE};
+	int                    rc = dfs_session_start(dfs, &(struct dfs_session_conf){0});
+
+	if (rc == 0)
+		rc = dfs_lock_take(dfs, 0, &all, &(struct dfs_lock_wait){.limit_ns = 120 * NSEC_PER_SEC});
+	return rc == EAGAIN || rc == ENOLCK || rc == EPROTONOSUPPORT ? EBUSY : rc;
+}
+
 enum s3_code
 s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value)
 {
-	struct dfs_holder holder;
 	json_t *config = NULL;
 	int     rc;
 
 	pthread_mutex_lock(&b->configuring);
-	rc = s3_settings_lock(b->dfs, &holder);
+	rc = settings_lock(b->dfs);
 	if (rc == 0)
 		rc = s3_config_read(b->coh, &config);
 	if (rc == 0 && value != NULL)
@@ -585,7 +596,7 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 		config = old;
 	}
 	pthread_mutex_unlock(&p->lock);
-	s3_settings_unlock(b->dfs, &holder);
+	dfs_lock_release_tagged(b->dfs, 0, 0);
 	pthread_mutex_unlock(&b->configuring);
 	if (rc == 0)
 		rc = stop_older_transactions(b, member);

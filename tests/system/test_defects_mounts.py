@@ -5,7 +5,6 @@ import pytest
 import cluster
 from cluster import Cluster, daemon_of, expect_right, wait_until
 from defects import TREE_DEFECTS, attempts, outcome, paused, run_tree_oracle, write_synced
-from hosts import Hosts
 from test_health import NO_URING
 from test_mount_restart import Supervised, is_mounted, text_of
 
@@ -281,53 +280,3 @@ def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, nam
 
 
 # ---- locks ----
-
-@pytest.mark.known_defect('some-locks-are-local')
-@pytest.mark.parametrize('options, create', [('ro', pathlib.Path.touch), ('rw', pathlib.Path.mkdir)],
-                         ids=['read-only', 'directory'])
-def test_a_lock_excludes_another_mount(c, mount, name, stack, options, create):
-    create(c.plain / name)
-    fds = [os.open(mnt / name, os.O_RDONLY) for mnt in (mount('locker', '-o', options), c.two)]
-    for fd in fds:
-        stack.callback(os.close, fd)
-    errors = [outcome(fcntl.flock, fd, fcntl.LOCK_EX | fcntl.LOCK_NB) for fd in fds]
-    expect_right(any(errors), 'both mounts have the lock')
-
-
-@pytest.mark.known_defect('write-outlives-its-lock')
-def test_a_write_is_refused_once_its_lock_is_lost():
-    """The second host runs no server, but the mount that loses its network."""
-    def write_late():
-        os.pwrite(far.fileno(), b'stale ', 0)
-        os.fsync(far.fileno())
-    with Hosts(replicas=1, nr=2) as c:
-        c.engines = c.nr = 1
-        c.configure()
-        c.nr = 2
-        c.up().pool()
-        c.cont()
-        near, mnt = c.mount('tank', 'home', '--disable-caching', name='near'), c.dir / 'far'
-        mnt.mkdir()
-        c.run('nsenter', '--net=/run/netns/host1', 'dfuse', '--lock-timeout', 6, '--disable-caching', mnt, 'tank', 'home',
-              check=True)
-        c.mounts.append(mnt)
-        # A program that started later would have to close the files of this one, and would wait for the network to do so.
-        link = c.procs['link'] = subprocess.Popen(['sh', '-c', 'while read -r state; do ip link set port1 $state; echo; done'],
-                                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-
-        def set_link(state):
-            link.stdin.write(state + b'\n')
-            link.stdout.readline()
-        for _ in attempts():
-            write_synced(near / 'state', b'start ')
-            with unbuffered(mnt / 'state') as far, concurrent.futures.ThreadPoolExecutor(1) as pool:
-                fcntl.lockf(far, fcntl.LOCK_EX)
-                set_link(b'down')
-                try:
-                    pool.submit(write_late)
-                    with unbuffered(near / 'state') as file:
-                        fcntl.lockf(file, fcntl.LOCK_EX)
-                        file.write(b'newest')
-                finally:
-                    set_link(b'up')
-            expect_right((near / 'state').read_bytes() == b'newest', 'the mount without the lock has overwritten the next owner')

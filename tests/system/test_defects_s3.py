@@ -221,7 +221,6 @@ def test_an_event_survives_its_gateway(c, connect):
         expect_right('first' in delivered, 'the event of an acknowledged upload is lost')
 
 
-@pytest.mark.known_defect('gateway-undoes-a-setting')
 def test_two_gateways_change_different_settings_in_a_full_pool():
     documents = {'tagging': b'<Tagging><TagSet><Tag><Key>nr</Key><Value>%d</Value></Tag></TagSet></Tagging>',
                  'cors': b'<CORSConfiguration><CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>%d</AllowedOrigin>'

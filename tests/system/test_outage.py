@@ -133,25 +133,27 @@ def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted():
         wait_until('the write is stored', lambda: stored(c, 'soft') == b'start\naccepted\n', 30)
 
 
-def test_a_write_does_not_outlive_its_lock():
-    """The mount reconnects before TCP retransmits the first copy of the write, so only a resent copy could arrive."""
+@pytest.mark.parametrize('cut', ['short', 'long'])
+def test_a_write_does_not_outlive_its_lock(cut):
+    """After a short cut, TCP delivers the first copy of the write. After a long one, the mount reconnects and could resend it."""
     c = system()
     with far_mount(c, '--disable-caching', '--lock-timeout=2') as mnt, c.mounted(near=['--disable-caching']) as near, \
             concurrent.futures.ThreadPoolExecutor(1) as threads:
-        fd = stored_file(mnt / 'database')
+        fd = stored_file(mnt / cut)
         fcntl.flock(fd, fcntl.LOCK_EX)
         with c.cut():
             late = threads.submit(os.pwrite, fd, b'stale', 0)
-            with open(near['near'] / 'database', 'r+b', buffering=0) as f:
+            with open(near['near'] / cut, 'r+b', buffering=0) as f:
                 fcntl.flock(f, fcntl.LOCK_EX)
                 f.write(b'newer')
-            c.await_backoff(5)
+            if cut == 'long':
+                c.await_backoff(5)
         with pytest.raises(OSError) as failure:
             late.result(60)
         assert failure.value.errno == errno.EIO
         with contextlib.suppress(OSError):
             os.close(fd)
-        assert (near['near'] / 'database').read_bytes() == b'newer\n'
+        assert (near['near'] / cut).read_bytes() == b'newer\n'
 
 
 def waits_in_fuse(pid):

@@ -80,10 +80,10 @@ def test_locks_end_with_their_mount():
         past = {'LD_PRELOAD': str(cluster.build.resolve() / 'src/intercept/libioil.so'), **c.env}
         (stays / 'g').write_text('old')
         with holder(fails / 'f', 'input(); f.write(b"new"); os.fsync(f)') as p, open(stays / 'f', 'r+b') as f, \
-                holder(fails / 'g', 'input(); f.write(bytes(1 << 20))', past) as q:
+                holder(fails / 'g', 'input(); f.write(bytes(1 << 20))', past) as q, open(stays / 'g', 'r+b') as g:
             dfuse.send_signal(signal.SIGSTOP)
             try:
-                wait_until('the lock times out', lambda: gets(f))
+                wait_until('the locks time out', lambda: gets(f) and gets(g))
             finally:
                 dfuse.send_signal(signal.SIGCONT)
             assert 'Input/output error' in p.communicate('\n')[0]

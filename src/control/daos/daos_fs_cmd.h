@@ -16,6 +16,9 @@ int fs_run_fix_entry(struct cli *cli);
 int fs_run_scan(struct cli *cli);
 int fs_run_check(struct cli *cli);
 
+/* daos_clients_cmd.c */
+int fs_run_clients(struct cli *cli);
+
 /* daos_quota_cmd.c; what fs_run_quota() does is the command's data */
 enum fs_quota_verb { FS_QUOTA_SET, FS_QUOTA_REMOVE, FS_QUOTA_GET, FS_QUOTA_RECOUNT };
 int fs_run_quota(struct cli *cli);

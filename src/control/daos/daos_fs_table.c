@@ -73,6 +73,11 @@ static const struct cli_opt copy_opts[] = {
 	{"ignore-unsupported", 0, CLI_FLAG, NULL, "succeed even if special files or permissions could not be copied"},
 	{0},
 };
+static const struct cli_opt clients_opts[] = {
+	{"evict", 0, CLI_VALUE, "ID", "take all locks from this client, and refuse its pending writes to those files"},
+	POOL_CONT_OPTS,
+	{0},
+};
 static const struct cli_opt query_opts[] = {{"inode", 0, CLI_VALUE, "NUMBER", "report whether this inode is cached"}, {0}};
 
 #define QUOTA_OPTS \
@@ -113,6 +118,8 @@ const struct cli_cmd daos_fs_cmds[] = {
 	 .run = fs_run_quota, .data = FS_QUOTA_RECOUNT},
 	{"check", NULL, "Find orphaned files and directories; the container must not be in use", CONT_ARGS, 0, 2, check_opts,
 	 .run = fs_run_check},
+	{"clients", NULL, "List the clients with their open files and locks, or evict one", CONT_ARGS, 0, 2, clients_opts,
+	 .run = fs_run_clients},
 	{"scan", NULL, "Count files and their sizes", CONT_ARGS, 0, 2, scan_opts, .run = fs_run_scan},
 	{"diff", NULL, "List the paths that were created, removed, renamed or modified", CONT_ARGS, 0, 2, diff_opts,
 	 .run = fs_run_diff},

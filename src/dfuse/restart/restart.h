@@ -46,11 +46,16 @@ void restart_node_count(const struct dfuse_inode *inode, int64_t by);
 /** Its container is stale. The next daemon cannot learn that from the engines if the rollback has failed. */
 void restart_node_retire(const struct dfuse_inode *inode);
 void restart_node_remove(struct dfuse_inode *inode);
-/** Saves the locks of a file after they were stored. *@record is the previous record, or NULL. */
-void restart_locks_save(struct dfuse *d, struct restart_record **record, const struct dfuse_saved_locks *locks);
+struct dfs_saved_locks;
+/** Replaces the record of the locks on a file of the container in @slot. */
+void restart_locks_save(struct dfuse_restart *restart, uint32_t slot, struct dfs_saved_locks *locks);
+/** The ID that all daemons of the mount give to their sessions. */
+uint64_t restart_session_id(struct dfuse_restart *restart);
 
 /* ---- resuming: restart_resume.c ---- */
 
+/** Has restart_resume() yet to finish? */
+bool restart_is_restoring(const struct dfuse *d);
 /** Rebuilds what the last daemon had. Call it on the first worker, before any request is read. Exits the process if it fails. */
 MAY_YIELD void restart_resume(struct dfuse *d);
 

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/restart/restart_state.h"
+#include "dfs/session/dfs_session.h"
 
 enum saved_kind {
 	SAVED_SESSION = 1, /**< struct saved_session */
@@ -18,6 +19,8 @@ enum saved_kind {
 	SAVED_HANDLE,      /**< struct saved_handle; the key is the kernel's fh */
 	SAVED_LOCKS,       /**< struct saved_locks; the newest one of a file counts */
 	SAVED_INTENT,      /**< struct saved_intent; the key is the number of the request */
+
+	SAVED_CLIENT = 16, /**< no data; the key is restart_session_id() */
 };
 
 struct saved_session {
@@ -73,11 +76,12 @@ struct saved_handle {
 };
 
 struct saved_locks {
-	uint32_t          slot, mending;
-	daos_obj_id_t     oid;
-	uint64_t          holder_id; /**< under which these locks are stored */
-	struct dfs_holder holder;    /**< of the container at that time */
-	struct dfs_lock   locks[];
+	uint32_t         slot, unused;
+	daos_obj_id_t    oid;        /**< Only its inode number counts. */
+	uint64_t         holder_id;  /**< Not 0: a daemon of release 3 has stored the locks under this holder. */
+	uint64_t         holder_now; /**< The locks are lost if this differs from @holder_id. */
+	uint64_t         unused_times[4];
+	struct cont_lock locks[];
 };
 
 enum saved_outcome {

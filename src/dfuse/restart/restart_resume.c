@@ -377,8 +377,6 @@ handle_restore(struct dfuse *d, struct restart_record *record)
 	rc = saved->is_dir ? dfuse_dir_handle_open(d, inode, (int)saved->flags, &own_fh) : dfuse_inode_open(d, inode, own_fh);
 	if (rc == 0 && !saved->is_dir && (own_fh & DFUSE_FH_READS)) /* the last daemon may have filled its pages */
 		inode->may_be_mapped = true;
-	if (rc == 0 && !saved->is_dir)
-		rc = dfuse_locks_attach(d, inode);
 	return rc != 0 ? rc : restart_handle_insert(d->restart, record, own_fh);
 }
 
@@ -386,17 +384,34 @@ static MAY_YIELD int
 locks_restore(struct dfuse *d, struct restart_record *record)
 {
 	struct saved_locks      *saved = (void *)record->data;
-	struct dfuse_saved_locks locks = {.oid = saved->oid, .holder_id = saved->holder_id, .holder = saved->holder};
+	struct dfs_saved_locks   locks = {.ino = dfs_oid2ino(saved->oid), .record = record};
+	struct dfuse_cont       *cont = d->conts;
 	int                      rc;
 
-	locks.mending = saved->mending;
-	locks.set = (struct dfs_lockset){saved->locks, (uint32_t)((record->bytes - sizeof(*saved)) / sizeof(*saved->locks))};
-	for (locks.cont = d->conts; locks.cont != NULL && locks.cont->slot != saved->slot;)
-		locks.cont = locks.cont->next;
-	rc = locks.cont == NULL ? ENOENT : dfuse_locks_restore(d, &locks, record);
+	locks.predates_sessions = saved->holder_id != 0;
+	locks.is_lost = saved->holder_now != saved->holder_id;
+	locks.set = (struct cont_lockset){saved->locks, (uint32_t)((record->bytes - sizeof(*saved)) / sizeof(*saved->locks))};
+	while (cont != NULL && cont->slot != saved->slot)
+		cont = cont->next;
+	rc = cont == NULL ? ENOENT : dfuse_session_prepare(d, cont);
+	if (rc == 0)
+		rc = dfs_lock_restore(cont->dfs, &locks);
 	if (rc == ENOENT || rc == EEXIST)
 		restart_record_free(&d->restart->state, record);
 	return rc == ENOENT || rc == EEXIST ? 0 : rc;
+}
+
+/** Programs must not lose their mount because another host still runs an earlier release. They only lose their locks. */
+static int
+sessions_continue(struct dfuse *d, struct restart_record *record)
+{
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next) {
+		int rc = cont->snap != 0 ? 0 : dfs_session_start(cont->dfs, NULL);
+
+		if (rc != 0 && rc != EPROTONOSUPPORT)
+			return rc;
+	}
+	return 0;
 }
 
 static MAY_YIELD int
@@ -422,6 +437,12 @@ session_restore(struct dfuse *d, struct restart_record *record)
 	return fuse_session_exited(d->session) ? EPROTO : 0;
 }
 
+bool
+restart_is_restoring(const struct dfuse *d)
+{
+	return restart_is_resuming(d) && d->restart->state.header->phase == RESTART_RESUMING;
+}
+
 MAY_YIELD void
 restart_resume(struct dfuse *d)
 {
@@ -430,8 +451,10 @@ restart_resume(struct dfuse *d)
 		bool            newest_first;
 		int (*fn)(struct dfuse *d, struct restart_record *record);
 	} steps[] = {
-		{SAVED_SESSION, false, session_restore}, {SAVED_HANDLE, false, handle_restore}, {SAVED_NODE, false, node_mark_gone},
-		{SAVED_LOCKS, true, locks_restore},      {SAVED_INTENT, false, intent_restore}, {SAVED_NODE, false, node_release},
+		{SAVED_SESSION, false, session_restore},  {SAVED_HANDLE, false, handle_restore},
+		{SAVED_NODE, false, node_mark_gone},      {SAVED_LOCKS, true, locks_restore},
+		{SAVED_CLIENT, false, sessions_continue}, {SAVED_INTENT, false, intent_restore},
+		{SAVED_NODE, false, node_release},
 	};
 	struct restart_header *header = d->restart->state.header;
 	int                    rc = records_each(d, SAVED_POOL, false, pool_fence);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "dc/dc_call.h"
 #include "pool/pool_client.h"
+#include "platform/platform.h"
 
 /* ---- the mount ---- */
 
@@ -297,25 +298,32 @@ restart_node_remove(struct dfuse_inode *inode)
 /* ---- locks ---- */
 
 void
-restart_locks_save(struct dfuse *d, struct restart_record **record, const struct dfuse_saved_locks *locks)
+restart_locks_save(struct dfuse_restart *restart, uint32_t slot, struct dfs_saved_locks *locks)
 {
-	struct restart_record *old = *record;
+	struct restart_record *record = NULL;
 	struct saved_locks    *saved;
 
-	if (d->restart == NULL)
-		return;
-	*record = NULL;
-	if (locks->set.nr > 0 || locks->mending) {
-		*record = restart_record_make(d->restart, 0, sizeof(*saved) + locks->set.nr * sizeof(*saved->locks));
-		saved = (void *)(*record)->data;
-		saved->slot = locks->cont->slot;
-		saved->mending = locks->mending;
-		saved->oid = locks->oid;
-		saved->holder_id = locks->holder_id;
-		saved->holder = locks->holder;
+	if (locks->set.nr > 0) {
+		record = restart_record_make(restart, 0, sizeof(*saved) + locks->set.nr * sizeof(*saved->locks));
+		saved = (void *)record->data;
+		*saved = (struct saved_locks){.slot = slot, .holder_now = locks->is_lost};
+		saved->oid = (daos_obj_id_t){.lo = locks->ino >> 32, .hi = (uint32_t)locks->ino};
 		for (uint32_t i = 0; i < locks->set.nr; i++)
 			saved->locks[i] = locks->set.v[i];
-		restart_record_publish(*record, SAVED_LOCKS);
+		restart_record_publish(record, SAVED_LOCKS);
 	}
-	restart_record_free(&d->restart->state, old);
+	restart_record_free(&restart->state, locks->record);
+	locks->record = record;
+}
+
+uint64_t
+restart_session_id(struct dfuse_restart *restart)
+{
+	struct restart_record *record = restart_record_next(&restart->state, NULL, SAVED_CLIENT);
+
+	if (record == NULL) {
+		record = restart_record_make(restart, plat_random() | 1, 0);
+		restart_record_publish(record, SAVED_CLIENT);
+	}
+	return record->key;
 }

@@ -5,6 +5,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "mount_util.h"
+#include "container/cont_lockset.h"
 
 static struct mount one, two;
 
@@ -35,11 +36,11 @@ static void
 rules_byte_by_byte(void **state)
 {
 	uint8_t            model[OWNER_NR][BYTE_NR] = {0};
-	struct dfs_lockset set = {0}, next;
+	struct cont_lockset set = {0}, next;
 
 	srand(1);
 	for (int step = 0; step < 20000; step++) {
-		struct dfs_lock want = {.owner = rand() % OWNER_NR, .first = rand() % BYTE_NR, .type = rand() % 3};
+		struct cont_lock want = {.owner = rand() % OWNER_NR, .first = rand() % BYTE_NR, .type = rand() % 3};
 		uint8_t         has[OWNER_NR][BYTE_NR] = {0};
 		bool            refused = false;
 		uint32_t        run_nr = 0;
@@ -47,15 +48,15 @@ rules_byte_by_byte(void **state)
 		want.last = want.first + rand() % (BYTE_NR - want.first);
 		for (unsigned o = 0; o < OWNER_NR; o++)
 			for (uint64_t b = want.first; b <= want.last; b++)
-				refused |= o != want.owner && model[o][b] * want.type >= DFS_LOCK_WRITE;
-		assert_int_equal(dfs_lockset_conflict(&set, &want) != NULL, refused);
+				refused |= o != want.owner && model[o][b] * want.type >= CONT_LOCK_WRITE;
+		assert_int_equal(cont_lockset_conflict(&set, &want) != NULL, refused);
 		if (refused)
 			continue;
-		assert_int_equal(dfs_lockset_apply(&set, &want, &next), 0);
+		assert_int_equal(cont_lockset_apply(&set, &want, &next), 0);
 		free(set.v);
 		set = next;
 		memset(&model[want.owner][want.first], (int)want.type, want.last - want.first + 1);
-		for (const struct dfs_lock *l = set.v; l < set.v + set.nr; l++)
+		for (const struct cont_lock *l = set.v; l < set.v + set.nr; l++)
 			memset(&has[l->owner][l->first], (int)l->type, l->last - l->first + 1);
 		assert_memory_equal(has, model, sizeof(model));
 		for (unsigned o = 0; o < OWNER_NR; o++)
@@ -69,12 +70,26 @@ rules_byte_by_byte(void **state)
 static void
 wrong_bytes(void **state)
 {
-	uint8_t            bytes[DFS_LOCK_BYTES];
-	struct dfs_lockset set;
+	uint64_t            words[2 * CONT_LOCK_WORDS], again[CONT_LOCK_WORDS];
+	struct cont_lockset set;
+	unsigned            valid_nr = 0;
 
-	dfs_lock_encode(&(struct dfs_lock){.first = 2, .last = 1, .type = DFS_LOCK_READ}, 1, bytes);
-	assert_int_equal(dfs_lockset_decode(bytes, sizeof(bytes), &set), EIO);
-	assert_int_equal(dfs_lockset_decode(bytes, sizeof(bytes) - 1, &set), EIO);
+	cont_lock_encode(&(struct cont_lock){.first = 2, .last = 1, .type = CONT_LOCK_READ}, words);
+	assert_int_equal(cont_lockset_decode(words, CONT_LOCK_WORDS, &set), EINVAL);
+	assert_int_equal(cont_lockset_decode(words, CONT_LOCK_WORDS - 1, &set), EINVAL);
+	for (int round = 0; round < 20000; round++) {
+		for (size_t i = 0; i < ARRAY_NR(words); i++)
+			words[i] = (uint64_t)(rand() % 10 - 2);
+		if (cont_lockset_decode(words, rand() % (ARRAY_NR(words) + 1), &set) != 0)
+			continue;
+		for (size_t i = 0; i < set.nr; i++, valid_nr++) {
+			cont_lockset_check_invariants(&(struct cont_lockset){&set.v[i], 1});
+			cont_lock_encode(&set.v[i], again);
+			assert_memory_equal(again, words + i * CONT_LOCK_WORDS, sizeof(again));
+		}
+		free(set.v);
+	}
+	assert_true(valid_nr > 0);
 }
 
 static int

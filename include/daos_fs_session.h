@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * \file
+ * The clients of a POSIX container, with their open files and locks. Public DAOS has no such functions. They return 0 or an errno.
+ * docs/operate/clients-and-locks.md is the manual.
+ */
+#ifndef __DAOS_FS_SESSION_H__
+#define __DAOS_FS_SESSION_H__
+
+#include <daos_fs.h>
+
+#if defined(__cplusplus)
+extern "C" {
+#endif
+
+/** How the pool service sees a client. */
+typedef enum {
+	DFS_CLIENT_ACTIVE,
+	DFS_CLIENT_SILENT, /**< It has sent no request for some seconds. */
+	DFS_CLIENT_FENCED, /**< The engines refuse its writes, and others may take its locks. */
+} dfs_client_state_t;
+
+/** A client with a session. The pointers are valid during the callback. */
+typedef struct {
+	uint64_t           dc_id;
+	const char        *dc_host, *dc_user, *dc_program;
+	uint32_t           dc_pid;
+	dfs_client_state_t dc_state;
+	uint64_t           dc_silent_s;
+	uint32_t           dc_open_nr;    /**< files, as of a few seconds ago */
+	uint32_t           dc_waiting_nr; /**< calls that wait for a lock */
+	uint32_t           dc_locked_nr;
+	const uint64_t    *dc_locked; /**< inode numbers */
+} dfs_client_t;
+
+/** Gets one client. It must not call DAOS. An errno ends the list. */
+typedef int (*dfs_client_cb_t)(void *arg, const dfs_client_t *client);
+
+/** Calls \a cb for each client of the container. ENOTSUP: the servers are of an earlier release */
+int dfs_clients_list(daos_handle_t coh, dfs_client_cb_t cb, void *arg);
+
+/**
+ * Takes all locks from a client. When this returns, no engine accepts a write that the client has made under them.
+ * ENOENT | EPERM: the caller is neither the client's user nor the container's owner
+ */
+int dfs_client_evict(daos_handle_t coh, uint64_t id);
+
+#if defined(__cplusplus)
+}
+#endif
+
+#endif /* __DAOS_FS_SESSION_H__ */

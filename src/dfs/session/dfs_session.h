@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The session of a mount with the pool service: its open files and its locks. docs/internals/sessions.md describes the protocol.
+ * All functions are thread safe, and errors are errno values. A file is named by its inode number.
+ */
+#pragma once
+
+#include <daos_fs.h>
+#include "container/cont_lockset.h"
+
+#define DFS_SESSION_ASK_NR_MAX 1024u
+
+/** The locks of a file, as one process leaves them to the next. */
+struct dfs_saved_locks {
+	uint64_t            ino;
+	struct cont_lockset set;
+	bool                is_lost;
+	bool                predates_sessions; /**< A mount of release 3 has taken them. */
+	void               *record;            /**< This belongs to the caller, and is NULL at first. */
+};
+
+/** Zeroes are the defaults. */
+struct dfs_session_conf {
+	const char *program;   /**< what `daos filesystem clients` shows */
+	uint32_t    timeout_s; /**< A silent session keeps all its rights for so long. */
+	/** Not 0: the session outlives this process. Another one continues it with the same ID, once this handle is closed. */
+	uint64_t id;
+	bool shares_context; /**< The first thread of the client makes no more calls, so the session uses its network context. */
+	/** Is called before a new lock is reported, and before the service hears of a release. It may replace locks->record. */
+	void (*save_locks)(void *arg, struct dfs_saved_locks *locks);
+	void *arg;
+};
+
+/* ---- dfs_session.c ---- */
+
+/** Creates the session without a request, so that the caller can restore its pins and locks. The start needs no @conf then. */
+int dfs_session_prepare(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CHECK;
+/**
+ * Does nothing if the mount has a session. A thread renews the session until dfs_umount(). A container handle can have only one.
+ * EPROTONOSUPPORT: an earlier release is in the way, and the log says where. The thread keeps trying, and locks fail meanwhile.
+ */
+int dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CHECK;
+/** For dfs_umount(). */
+void dfs_session_end(dfs_t *dfs);
+
+/* ---- open files: session_pins.c ---- */
+
+/**
+ * No client frees a pinned file, even if it loses its last name. Pins are counted, and normally take no request. Without a session
+ * they do nothing. ENOENT: the file has no name, and may have been freed
+ */
+int  dfs_session_pin(dfs_obj_t *file) MUST_CHECK;
+void dfs_session_unpin(dfs_obj_t *file);
+/** By this mount. */
+bool dfs_session_is_pinned(dfs_t *dfs, ino_t ino);
+/** Call this before a write to a pinned file. ESTALE: it was freed while the session was fenced */
+int dfs_session_confirm_pin(dfs_obj_t *file) MUST_CHECK;
+/**
+ * Which of these orphans has any session pinned, this one included? The others can never be pinned again. The caller needs no
+ * session, and asks only after the removals are committed. EAGAIN: a client or the service is silent; ask again later
+ */
+int dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool *ret_is_open) MUST_CHECK;
+/** The value of dfs_obj.named_at for an object whose name was just read. */
+uint64_t dfs_session_now(dfs_t *dfs);
+
+/* ---- locks: session_locks.c. Taking and testing need a session. Inode number 0 guards the container's attributes. ---- */
+
+struct dfs_lock_wait {
+	uint64_t limit_ns; /**< for a lock that is in the way; UINT64_MAX: none */
+	/** Is called before and after each short pause. An error after it ends the call. It may be NULL. */
+	int (*on_pause)(void *arg, bool begins);
+	void *arg;
+};
+/** Takes the data of @file out of the write-back cache. After the loss of a lock, its refused write would hold up a whole batch. */
+int dfs_lock_prepare(dfs_obj_t *file) MUST_CHECK;
+/** Waiters get a lock in the order of their arrival. Errors: EAGAIN | EDEADLK | ENOLCK */
+int dfs_lock_take(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const struct dfs_lock_wait *wait) MUST_CHECK;
+/** EAGAIN: @ret_other is in the way */
+int dfs_lock_test(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const struct dfs_lock_wait *wait,
+		  struct cont_lock *ret_other) MUST_CHECK;
+/** Releases what the owner of @range holds there. The caller has stored its writes. Errors: ENOMEM | ENOLCK */
+int dfs_lock_release(dfs_t *dfs, uint64_t ino, const struct cont_lock *range) MUST_CHECK;
+/** Releases all locks with @tag. */
+void dfs_lock_release_tagged(dfs_t *dfs, uint64_t ino, uint64_t tag);
+/** The strongest lock that the owner of @range holds there. */
+enum cont_lock_type dfs_lock_held(dfs_t *dfs, uint64_t ino, const struct cont_lock *range);
+
+enum dfs_lock_state {
+	DFS_UNLOCKED,
+	DFS_LOCKED,
+	DFS_LOCKS_LOST, /**< Another client may have had them. Changes of the file fail until all of them are released. */
+};
+/** Of this mount. It never waits. */
+enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
+/** Between dfs_session_prepare() and dfs_session_start(). EEXIST: the file has locks already */
+int dfs_lock_restore(dfs_t *dfs, const struct dfs_saved_locks *locks) MUST_CHECK;

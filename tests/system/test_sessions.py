@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Client sessions on an installed system: locks, their queue, fencing, elections, and `daos filesystem clients`."""
+import concurrent.futures, contextlib, errno, fcntl, os, signal
+import pytest
+import cluster
+from cluster import daemon_of, stopped, wait_until
+from configurations import System
+
+
+@cluster.shared
+def system():
+    c = System().up()
+    c.pool()
+    c.cont()
+    c.one, c.two = c.mount(name='one'), c.mount(name='two')
+    return c
+
+
+@pytest.fixture
+def c():
+    return system()
+
+
+@pytest.fixture
+def stack():
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def mount(c, stack, request):
+    def mount(*options):
+        stack.callback(c.umount, mnt := c.mount('tank', 'home', *options, name=request.node.name))
+        return mnt
+    return mount
+
+
+@pytest.fixture
+def file(stack, request):
+    """Opens this test's file on a mount. The error of a close must not hide the result of the test."""
+    def close(fd):
+        with contextlib.suppress(OSError):
+            os.close(fd)
+
+    def file(mnt, suffix='', flags=os.O_RDWR | os.O_CREAT):
+        stack.callback(close, fd := os.open(mnt / (request.node.name + suffix), flags))
+        os.fsync(fd)
+        return fd
+    return file
+
+
+def gets(fd):
+    with contextlib.suppress(BlockingIOError):
+        fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return True
+    return False
+
+
+def store(fd, data):
+    os.pwrite(fd, data, 0)
+    os.fsync(fd)
+
+
+def assert_write_is_refused(fd):
+    with pytest.raises(OSError) as failure:
+        store(fd, b'stale')
+    assert failure.value.errno == errno.EIO
+
+
+def client_of(c, mnt):
+    clients = c.daos('-j', 'filesystem', 'clients', 'tank', 'home', check=True).json['response']['clients']
+    return next((client for client in clients if client['program'] == f'dfuse {mnt}'), None)
+
+
+def test_a_read_only_mount_takes_part(c, mount, file):
+    writer, reader = file(c.one), file(mount('-o', 'ro'), flags=os.O_RDONLY)
+    assert gets(reader) and not gets(writer)
+    fcntl.flock(reader, fcntl.LOCK_UN)
+    assert gets(writer) and not gets(reader)
+
+
+def test_a_lone_mount_locks_without_the_engines(c, file):
+    fd = file(c.one)
+    assert gets(fd)
+    with c.engines_stopped():
+        fcntl.flock(fd, fcntl.LOCK_UN)
+        for offset in range(20):
+            fcntl.lockf(fd, fcntl.LOCK_EX, 1, 2 * offset)
+    other = file(c.two)
+    assert gets(other)
+    fcntl.lockf(other, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 1)
+    with pytest.raises(BlockingIOError):
+        fcntl.lockf(other, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 38)
+
+
+def test_waiters_get_the_lock_in_the_order_of_their_arrival(c, file):
+    mounts, order = [c.two, c.one, c.one, c.two], []
+    holder, fds = file(c.one), [file(mnt) for mnt in mounts]
+
+    def take_turn(nr):
+        fcntl.flock(fds[nr], fcntl.LOCK_EX)
+        order.append(nr)
+        fcntl.flock(fds[nr], fcntl.LOCK_UN)
+    assert gets(holder)
+    with concurrent.futures.ThreadPoolExecutor(len(mounts)) as threads:
+        try:
+            for nr, mnt in enumerate(mounts):
+                threads.submit(take_turn, nr)
+                wait_until('it waits', lambda nr=nr, mnt=mnt: client_of(c, mnt)['waiting'] == mounts[:nr + 1].count(mnt))
+        finally:
+            fcntl.flock(holder, fcntl.LOCK_UN)
+    assert order == [0, 1, 2, 3]
+
+
+def test_a_silent_mount_loses_only_the_lock_that_another_one_wants(c, mount, file):
+    slow = mount('--lock-timeout', 4)
+    wanted, unwanted, rival, idle_rival = file(slow), file(slow, '.2'), file(c.one), file(c.one, '.2')
+    assert gets(wanted) and gets(unwanted)
+    with stopped(daemon_of(slow)):
+        fcntl.flock(rival, fcntl.LOCK_EX)
+        store(rival, b'newer')
+    assert_write_is_refused(wanted)
+    store(unwanted, b'still mine')
+    assert os.pread(rival, 9, 0) == b'newer' and not gets(idle_rival)
+    for fd in wanted, rival:
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    assert gets(wanted)
+
+
+def test_the_locks_of_a_killed_mount_end_without_a_timeout(c, mount, file):
+    doomed = mount('--lock-timeout', 1000)
+    held, rival = file(doomed), file(c.one)
+    assert gets(held) and not gets(rival)
+    os.kill(daemon_of(doomed), signal.SIGKILL)
+    wait_until('the lock is free', lambda: gets(rival))
+
+
+def test_locks_outlive_the_leader(c, file):
+    shared, delegated, rival, late_rival = file(c.one), file(c.one, '.2'), file(c.two), file(c.two, '.2')
+    assert gets(shared) and gets(delegated) and not gets(rival)
+    c.dmg('system', 'stop', '--force', check=True)
+    c.dmg('system', 'start', check=True)
+    assert not gets(late_rival) and not gets(rival)
+    for fd in shared, delegated:
+        store(fd, b'still mine')
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    assert gets(rival) and gets(late_rival)
+
+
+def test_a_client_is_listed_and_evicted(c, mount, file):
+    hung = mount()
+    held, unlocked, rival = file(hung), file(hung, '.2'), file(c.one)
+    assert gets(held)
+    wait_until('its open files are reported', lambda: client_of(c, hung)['open_files'] == 2)
+    client = client_of(c, hung)
+    assert client['locked_inodes'] == [os.fstat(rival).st_ino] and client['host'] and client['user']
+    assert client['id'] in c.daos('filesystem', 'clients', 'tank', 'home', check=True).out
+    for wrong, text in ('12', '16 hexadecimal digits'), ('0' * 16, 'no such client'):
+        assert text in c.daos('filesystem', 'clients', 'tank', 'home', '--evict', wrong).err
+    c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client['id'], check=True)
+    assert gets(rival)
+    assert_write_is_refused(held)
+    store(unlocked, b'goes on')
+
+
+def test_an_unmount_ends_the_session(c):
+    mnt = c.mount(name='brief')
+    assert client_of(c, mnt)
+    c.umount(mnt)
+    wait_until('it has left', lambda: client_of(c, mnt) is None)
