@@ -137,6 +137,9 @@ struct dfuse {
 	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */
 	_Atomic size_t            behind_bytes;     /* the memory of all write-behind buffers */
 
+	_Atomic uint64_t made_inode_nr;
+	_Atomic uint32_t prune_due_nr; /* checks that the task of dfuse_prune.c has yet to make */
+
 	bool cleans_for_direct_io; /* the kernel writes the dirty pages of a range back before direct I/O: Linux 6.6 */
 
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
@@ -197,7 +200,8 @@ struct dfuse_inode {
 	_Atomic bool           pages_doubted;  /* with read leases: a change of this mount may hide one by another client */
 	_Atomic bool           pages_renewing; /* with read leases: a task is dropping the pages; later doubts need another drop */
 
-	_Atomic uint64_t pages_ticket; /* from before the kernel got the oldest of its pages; 0: it has none */
+	_Atomic uint64_t used_at;      /* when the kernel last looked it up */
+	_Atomic bool     has_pages;    /* the kernel has got some since they were last dropped */
 	_Atomic uint32_t dropping_nr;  /* tasks that are dropping all pages */
 	_Atomic off_t    cut_from;     /* the kernel may still have this size, though another client has cut the file; or 0 */
 	_Atomic off_t                 refused_off; /* of the last read-ahead that began beyond the end of the file */
@@ -408,7 +412,7 @@ int dfuse_inode_ask(struct dfuse_inode *inode) MUST_CHECK;
 /** Does the kernel hold data older than what was seen? With the lock held. */
 bool dfuse_inode_is_behind(struct dfuse_inode *inode);
 /** What a lookup is answered with. Call it once for each entry in a reply, because it counts the lookup for a restart. */
-void dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
+void dfuse_entry_fill(struct dfuse_inode *inode, const struct stat *st,
 		      struct fuse_entry_param *ret_entry);
 /** How long the kernel may cache the attributes of @inode, in seconds. With read leases, readlease_attr_timeout() says that. */
 double dfuse_attr_timeout(const struct dfuse_inode *inode);
@@ -423,6 +427,11 @@ MAY_YIELD int dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, c
 /** The same without a request, from what read leases cover. EAGAIN: dfuse_lookup() is needed */
 MAY_YIELD int dfuse_lookup_leased(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode,
 				  struct stat *ret_st) MUST_CHECK;
+
+/* ---- the limit on inodes: dfuse_prune.c ---- */
+
+/** A request has made an inode. */
+void dfuse_prune_note(struct dfuse *d);
 
 /* ---- link counts of directories: dfuse_subdirs.c ---- */
 
@@ -452,8 +461,10 @@ pid_t dfuse_pages_caller(fuse_req_t req);
 void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct dfuse_inode *inode);
 /** Before the reply to GETATTR. Returns true if the pages were outdated. The size that dfuse knows may then have changed. */
 MAY_YIELD bool dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode);
-/** The kernel gets pages of the file. @param ticket  from before their bytes were read; 0: no lease covers them */
-void dfuse_pages_added(struct dfuse_inode *inode, uint64_t ticket);
+/** Can the kernel have pages of the file? */
+bool dfuse_pages_exist(const struct dfuse_inode *inode);
+/** Makes the kernel see an open file as it is stored. This is for tasks; a request calls dfuse_pages_refresh(). */
+MAY_YIELD int dfuse_pages_follow(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 /** The file has @size, and the kernel may have @size_before. The caller holds the write lock. */
 void dfuse_pages_note_size(struct dfuse_inode *inode, off_t size_before, off_t size);
 /** False if the file is open here, and the kernel may have outdated pages of it. An open checks the pages of other files. */

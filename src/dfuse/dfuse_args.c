@@ -164,6 +164,19 @@ take_subdir(struct dfuse_args *a, const char *path, size_t len, char *err, size_
 }
 
 static int
+take_inode_nr(struct dfuse_args *a, const char *value, size_t len, char *err, size_t err_bytes)
+{
+	unsigned long nr = len > 0 && strspn(value, "0123456789") == len ? strtoul(value, NULL, 10) : 0;
+
+	if (nr < 100 || nr > UINT32_MAX) {
+		snprintf(err, err_bytes, "max_inodes=%.*s: must be a number from 100 to %u", (int)len, value, UINT32_MAX);
+		return EINVAL;
+	}
+	a->inode_nr_max = (uint32_t)nr;
+	return 0;
+}
+
+static int
 mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t err_bytes)
 {
 	const size_t used = strlen(a->fuse_opts);
@@ -176,6 +189,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		return take(a->cont, sizeof(a->cont), "container", opt + 5, len - 5, err, err_bytes);
 	if (has_prefix(opt, len, "subdir="))
 		return take_subdir(a, opt + 7, len - 7, err, err_bytes);
+	if (has_prefix(opt, len, "max_inodes="))
+		return take_inode_nr(a, opt + 11, len - 11, err, err_bytes);
 	atime_opt(a, opt, len);
 	if (has_prefix(opt, len, "x-") || has_prefix(opt, len, "comment=") ||
 	    is_among(opt, len, mount_opts_ignored, ARRAY_NR(mount_opts_ignored)))
@@ -473,6 +488,7 @@ dfuse_args_usage(const char *program)
 	       "  -e, --eq-count=N           accepted for compatibility; has no effect\n"
 	       "  -o, --options=LIST         options as for mount(8): pool=P, container=C, ro, multi_user, ...\n"
 	       "                             dirsync makes each change of a name durable without an fsync\n"
+	       "                             max_inodes=N limits the cached files (default: 500000, about 1 GB)\n"
 	       "                             private_snapshots closes .snapshots to the other users of the mount\n"
 	       "                             subdir=PATH shows only that directory of the container\n"
 	       "                             root_squash gives root the rights of the user nobody\n"

@@ -6,6 +6,8 @@
 #include <daos_cont.h>
 #include "base/util.h"
 
+#define DFUSE_INODE_NR_DEFAULT 500000u
+
 /** What the command line says of a feature. */
 enum dfuse_choice { DFUSE_CHOICE_DEFAULT, DFUSE_CHOICE_ON, DFUSE_CHOICE_OFF };
 
@@ -43,6 +45,7 @@ struct dfuse_args {
 	bool              upgrade;             /**< do not mount: replace the daemon of the mount point */
 	enum dfuse_choice soft_choice;         /**< calls fail after a time without the engines */
 	bool              early;               /**< mount first, and then wait for the agent and the engines */
+	uint32_t          inode_nr_max;        /**< 0: DFUSE_INODE_NR_DEFAULT */
 	bool        show_help, show_version;
 };
 

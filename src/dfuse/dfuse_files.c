@@ -334,6 +334,7 @@ write_cached(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_
 	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
 	if (rc == 0)
 		dfuse_file_reached(inode, off + (off_t)bytes);
+	readlease_pages_used(inode);
 	return rc;
 }
 
@@ -361,7 +362,7 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	}
 	bytes = (size_t)given;
 	if (fi->writepage || (!(fi->fh & DFUSE_FH_PAST) && bytes >= (size_t)getpagesize())) /* a part of a new page is not kept */
-		dfuse_pages_added(inode, readlease_has_object(inode) ? readlease_ticket(inode->cont) : 0);
+		inode->has_pages = true;
 	if (!fi->writepage && ((fi->fh & DFUSE_FH_PAST) || (appends && (fi->flags & O_DIRECT))))
 		rc = dfuse_direct_write(d, inode, fi, buf, &bytes, off);
 	else if (appends && bytes > 0)

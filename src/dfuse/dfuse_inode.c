@@ -137,7 +137,7 @@ dfuse_inode_revive(struct dfuse *d, const void *space, daos_obj_id_t oid, struct
 
 	if (inode == NULL)
 		return ENOMEM;
-	dfuse_pages_added(inode, 0); /* from the last daemon */
+	inode->has_pages = true; /* from the last daemon */
 	old = dfuse_itable_find(d->itable, space, oid);
 	(void)dfuse_itable_replace(d->itable, old, &inode->ie);
 	if (old != NULL)
@@ -281,7 +281,9 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	dfuse_moment_get(cont);
 	inode->cont         = cont;
 	inode->obj          = obj;
-	inode->named_ns = plat_now_ns();
+	inode->used_at = inode->named_ns = plat_now_ns();
+	if (ult_self() != NULL) /* the root is made before the workers */
+		dfuse_prune_note(d);
 	dfs_obj_follow_renames(obj, S_ISDIR(st->st_mode) || cont->exported);
 	dfuse_inode_learn(inode, st, ticket);
 	inode->kernel_size  = st->st_size;
@@ -478,12 +480,12 @@ dfuse_lookup_leased(struct dfuse *d, struct dfuse_inode *parent, const char *nam
 }
 
 void
-dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
-		 struct fuse_entry_param *ret_entry)
+dfuse_entry_fill(struct dfuse_inode *inode, const struct stat *st, struct fuse_entry_param *ret_entry)
 {
 	const struct dfuse_caching *c = inode->cont == NULL ? NULL : &inode->cont->caching;
 
 	*ret_entry = (struct fuse_entry_param){.ino = dfuse_node_of(inode), .attr = *st};
+	inode->used_at = plat_now_ns();
 	restart_node_count(inode, 1);
 	if (!(ret_entry->ino & 1) && inode->record != NULL)
 		ret_entry->generation = inode->generation;
@@ -723,6 +725,7 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	if (rc == 0) {
 		dfuse_itable_get(d->itable, &inode->ie);
 		d->open_nr++;
+		readlease_pages_used(inode);
 	} else if (S_ISREG(inode->st.st_mode)) {
 		dfs_session_unpin(inode->obj);
 	}

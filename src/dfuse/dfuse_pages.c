@@ -2,8 +2,8 @@
 /**
  * The kernel's pages of a file, against what others change and what is written past them.
  *
- * The pages are good while no change is newer than inode->pages_at, but our own. An open, a GETATTR and a new lock check that, which
- * takes a request only after a recall. docs/internals/read-leases.md, "Pages and sizes", has the rules of the kernel that matter here.
+ * The pages are good while no change is newer than inode->pages_at, but our own. An open, a GETATTR and a new lock check that.
+ * It takes a request only after a recall. docs/internals/read-leases.md, "Pages and sizes", has the rules of the kernel.
  */
 #include "dfuse/dfuse.h"
 
@@ -16,7 +16,6 @@
 #define SAME_CALL_NS (100 * 1000ULL) /* from the answer of a lookup to the open it was made for */
 /* Who waits may hold a lock of the kernel that telling it needs: nobody waits for ever. */
 #define OPEN_WAIT_NS (2 * NSEC_PER_SEC)
-#define NO_LEASE_TICKET 1 /* older than every lease */
 #define SYNC_POLL_NS (200 * NSEC_PER_USEC)
 
 struct page_job {
@@ -71,21 +70,15 @@ dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from)
 {
 	inode->dropping_nr++;
 	if (from == 0)
-		inode->pages_ticket = 0;
+		inode->has_pages = false;
 	dfuse_pages_drop_range(d, inode, from, DFUSE_TO_END);
 	inode->dropping_nr--;
 }
 
-void
-dfuse_pages_added(struct dfuse_inode *inode, uint64_t ticket)
+bool
+dfuse_pages_exist(const struct dfuse_inode *inode)
 {
-	(void)atomic_compare_exchange_strong(&inode->pages_ticket, &(uint64_t){0}, ticket != 0 ? ticket : NO_LEASE_TICKET);
-}
-
-static bool
-kernel_has_pages(const struct dfuse_inode *inode)
-{
-	return inode->pages_ticket != 0 || inode->dropping_nr > 0;
+	return inode->has_pages || inode->dropping_nr > 0;
 }
 
 void
@@ -118,7 +111,7 @@ dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end)
 	    page_job_run(d, longer_run, &job) == 0)
 		dfuse_file_reached(inode, end);
 	if (job.from % getpagesize() == 0) /* that byte is the whole last page */
-		dfuse_pages_added(inode, 0);
+		inode->has_pages = true;
 }
 
 /* ---- opening ---- */
@@ -293,7 +286,7 @@ enum renew_cause {
  * kernel learns only a size that was known before the pages were dropped. It needs to be told, because it ignores the size in a
  * reply if pages were dropped during the request.
  *
- * Only a reply can make a file shorter. So the GETATTR of a shorter file sends no notification. The kernel then drops the pages itself.
+ * Only a reply can make a file shorter. So the GETATTR of a shorter file sends no notification. The kernel drops the pages.
  */
 static MAY_YIELD void
 pages_renew(struct dfuse *d, struct dfuse_inode *inode, enum renew_cause cause)
@@ -318,7 +311,7 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode, enum renew_cause cause)
 	dfuse_pages_note_size(inode, believed, size);
 	is_cut = size < inode->cut_from;
 	ult_rwlock_unlock(&inode->lock);
-	drops = kernel_has_pages(inode);
+	drops = dfuse_pages_exist(inode);
 	if (drops && is_cut && cause == RENEW_IN_GETATTR)
 		inode->pages_doubted = true; /* in case the kernel ignores the reply */
 	else if (drops)
@@ -468,12 +461,18 @@ wanted(struct dfuse_inode *inode, off_t off, size_t size)
 MAY_YIELD int
 dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off, size_t *ret_bytes)
 {
-	size_t asked = wanted(inode, off, bytes);
+	size_t asked;
 	int    rc;
 
 	inode->may_be_mapped = true;
-	dfuse_pages_added(inode, readlease_ticket(inode->cont));
+	inode->has_pages = true;
+	inode->readlease.fill_nr++;
+	readlease_pages_lease(inode);
+	asked = wanted(inode, off, bytes);
 	rc = dfuse_file_read(d, inode, buf, asked, off, ret_bytes);
+	inode->readlease.fill_nr--;
+	if (rc == 0 && *ret_bytes > 0 && *ret_bytes < bytes) /* the kernel takes that for the end */
+		inode->cut_from = 0;
 	if (rc != 0 || *ret_bytes == asked)
 		return rc;
 	/*
@@ -517,15 +516,24 @@ dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode)
 
 /* ---- locks ---- */
 
+MAY_YIELD int
+dfuse_pages_follow(struct dfuse *d, struct dfuse_inode *inode)
+{
+	int rc = dfuse_inode_stat(inode, &(struct stat){0});
+
+	if (rc == 0 && inode->cont->readlease != NULL)
+		(void)pages_renew_in_turn(d, inode, RENEW_IF_NEEDED);
+	else if (rc == 0 && dfuse_pages_exist(inode))
+		dfuse_pages_drop(d, inode, 0);
+	return rc;
+}
+
 MAY_YIELD void
 dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode)
 {
-	if (!S_ISREG(inode->st.st_mode) || inode->cont->live != NULL || dfuse_inode_stat(inode, &(struct stat){0}) != 0)
+	if (!S_ISREG(inode->st.st_mode) || inode->cont->live != NULL)
 		return;
 	dfuse_request_waits(true);
-	if (inode->cont->readlease != NULL)
-		(void)pages_renew_in_turn(d, inode, RENEW_IF_NEEDED);
-	else if (kernel_has_pages(inode))
-		dfuse_pages_drop(d, inode, 0);
+	(void)!dfuse_pages_follow(d, inode); /* the next read gets the error */
 	dfuse_request_waits(false);
 }

@@ -78,7 +78,7 @@ contents_fetch(struct dfuse *d, struct dfuse_inode *inode)
 	    dfs_read(inode->cont->dfs, inode->obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, &got, NULL) == 0 &&
 	    got == contents.buf[0].size && is_wanted(inode) &&
 	    fuse_lowlevel_notify_store(d->session, dfuse_ino_of(d, inode), 0, &contents, 0) == 0) {
-		dfuse_pages_added(inode, 0);
+		inode->has_pages = true;
 		inode->pages_at = inode->seen_at;
 		inode->close_ns = plat_now_ns(); /* the next open keeps these pages */
 	}

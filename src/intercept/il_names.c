@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The kernel walks the path as far as it can from memory (RESOLVE_CACHED). So the working directory, symbolic links, other mounts
- * and permissions are all its business, and what it has cached stays as fast as it is. Only if it knows the directory, and not the
- * last name, are the engines asked. These are left to it even then:
+ * The kernel walks the path up to its last name. So the working directory, symbolic links, other mounts and permissions are all its
+ * business. The engines are asked only if it has not cached the whole path (RESOLVE_CACHED). These are left to it even then:
  *
  *   - directories, which may stand for containers, and whose links the mount counts;
  *
@@ -97,7 +96,7 @@ is_plain_name(const char *name)
 	       strcmp(name, DFUSE_BYPASS_SNAPSHOTS) != 0;
 }
 
-/** The directory of the last name, which may be searched. -1: none that the kernel remembers. */
+/** The directory of the last name, which may be searched. -1: there is none. */
 static int
 parent_open(int dir_fd, const char *path, const char **ret_name)
 {
@@ -110,7 +109,7 @@ parent_open(int dir_fd, const char *path, const char **ret_name)
 	memcpy(dir, path, bytes);
 	memcpy(dir + bytes, ".", sizeof("."));
 	*ret_name = name;
-	return open_cached(dir_fd, dir, O_DIRECTORY);
+	return (int)syscall(SYS_openat, dir_fd, dir, O_PATH | O_CLOEXEC | O_DIRECTORY);
 }
 
 static bool

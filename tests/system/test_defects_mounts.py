@@ -111,28 +111,38 @@ def test_mounts_with_no_read_leases_write_different_records(c, mount, name):
         expect_right((c.plain / name).read_bytes() == b'xx', 'a synced record is lost')
 
 
-@pytest.mark.known_defect('mappings-lose-writes')
 def test_two_mounts_write_to_a_mapping_in_turn(c, name):
-    for _ in attempts():
-        write_synced(c.plain / name, b'....')
-        with unbuffered(c.one / name) as one, unbuffered(c.two / name) as two, \
-                mmap.mmap(one.fileno(), 0) as first, mmap.mmap(two.fileno(), 0) as second:
-            for at, mapping in enumerate((first, second) * 2):
-                mapping[at] = ord('x')
-                mapping.flush()
-        expect_right((c.plain / name).read_bytes() == b'xxxx', 'a synced byte is lost')
+    """The turns are so quick that the target refuses leases for a while."""
+    write_synced(c.plain / name, b'.' * 60)
+    with unbuffered(c.one / name) as one, unbuffered(c.two / name) as two, \
+            mmap.mmap(one.fileno(), 0) as first, mmap.mmap(two.fileno(), 0) as second:
+        for at, mapping in enumerate((first, second) * 30):
+            mapping[at] = ord('x')
+            mapping.flush()
+    assert (c.plain / name).read_bytes() == b'x' * 60
 
 
-@pytest.mark.known_defect('sendfile-gives-old-data')
 def test_sendfile_sees_a_finished_write(c, name):
-    for _ in attempts():
-        write_synced(c.plain / name, b'old')
-        with unbuffered(c.one / name, 'rb') as file, unbuffered(c.dir / 'sent', 'w+b') as sent:
-            assert file.read() == b'old'
-            with unbuffered(c.plain / name) as writer:
-                writer.write(b'new')
+    write_synced(c.plain / name, b'old')
+    with unbuffered(c.one / name, 'rb') as file, unbuffered(c.dir / 'sent', 'w+b') as sent, unbuffered(c.plain / name) as writer:
+        assert file.read() == b'old'
+        for nr in range(30):
+            os.pwrite(writer.fileno(), b'%3d' % nr, 0)
             os.sendfile(sent.fileno(), file.fileno(), 0, 3)
-            expect_right(os.pread(sent.fileno(), 3, 0) == b'new', 'sendfile gives the old bytes')
+            assert os.pread(sent.fileno(), 3, 3 * nr) == b'%3d' % nr
+
+
+def test_two_mounts_store_to_different_pages_at_once(c, name):
+    """Each write-back waits for a recall from a mount that is writing back too."""
+    def count(mnt, at):
+        with unbuffered(mnt / name) as file, mmap.mmap(file.fileno(), 0) as mapping:
+            for _ in range(50):
+                mapping[at] += 1
+                mapping.flush()
+    write_synced(c.plain / name, bytes(2 * mmap.PAGESIZE))
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        list(pool.map(count, (c.one, c.two), (0, mmap.PAGESIZE)))
+    assert list((c.plain / name).read_bytes()[::mmap.PAGESIZE]) == [50, 50]
 
 
 # ---- old answers ----

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A supervised mount outlives its daemon: after a crash or an upgrade, programs go on and nothing is lost or done twice."""
-import concurrent.futures, contextlib, ctypes, errno, fcntl, glob, mmap, os, pathlib, random, shutil, signal, sqlite3, subprocess, sys
+import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, random, shutil, signal, sqlite3, subprocess, sys
 import time
 import pytest
 import cluster

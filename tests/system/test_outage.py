@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, errno, fcntl, os, pathlib, re, signal, su
 import pytest
 import cluster
 from cluster import Cluster, wait_until
-from defects import attempts, outcome
+from defects import outcome
 from hosts import Hosts
 
 NO_RETRIES = {'DAOS_OBJ_RETRY_S': '0'}

@@ -12,13 +12,12 @@ ROOT = pathlib.Path('/proc/self/uid_map').read_text().split()[2] != '1'  # there
 
 @cluster.shared
 def system() -> cluster.Cluster:
-    """On `mnt` the kernel remembers directories and no other names, however slow the machine is. `maker` is a second mount."""
+    """Programs use `mnt`. `maker` is a second mount."""
     c = System()
     c.dir.chmod(0o755)
     c.up().pool()
     c.cont('tank', 'home', '--chunk-size', '300000')
     c.mount(name='maker')
-    c.daos('cont', 'set-attr', 'tank', 'home', 'dfuse-attr-time:1h,dfuse-dentry-dir-time:1h,dfuse-data-cache:on', check=True)
     c.mount('tank', 'home', *(['--multi-user'] if ROOT else []))
     return c
 
@@ -88,7 +87,7 @@ def test_the_mount_is_not_asked() -> None:
         (made / str(i)).touch()
     before = lookups_of_the_mount()
     r = python(used, 'assert [os.path.exists(str(i)) for i in range(40)] == [True] * 20 + [False] * 20')
-    assert looked_up(r) == [40] and lookups_of_the_mount() == before, r
+    assert looked_up(r) == [40] and lookups_of_the_mount() == before + 1, r  # for chdir
 
 
 def test_what_the_kernel_has_not_sent_counts() -> None:

@@ -182,6 +182,15 @@ def test_small_contents_come_with_open_and_ahead_of_it(large_tree):
     is_met_on_a_new_mount(large_tree, read_in_order, lambda cost: cost['engines'] < 40)
 
 
+def test_the_cached_files_have_a_limit(large_tree):
+    c = large_tree
+    with mounted(c, leased(c, 'limited', '-o', 'max_inodes=100')) as mount, open(mount / 'large/dir/sub/file1', 'rb') as file:
+        assert tree_read(mount / 'large') == tree_read(c.two / 'large')
+        wait_until('the kernel has forgotten files', lambda: c.daos('-j', 'fs', 'query', mount).json['response']['inodes'] <= 100)
+        assert os.readlink(f'/proc/self/fd/{file.fileno()}') == file.name and file.read() == b'\1' * 300
+    assert 'must be a number from 100' in c.run('dfuse', '-o', 'max_inodes=1k', c.dir, 'tank', 'home').err
+
+
 # ---- changes by other clients ----
 
 def overwrite(path, data, mode='r+b'):

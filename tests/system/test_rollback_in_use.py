@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts, the S3 gateway and the console continue after `daos container rollback --evict`, and show the result."""
-import concurrent.futures, contextlib, errno, fcntl, itertools, mmap, os, re, signal, sys, threading
+import concurrent.futures, contextlib, errno, fcntl, itertools, mmap, os, pathlib, re, signal, subprocess, sys, threading
 import pytest
 import cluster
 from cluster import wait_until
@@ -143,6 +143,17 @@ def test_two_mounts_continue(c):
     c.umount(busy)
     await_files(idle, GOOD | {'after': b'after'})
     assert files(mount(c, 'fresh')) == GOOD | {'after': b'after'}
+
+
+def test_a_stopped_mount_shows_nothing_old_after_the_command(c):
+    mnt = mount(c, 'stopped')
+    mnt.chmod(0o700)
+    assert mnt.stat().st_mode & 0o777 == 0o700
+    with cluster.stopped(cluster.daemon_of(mnt)):
+        roll_back(c)
+        stat = subprocess.Popen(['stat', '-c', '%a', mnt], stdout=subprocess.PIPE)
+        wait_until('stat has ended or waits', lambda: stat.poll() is not None or ') S ' in pathlib.Path(f'/proc/{stat.pid}/stat').read_text())
+    assert stat.communicate()[0] != b'700\n'
 
 
 def test_repeated_rollbacks_under_load(c):

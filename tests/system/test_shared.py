@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that share files, on one machine and on two, and what they do when an engine is away."""
-import contextlib, errno, glob, os, signal, sqlite3, subprocess, sys
+import errno, os, signal, sqlite3, subprocess, sys
 from cluster import wait_until
 from configurations import OneHost, System
 

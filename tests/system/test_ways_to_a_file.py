@@ -325,7 +325,7 @@ def test_a_read_does_not_pad_a_file_that_was_cut(mode, way, name):
         assert os.pread(fd, 1 << 20, 0) == b'o' * 5000
 
 
-@pytest.mark.known_defect('sendfile-uses-old-size')
+@pytest.mark.known_defect('pages-follow-late')
 def test_sendfile_alone_sees_that_another_client_has_appended(name):
     theirs = system().other / name
     theirs.write_bytes(b'o' * 5000)
@@ -334,3 +334,12 @@ def test_sendfile_alone_sees_that_another_client_has_appended(name):
         with open(theirs, 'ab') as f:
             f.write(b'new')
         cluster.expect_right(len(by_copy_file_range(fd)) == len(by_sendfile(fd)) == 5003, 'the copy ends at the old size')
+
+
+def test_sendfile_alone_follows_a_growing_file(name):
+    theirs = system().other / name
+    theirs.write_bytes(b'o' * 5000)
+    with opened(mount_of('default') / name, os.O_RDONLY) as fd, opened(theirs, WAYS['append']) as their_fd:
+        for nr in 1, 2:
+            os.write(their_fd, b'new')
+            wait_until('the kernel has the new size', lambda nr=nr: by_sendfile(fd) == b'o' * 5000 + b'new' * nr)

@@ -5,7 +5,7 @@
 
 Sequential: each call is also made in a local directory, and the results must be equal.
 Cached: the same, and after each call every mount looks at some names. That fills the caches which the next calls must recall.
-Alone: sequential calls by the first mount only. That suits timed caching, which may show the changes of others late.
+Alone: sequential calls by the first mount only.
 Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
 
 The oracle accepts no wrong result, and repeats no call. With --avoid, it does not generate the situation of that entry of

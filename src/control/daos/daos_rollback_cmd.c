@@ -10,9 +10,8 @@
 #include "control/daos/daos_copy_s3.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
-
-/** Targets tell a mount with read leases of its eviction within 100 ms. Until then the mount answers from its caches. */
-#define MOUNTS_NOTICE_US 500000
+#include "object/obj_read_lease_step.h"
+#include "platform/platform.h"
 
 static const char *
 refusal_text(int err)
@@ -86,12 +85,30 @@ would_end_object_lock(const struct daos_cli *s, daos_epoch_t epoch)
 	       !is_locked_at(s, epoch, true);
 }
 
+static bool
+has_other_users(const struct daos_cli *s)
+{
+	daos_cont_info_t info = {0};
+
+	return daos_cont_query(s->coh, &info, NULL, NULL) != 0 || info.ci_nhandles > 1;
+}
+
+/** An evicted mount can neither renew nor return its read leases. It may answer from its caches until they expire. */
+static void
+leases_await(uint64_t evicted_ns)
+{
+	for (uint64_t ns; (ns = plat_boot_ns() - evicted_ns) < OBJ_READ_LEASE_TARGET_NS;)
+		(void)usleep((OBJ_READ_LEASE_TARGET_NS - ns) / NSEC_PER_USEC);
+}
+
 /** A rollback also ends the mixed state that an interrupted rollback of an earlier release has left. */
 static int
 roll_back(struct cli *cli, daos_epoch_t epoch)
 {
 	struct daos_cli          *s = cli->data;
 	struct cont_unfinished_df mark;
+	bool                      evicts_users = cli_has(cli, "evict") && has_other_users(s);
+	uint64_t                  evicted_ns;
 	int                       err = unfinished_read(s->coh, &mark);
 
 	if (err != 0 && err != -DER_DF_INVAL)
@@ -105,12 +122,13 @@ roll_back(struct cli *cli, daos_epoch_t epoch)
 				s->cont);
 	if (cli_has(cli, "evict"))
 		err = evict_others(s);
+	evicted_ns = plat_boot_ns();
 	if (err == 0)
 		err = daos_cont_rollback(s->coh, epoch, NULL);
 	if (err == 0 && mark.kind != CONT_FINISHED)
 		err = unfinished_clear(s->coh);
-	if (err == 0 && cli_has(cli, "evict"))
-		(void)usleep(MOUNTS_NOTICE_US);
+	if (err == 0 && evicts_users)
+		leases_await(evicted_ns);
 	return err == 0 ? CLI_OK : report_failure(cli, err);
 }
 

@@ -27,6 +27,9 @@ struct readlease_dep {
 	enum readlease_dep_kind kind;
 };
 
+/** What a recall has left to do with the kernel's pages of an open file. */
+enum readlease_pages { READLEASE_PAGES_KEPT, READLEASE_PAGES_RECALLED, READLEASE_PAGES_DROPPING, READLEASE_PAGES_RECALLED_AGAIN };
+
 /** A part of each inode. The lock of its container's struct readlease protects it. */
 struct readlease_inode {
 	struct readlease_dep  object, entry;  /**< on the inode's own object, and on the object that has its entry */
@@ -43,6 +46,13 @@ struct readlease_inode {
 	uint32_t              change_nr;      /**< requests of this mount in flight that change the inode, and buffered writes */
 	bool                  has_told_acl;   /**< the kernel has cached an ACL since it last dropped the attributes */
 	bool                  was_searched;   /**< see readlease_dir_was_searched() */
+
+	enum readlease_pages pages;
+	d_list_t             pages_link; /**< in readlease.page_drops, unless they are kept */
+	d_list_t             watch_link; /**< in readlease.watched */
+	uint64_t             recalled_ns;
+	_Atomic uint32_t     fill_nr;        /**< requests in flight that fill pages */
+	_Atomic bool         fills_unleased; /**< until the next recall, these do not wait for a lease */
 };
 
 /* ---- containers and requests: readlease_sessions.c ---- */
@@ -129,3 +139,10 @@ void *readlease_listing_copy(struct dfuse_inode *dir, size_t *ret_bytes);
 bool readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket);
 /** Has a program looked a name up in @dir since the last call? It then probably wants attributes with the listing. */
 bool readlease_dir_was_searched(struct dfuse_inode *dir);
+
+/* ---- the pages of open files: readlease_pages.c ---- */
+
+/** Before the kernel gets pages: tries to get the lease that covers them. */
+MAY_YIELD void readlease_pages_lease(struct dfuse_inode *inode);
+/** The file was opened or written. If it has no lease, a task gets one soon. */
+void readlease_pages_used(struct dfuse_inode *inode);

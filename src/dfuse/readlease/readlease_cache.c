@@ -78,6 +78,7 @@ entry_recall(struct readlease *rl, struct dfuse_inode *inode)
 static void
 object_recall(struct readlease *rl, struct dfuse_inode *inode)
 {
+	readlease_pages_watch(rl, inode);
 	d_list_del(&inode->readlease.object.link);
 	inode->readlease.attrs_ticket = 0;
 	readlease_drop_queue(rl, inode);
@@ -93,6 +94,8 @@ readlease_slot_recall(struct readlease *rl, uint32_t slot)
 	while (deps->next != NULL && !d_list_empty(deps)) {
 		struct readlease_dep *dep = d_list_first(deps, struct readlease_dep, link);
 
+		if (dep->kind == READLEASE_DEP_OBJECT)
+			readlease_pages_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
 		if (dep->kind == READLEASE_DEP_OBJECT)
 			object_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
 		else
@@ -161,6 +164,8 @@ readlease_inode_init(struct dfuse_inode *inode)
 	d_list_init(&lease->entry.link);
 	d_list_init(&lease->link);
 	d_list_init(&lease->drop_link);
+	d_list_init(&lease->pages_link);
+	d_list_init(&lease->watch_link);
 }
 
 void
@@ -177,6 +182,8 @@ readlease_inode_fini(struct dfuse_inode *inode)
 	d_list_del(&lease->entry.link);
 	d_list_del(&lease->link);
 	d_list_del(&lease->drop_link);
+	d_list_del(&lease->pages_link);
+	d_list_del(&lease->watch_link);
 	if (rl->dropping == inode)
 		rl->dropping = NULL;
 	readlease_unlock(rl);
@@ -364,6 +371,7 @@ readlease_attr_timeout_in_read(struct dfuse_inode *inode, struct stat *st, uint6
 	uint64_t        shown_ns = inode->readlease.shown_mtime_ns;
 	struct timespec shown = {(time_t)(shown_ns / NSEC_PER_SEC), (long)(shown_ns % NSEC_PER_SEC)};
 
+	inode->readlease.fills_unleased = true; /* each read(2) checks the pages first */
 	if (!__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) || dfs_is_same_time(&shown, &st->st_mtim) ||
 	    st->st_size < inode->cut_from)
 		return readlease_attr_timeout(inode, st, ticket);

@@ -51,6 +51,10 @@ struct readlease {
 	uint32_t            change_nr;     /**< the sum of that member of all inodes */
 	uint64_t            change_ticket; /**< the latest of that member of all inodes */
 
+	d_list_t page_drops, watched; /**< open files */
+	uint32_t dropper_nr;          /**< tasks */
+	bool     has_watcher;
+
 	struct readlease_slot slots[OBJ_READ_LEASE_SLOT_NR];
 };
 
@@ -91,3 +95,12 @@ void readlease_dir_free(struct readlease *rl, struct dfuse_inode *dir);
 
 /** Returns when the kernel has dropped the attributes of all queued inodes. This waits for no lock of a file or directory. */
 MAY_YIELD void readlease_flush(struct readlease *rl);
+
+/* ---- readlease_pages.c. All but the last need the lock. ---- */
+
+/** The object of @inode has lost its lease. */
+void readlease_pages_watch(struct readlease *rl, struct dfuse_inode *inode);
+/** Another client is about to change it. */
+void readlease_pages_recall(struct readlease *rl, struct dfuse_inode *inode);
+/** Returns when the kernel has dropped the recalled pages, except for files that this mount is reading or writing just now. */
+MAY_YIELD void readlease_pages_flush(struct readlease *rl);

@@ -69,6 +69,7 @@ session_step(struct keeper *keeper, enum obj_read_lease_step step)
 	lease_update(set);
 	readlease_unlock(set->rl);
 	readlease_flush(set->rl);
+	readlease_pages_flush(set->rl);
 	return rc;
 }
 
@@ -250,6 +251,8 @@ readlease_init(struct dfuse *d, struct dfuse_cont *cont)
 	pthread_mutex_init(&rl->lock, NULL);
 	d_list_init(&rl->inodes);
 	d_list_init(&rl->drops);
+	d_list_init(&rl->page_drops);
+	d_list_init(&rl->watched);
 	cont->readlease = rl;
 	cont->writes_behind = d->args.write_behind && !cont->read_only;
 	if (cont->lent_to != NULL)
