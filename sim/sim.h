@@ -425,6 +425,8 @@ void sim_raft_print(FILE *out);
 uint64_t sim_raft_checked_nr(void);
 /** An engine where a replica leads; NULL: there is none. Drawn by the seed when there are several. */
 struct sim_engine *sim_raft_leader(void);
+/** Does the engine lead the service of any pool? */
+bool sim_raft_leads(const struct sim_engine *se);
 
 /* ---- the course of a run (sim_director.c) ---- */
 

@@ -5,6 +5,7 @@
  * what it tells arrives late.
  */
 #include "sim.h"
+#include "sim_partial.h"
 #include "sim_members.h"
 
 #include <daos_errno.h>
@@ -235,7 +236,7 @@ first_ranks(uint32_t nr)
 static daos_prop_t *
 pool_props(const char *label)
 {
-	daos_prop_t *prop = daos_prop_alloc(sim.opts.ec_data_nr == 0 ? 6 : 7);
+	daos_prop_t *prop = daos_prop_alloc(6 + (sim.opts.ec_data_nr != 0) + sim_partial_needs_detours());
 
 	if (prop == NULL)
 		return NULL;
@@ -253,6 +254,9 @@ pool_props(const char *label)
 	prop->dpp_entries[5].dpe_val = sim.rots ? 20 : DAOS_PROP_PO_SCRUB_FREQ_DEFAULT;
 	if (sim.opts.ec_data_nr != 0)
 		prop->dpp_entries[6] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_PO_EC_CELL_SZ, .dpe_val = sim_cell_bytes()};
+	if (sim_partial_needs_detours())
+		prop->dpp_entries[prop->dpp_nr - 1] =
+			(struct daos_prop_entry){.dpe_type = DAOS_PROP_PO_SELF_HEAL, .dpe_val = DAOS_SELF_HEAL_AUTO_REBUILD};
 	return prop;
 }
 

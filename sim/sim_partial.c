@@ -19,8 +19,9 @@
 #define RESENT_NS     (12 * SIM_SEC) /**< Before that, a request that is lost expires, because its path is silent. */
 #define MTU_BYTES     1400u
 
-enum kind { NONE, LINK, ONE_WAY, LARGE, CLIENT, THREAD, KIND_NR };
-static const char *const kind_names[KIND_NR] = {"none", "link", "one-way link", "small MTU", "client's link", "stuck thread"};
+enum kind { NONE, LINK, ONE_WAY, LARGE, CLIENT, THREAD, PORT, KIND_NR };
+static const char *const kind_names[KIND_NR] = {
+	"none", "link", "one-way link", "small MTU", "client's link", "stuck thread", "small MTU to all engines"};
 
 static struct {
 	enum kind kind;
@@ -36,11 +37,27 @@ sim_partial_in_use(void)
 }
 
 bool
+sim_partial_needs_detours(void)
+{
+	return sim_partial_in_use() && sim.opts.seed % 3 == 0;
+}
+
+/** No detour leads around a fault of a port. */
+static bool
+is_far_end(uint32_t node)
+{
+	for (uint32_t i = 0; fault.kind == PORT && i < sim.opts.engine_nr; i++)
+		if (sim.engines[i].node == node)
+			return node != fault.a;
+	return fault.kind != PORT && node == fault.b;
+}
+
+bool
 sim_partial_drops(uint32_t from, uint32_t to, size_t bytes, uint64_t *delay_ns)
 {
-	bool there = from == fault.a && to == fault.b, back = from == fault.b && to == fault.a;
+	bool there = from == fault.a && is_far_end(to), back = is_far_end(from) && to == fault.a;
 
-	if (fault.kind == NONE || fault.kind == THREAD || (fault.kind == LARGE && bytes < MTU_BYTES))
+	if (fault.kind == NONE || fault.kind == THREAD || ((fault.kind == LARGE || fault.kind == PORT) && bytes < MTU_BYTES))
 		return false;
 	if (!there && !(back && fault.kind != ONE_WAY))
 		return false;
@@ -84,14 +101,17 @@ strike(void)
 	if (se == NULL)
 		se = &sim.engines[psim_below(sim.opts.engine_nr)];
 	other = &sim.engines[(se->rank + 1 + psim_below(sim.opts.engine_nr - 1)) % sim.opts.engine_nr];
-	fault.kind = 1 + psim_below(KIND_NR - 1);
+	fault.kind = 1 + psim_below(sim_partial_needs_detours() ? LARGE : KIND_NR - 1);
 	fault.excluded = CRT_NO_RANK;
+	/* With TCP, a leader's heartbeats would wait behind a large message, and another would be elected. Here they pass. */
+	if (fault.kind == PORT && sim_raft_leads(se))
+		fault.kind = LARGE;
 	fault.a = fault.b = se->node;
 	if (fault.kind == CLIENT)
 		fault.b = sim.clients[psim_below(sim.opts.client_nr)].node;
 	else if (fault.kind == THREAD)
 		psim_node_thread(se->node, "watchdog", watchdog_main, se->eng);
-	else
+	else if (fault.kind != PORT)
 		*(psim_below(2) == 0 ? &fault.a : &fault.b) = other->node;
 	sim_log("fault: %s, nodes %u and %u", kind_names[fault.kind], fault.a, fault.b);
 	sim.fault_nr++;

@@ -10,3 +10,5 @@ bool sim_partial_run(void);
 bool sim_partial_drops(uint32_t from, uint32_t to, size_t bytes, uint64_t *delay_ns);
 /** In this profile no call may fail. */
 bool sim_partial_in_use(void);
+/** In one seed of three, only links break, and the pool may exclude nobody. Detours then carry the requests. */
+bool sim_partial_needs_detours(void);

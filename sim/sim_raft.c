@@ -166,8 +166,8 @@ sim_raft_print(FILE *out)
 	}
 }
 
-static bool
-leads(const struct sim_engine *se)
+bool
+sim_raft_leads(const struct sim_engine *se)
 {
 	struct rdb_module *mod = se->eng == NULL ? NULL : dss_module_data(se->eng, CRT_MOD_RDB);
 	struct rdb        *db;
@@ -187,7 +187,7 @@ sim_raft_leader(void)
 	uint32_t           nr = 0;
 
 	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
-		if (leads(&sim.engines[i]) && psim_below(++nr) == 0)
+		if (sim_raft_leads(&sim.engines[i]) && psim_below(++nr) == 0)
 			one = &sim.engines[i];
 	return one;
 }

@@ -287,3 +287,10 @@ calendar_confirmed_ns(const struct calendar *cal)
 	}
 	return (uint64_t)doubt_s > cal->time_ns / NS_PER_SEC ? 0 : cal->time_ns - (uint64_t)doubt_s * NS_PER_SEC;
 }
+
+void
+calendar_confirm(struct calendar *cal)
+{
+	for (size_t i = 0; i < cal->run_nr; i++)
+		cal->runs[i].step_s = MIN_OF(cal->runs[i].step_s, 0);
+}

@@ -54,3 +54,5 @@ bool calendar_epoch_of(const struct calendar *cal, uint64_t time, uint64_t *ret_
 uint64_t calendar_epoch_before(const struct calendar *cal, uint64_t span);
 /** Returns a time of day that has surely come: that of the last reading, without the steps forward that are still in doubt. */
 uint64_t calendar_confirmed_ns(const struct calendar *cal);
+/** Ends the doubt about all steps forward so far. */
+void calendar_confirm(struct calendar *cal);

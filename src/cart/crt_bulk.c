@@ -430,7 +430,9 @@ xfer_route(struct crt_xfer *x, const struct crt_bulk_desc *d)
 
 	x->via = CRT_NO_RANK;
 	d_iov_set(&x->name, (void *)d->bd_remote->name, d->bd_remote->name_bytes);
-	if (UNLIKELY(rpc->server && rpc->carrier != NULL)) {
+	/* A server's request may name the memory of a client, whose own route then counts. */
+	if (UNLIKELY(rpc->server && rpc->carrier != NULL) &&
+	    (d->bd_remote->name == NULL || rpc->pub.cr_ep.ep_rank == CRT_NO_RANK)) {
 		x->via = rpc->carrier->pub.cr_ep.ep_rank;
 		if (d->bd_remote->name == NULL)
 			x->name = crt_origin_name(rpc);
@@ -454,7 +456,7 @@ bypassed_find(struct crt_ctx *ctx, uint64_t now_ns)
 		is_new = x->slow_ns == 0;
 		x->slow_ns = now_ns + SLOW_NS;
 		name = x->name;
-		if (name.iov_len == 0 && x->rpc->server && x->rpc->msg != NULL && x->rpc->pub.cr_ep.ep_rank == CRT_NO_RANK)
+		if (name.iov_len == 0 && x->rpc->server && x->rpc->msg != NULL)
 			name = crt_origin_name(x->rpc);
 		if (!is_new && crt_route_is_fresh(ctx->crt, &name))
 			return rma;

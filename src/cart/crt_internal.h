@@ -282,6 +282,8 @@ struct crt_rpc_priv {
 	uint64_t                    sent_ns;
 	struct crt_corpc           *corpc; /* part of a collective */
 	struct crt_rpc_priv         *carrier; /* the request in which it travels through a relay; NULL: none */
+	bool                         is_direct; /* it takes no detour */
+	bool is_creditless; /* it carries the request of a server, and so must not hold up the relay's own ones */
 	struct crt_work             work;
 	d_list_t                    link; /* peer's queue or flight, ctx->rpc_pool */
 	struct d_binheap_node       heap;
@@ -401,6 +403,7 @@ struct crt_peer {
 	uint32_t            incarnation; /* of the process that answered last; 0: not known */
 	uint32_t            inflight_nr;
 	uint32_t            urgent_nr; /* of those, the ones that took no credit */
+	uint32_t            creditless_nr; /* in flight: crt_rpc_priv.is_creditless */
 	struct crt_path    *path;      /* NULL: it is not being probed */
 	bool                resolving, kicking, pinging;
 	bool                is_cut;   /* NA_CUT_LASTS */

@@ -56,13 +56,13 @@ CRT_RPC_DECLARE(crt_ping, CRT_PING_FIELDS, CRT_PING_FIELDS)
 #define CRT_PROBE_FIELDS(F) F(iov, data) F(bool, is_late) F(bool, is_lossy)
 CRT_RPC_DECLARE(crt_probe, CRT_PROBE_FIELDS, CRT_PROBE_FIELDS)
 
-/** From a client to a relay. @body is the packed input or output of @opc, and @status is what the transport would have said. */
+/** To a relay. @body is the packed input or output of @opc, and @status is what the transport would have said. */
 #define CRT_RELAY_IN(F)  F(uint32_t, rank) F(uint32_t, tag) F(uint32_t, opc) F(uint64_t, timeout_ns) F(iov, body)
 #define CRT_RELAY_OUT(F) F(int32_t, status) F(iov, body)
 CRT_RPC_DECLARE(crt_relay, CRT_RELAY_IN, CRT_RELAY_OUT)
 
-/** From the relay to that rank. @user, @hlc, @life and the endpoint's @name are the client's. */
-#define CRT_RELAYED_IN(F) F(uint32_t, opc) F(uint64_t, user) F(uint64_t, hlc) F(uint32_t, life) F(iov, name) F(iov, body)
+/** From the relay to that rank. @user, @hlc, @life, the endpoint's @name, @rank and @tag are the sender's. */
+#define CRT_RELAYED_IN(F) F(uint32_t, opc) F(uint64_t, user) F(uint64_t, hlc) F(uint32_t, life) F(iov, name) F(iov, body) F(uint32_t, rank) F(uint32_t, tag)
 CRT_RPC_DECLARE(crt_relayed, CRT_RELAYED_IN, CRT_RELAY_OUT)
 
 /** From a rank to a relay: read @read_bytes from the memory of the endpoint @name, or write @written there. */

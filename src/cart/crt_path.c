@@ -93,7 +93,7 @@ path_get(struct crt_peer *peer, uint64_t quiet_ns)
 		return NULL;
 	*path = (struct crt_path){
 		.peer = peer, .ticked_ns = plat_now_ns(), .quiet_ns = quiet_ns, .has_replied = peer->heard_ns != 0};
-	path->detour = (struct crt_detour){.via = CRT_NO_RANK, .try_nr = crt->incarnation};
+	path->detour = (struct crt_detour){.via = CRT_NO_RANK, .try_nr = crt->incarnation, .open_via = CRT_NO_RANK};
 	peer->path = path;
 	d_list_add_tail(&path->link, &ctx->paths);
 	pthread_mutex_lock(&crt->grp_lock);
@@ -134,7 +134,7 @@ crt_path_note(struct crt_rpc_priv *rpc)
 
 	/* Pings and probes must not keep the probing alive. */
 	if (rpc->peer == NULL || rpc->check_ns == 0 || rpc->pub.cr_opc == CRT_INTERNAL_OPC(CRT_RPC_PROBE) ||
-	    rpc->pub.cr_opc == CRT_INTERNAL_OPC(CRT_RPC_RELAY))
+	    crt_detour_is_unwatched(rpc))
 		return;
 	path = path_get(rpc->peer, MIN_OF(plat_now_ns() - rpc->sent_ns, CRT_CHECK_NS_MIN));
 	if (path != NULL)
@@ -282,21 +282,34 @@ probe_done(const struct crt_cb_info *info)
 	pthread_mutex_unlock(&peer->ctx->lock);
 }
 
+struct crt_rpc_priv *
+crt_probe_alloc(const struct crt_path *path)
+{
+	static const char    zeroes[PROBE_BYTES];
+	struct crt_ctx      *ctx = path->peer->ctx;
+	struct crt_rpc_priv *rpc = crt_internal_alloc(ctx, CRT_RPC_PROBE);
+	struct crt_probe_in *in;
+
+	if (rpc == NULL)
+		return NULL;
+	in = rpc->pub.cr_input;
+	d_iov_set(&in->data, (void *)zeroes, ctx->crt->attr.server ? PROBE_BYTES : 1);
+	in->is_late = crt_path_is_late(path);
+	in->is_lossy = path->by_replies == CRT_PATH_LOSSY;
+	return rpc;
+}
+
 /** Earlier probes stay in flight, so a slow peer's reply counts whenever it comes. */
 static void
 probe_send(struct crt_path *path, uint64_t now_ns)
 {
-	static const char    zeroes[PROBE_BYTES];
 	struct crt_peer     *peer = path->peer;
-	struct crt_rpc_priv *rpc = crt_internal_alloc(peer->ctx, CRT_RPC_PROBE);
+	struct crt_rpc_priv *rpc = crt_probe_alloc(path);
 
 	path->probe_ns = now_ns + REPEAT_NS;
 	if (rpc == NULL)
 		return;
 	path->awaits = true;
-	d_iov_set(&((struct crt_probe_in *)rpc->pub.cr_input)->data, (void *)zeroes, peer->ctx->crt->attr.server ? PROBE_BYTES : 1);
-	((struct crt_probe_in *)rpc->pub.cr_input)->is_late = crt_path_is_late(path);
-	((struct crt_probe_in *)rpc->pub.cr_input)->is_lossy = path->by_replies == CRT_PATH_LOSSY;
 	rpc->pub.cr_ep = (crt_endpoint_t){.ep_rank = peer->key.rank, .ep_tag = peer->key.tag};
 	rpc->timeout_ns = CRT_PING_TIMEOUT_S * NSEC_PER_SEC;
 	if (peer->addr == NA_ADDR_NONE)
@@ -371,10 +384,9 @@ path_tick(struct crt_path *path, uint64_t now_ns)
 		requests_expire(path->peer, now_ns);
 	}
 	ctx->path_next_ns = MIN_OF(ctx->path_next_ns, MIN_OF(path->probe_ns, path->awaits ? now_ns + TICK_NS : UINT64_MAX));
-	if (!ctx->crt->attr.server) {
-		crt_detour_tend(path, now_ns);
-	} else if (crt_path_is_suspect(path->state) && now_ns >= ctx->path_told_ns + REPEAT_NS &&
-		   d_list_empty(&ctx->path_work.link)) {
+	crt_detour_tend(path, now_ns);
+	if (ctx->crt->attr.server && crt_path_is_suspect(path->state) && now_ns >= ctx->path_told_ns + REPEAT_NS &&
+	    d_list_empty(&ctx->path_work.link)) {
 		ctx->path_told_ns = now_ns;
 		crt_work_add(ctx, &ctx->path_work, suspect_tell);
 	}
@@ -414,6 +426,20 @@ crt_paths_foreach(struct crt *crt, void (*fn)(const struct crt_path_info *path, 
 						   .has_replied = path->has_replied},
 			   arg);
 	pthread_mutex_unlock(&crt->grp_lock);
+}
+
+d_rank_t
+crt_relay_to_rank(struct crt *crt, d_rank_t rank)
+{
+	d_rank_t         via = CRT_NO_RANK;
+	struct crt_path *path;
+
+	pthread_mutex_lock(&crt->grp_lock);
+	d_list_for_each(path, &crt->paths, all)
+		if (via == CRT_NO_RANK && path->peer->key.rank == rank && plat_now_ns() < path->ticked_ns + STALE_NS)
+			via = path->detour.open_via;
+	pthread_mutex_unlock(&crt->grp_lock);
+	return via;
 }
 
 struct suspect {

@@ -44,7 +44,7 @@ struct crt_path_config {
 
 /**
  * Turns probing on, before the first context exists. @config is for servers. A client passes NULL, and takes a detour through
- * another rank when a path is late or lossy (crt_relay.c).
+ * another rank when a path is late or lossy (crt_relay.c). A server does so when a path is broken.
  *
  * The caller must repeat requests that fail with -DER_UNREACH. They do so when a detour begins, and when a connection is reset
  * because its host is reachable again (na/na_cut.h).
@@ -52,6 +52,8 @@ struct crt_path_config {
 void crt_paths_enable(struct crt *crt, const struct crt_path_config *config);
 /** Probes the path for the next seconds, although no request is late. */
 void crt_path_test(crt_context_t ctx, const crt_endpoint_t *ep);
+/** @req tests the link itself, and so takes no detour. */
+void crt_req_keep_direct(crt_rpc_t *req);
 
 struct crt_path_info {
 	uint32_t            from_tag;

@@ -5,12 +5,14 @@
 #include "cart/crt_internal_proto.h"
 #include "na/na_cut.h"
 
-/** A client's way to a rank that it cannot reach. */
+/** The way to a rank that cannot be reached directly. */
 struct crt_detour {
 	d_rank_t via;      /**< The relay that is being tried or used; CRT_NO_RANK: none. */
 	uint32_t try_nr;   /**< Selects the next relay. */
 	uint32_t proof_nr; /**< Probes in a row that have returned through the relay. */
 	uint64_t next_ns;  /**< Of the next such probe; UINT64_MAX: one is in flight. */
+
+	_Atomic d_rank_t open_via; /**< For other contexts: @via while the detour is open, and otherwise CRT_NO_RANK. */
 };
 
 /** A path that is being probed. */
@@ -43,6 +45,10 @@ void crt_paths_tick(struct crt_ctx *ctx);
 void crt_paths_fini(struct crt_ctx *ctx);
 /** crt_path_test(), for a caller that holds the lock. */
 void crt_path_test_locked(struct crt_ctx *ctx, const crt_endpoint_t *ep);
+/** Returns the relay of any context's open detour to @rank, or CRT_NO_RANK. */
+d_rank_t crt_relay_to_rank(struct crt *crt, d_rank_t rank);
+/** Returns a probe for @path that has not been sent yet, or NULL. */
+struct crt_rpc_priv *crt_probe_alloc(const struct crt_path *path);
 /** Has no probe returned for a second? A lossy path can be late too. */
 bool crt_path_is_late(const struct crt_path *path);
 /** Returns any probed path from @ctx to @rank, or NULL. */
@@ -52,8 +58,10 @@ bool crt_peer_check_cut(struct crt_peer *peer);
 
 /* crt_relay.c */
 bool crt_detour_is_open(const struct crt_path *path);
-/** Looks for a relay around a late or lossy @path, or confirms the present one. Call it at each tick of a client's path. */
+/** Looks for a relay around a late or lossy @path, or confirms the present one. Call it at each tick. */
 void crt_detour_tend(struct crt_path *path, uint64_t now_ns);
+/** Is @rpc a client's request to a relay, or does it only test a server's detour? Neither begins any probing. */
+bool crt_detour_is_unwatched(const struct crt_rpc_priv *rpc);
 /** Sends the QUEUED request through a relay. False: it has to go directly. */
 bool crt_detour_send(struct crt_rpc_priv *rpc);
 /** Replies to a request that has a carrier. */
@@ -62,7 +70,7 @@ int crt_relayed_reply(struct crt_rpc_priv *rpc, int status);
 /* crt_relay_rma.c */
 /** The name of the endpoint that has sent the received request, through a relay or directly. */
 d_iov_t crt_origin_name(const struct crt_rpc_priv *rpc);
-/** The client endpoint @name can be reached only through rank @via. CRT_NO_RANK removes the route. */
+/** The endpoint @name can be reached only through rank @via. CRT_NO_RANK removes the route. */
 void crt_route_set(struct crt *crt, const d_iov_t *name, d_rank_t via);
 /** Returns CRT_NO_RANK if the endpoint is reached directly. */
 d_rank_t crt_route_find(struct crt *crt, const d_iov_t *name);

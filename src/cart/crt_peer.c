@@ -4,7 +4,7 @@
  * and those that wait for the address or for a credit. A peer record lives as long as its context.
  *
  * Invariants, checked by peer_check_invariants():
- *  1. inflight_nr is the length of `flight`. It is at most attr.ep_credits, plus the pings and probes.
+ *  1. inflight_nr is the length of `flight`. It is at most attr.ep_credits, plus pings, probes and creditless requests.
  *  2. A request is QUEUED exactly while it is on its peer's `queue`, or takes a detour. It is SENT or FETCHING exactly while it
  *     is on `flight`.
  *  3. Requests wait in the queue only while the address is being resolved or all credits are in use.
@@ -22,7 +22,7 @@ peer_check_invariants(const struct crt_peer *peer)
 	uint32_t credits = peer->ctx->crt->attr.ep_credits;
 
 	D_ASSERT(d_list_empty(&peer->flight) == (peer->inflight_nr == 0));
-	D_ASSERT(peer->inflight_nr <= (uint64_t)credits + peer->urgent_nr);
+	D_ASSERT(peer->inflight_nr <= (uint64_t)credits + peer->urgent_nr + peer->creditless_nr);
 	D_ASSERT(d_list_empty(&peer->queue) || peer->resolving || peer->inflight_nr >= credits);
 }
 
@@ -178,7 +178,7 @@ crt_peer_kick(struct crt_peer *peer)
 	peer->kicking = true;
 	if (peer->addr == NA_ADDR_NONE)
 		peer_resolve(peer);
-	while (peer->addr != NA_ADDR_NONE && peer->inflight_nr < peer->ctx->crt->attr.ep_credits) {
+	while (peer->addr != NA_ADDR_NONE && peer->inflight_nr - peer->creditless_nr < peer->ctx->crt->attr.ep_credits) {
 		rpc = d_list_first(&peer->queue, struct crt_rpc_priv, link);
 		if (rpc == NULL)
 			break;
@@ -186,6 +186,7 @@ crt_peer_kick(struct crt_peer *peer)
 		d_list_del(&rpc->link);
 		d_list_add_tail(&rpc->link, &peer->flight);
 		peer->inflight_nr++;
+		peer->creditless_nr += rpc->is_creditless;
 		rpc->state = CRT_RPC_SENT;
 		crt_req_transmit(rpc);
 	}

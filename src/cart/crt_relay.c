@@ -6,6 +6,9 @@
  *
  * The rank handles the body as a request of the client, with the user whom the relay has authenticated. The client therefore gains
  * no right, and the layers above see only a longer delay. crt_relay_rma.c carries the bulk transfers of such requests.
+ *
+ * A server does the same, but only once a path is broken. All its contexts then use that detour, because one operation can cross
+ * the link on several paths in turn.
  */
 #define D_LOGFAC LOG_FAC_CART
 #include <string.h>
@@ -26,6 +29,23 @@ may_be_relayed(crt_opcode_t opc)
 	return CRT_OPC_MOD(opc) != CRT_MOD_INTERNAL || opc == CRT_INTERNAL_OPC(CRT_RPC_PROTO_QUERY);
 }
 
+/** A server's proof is a large probe, because the way through the relay may have too small an MTU as well. */
+static crt_opcode_t
+proof_opc(bool of_server)
+{
+	return CRT_INTERNAL_OPC(of_server ? CRT_RPC_PROBE : CRT_RPC_PING);
+}
+
+/* Otherwise the servers' searches for a detour to a dead rank would keep each other alive. */
+bool
+crt_detour_is_unwatched(const struct crt_rpc_priv *rpc)
+{
+	if (rpc->pub.cr_opc == CRT_INTERNAL_OPC(CRT_RPC_RELAY))
+		return !rpc->is_creditless || ((const struct crt_relay_in *)rpc->pub.cr_input)->opc == proof_opc(true);
+	return rpc->pub.cr_opc == CRT_INTERNAL_OPC(CRT_RPC_RELAYED) &&
+	       ((const struct crt_relayed_in *)rpc->pub.cr_input)->opc == proof_opc(true);
+}
+
 /** Decoded values point into their body, so @rpc needs a copy of its own. */
 static int
 output_decode(struct crt_rpc_priv *rpc, const d_iov_t *body)
@@ -39,7 +59,7 @@ output_decode(struct crt_rpc_priv *rpc, const d_iov_t *body)
 	return crt_output_unpack(&rpc->pub, &copy);
 }
 
-/* ---- at the client ---- */
+/* ---- at the sender ---- */
 
 bool
 crt_detour_is_open(const struct crt_path *path)
@@ -47,18 +67,43 @@ crt_detour_is_open(const struct crt_path *path)
 	return path->detour.proof_nr >= PROOF_NR;
 }
 
+void
+crt_req_keep_direct(crt_rpc_t *req)
+{
+	crt_priv(req)->is_direct = true;
+}
+
+/** Returns a request to @via that contains @rpc, or NULL. */
 static struct crt_rpc_priv *
-relay_alloc(const struct crt_peer *to, d_rank_t via, crt_opcode_t opc, uint64_t timeout_ns)
+relay_alloc(const struct crt_peer *to, d_rank_t via, struct crt_rpc_priv *rpc, uint64_t timeout_ns)
 {
 	struct crt_rpc_priv *relay = crt_internal_alloc(to->ctx, CRT_RPC_RELAY);
 
 	if (relay == NULL)
 		return NULL;
 	*(struct crt_relay_in *)relay->pub.cr_input =
-		(struct crt_relay_in){.rank = to->key.rank, .tag = to->key.tag, .opc = opc, .timeout_ns = timeout_ns};
+		(struct crt_relay_in){.rank = to->key.rank, .tag = to->key.tag, .opc = rpc->pub.cr_opc, .timeout_ns = timeout_ns};
 	relay->pub.cr_ep = (crt_endpoint_t){.ep_rank = via};
 	relay->timeout_ns = timeout_ns;
-	return relay;
+	relay->hlc = rpc->hlc; /* crt_req_inherit_hlc() */
+	relay->is_creditless = to->ctx->crt->attr.server;
+	if (crt_input_pack(&rpc->pub, &relay->pub, &((struct crt_relay_in *)relay->pub.cr_input)->body) == 0)
+		return relay;
+	crt_rpc_put_locked(relay);
+	return NULL;
+}
+
+static struct crt_rpc_priv *
+proof_alloc(const struct crt_path *path)
+{
+	struct crt_ctx      *ctx = path->peer->ctx;
+	struct crt_rpc_priv *rpc = ctx->crt->attr.server ? crt_probe_alloc(path) : crt_internal_alloc(ctx, CRT_RPC_PING), *proof;
+
+	if (rpc == NULL)
+		return NULL;
+	proof = relay_alloc(path->peer, path->detour.via, rpc, PROOF_TIMEOUT_NS);
+	crt_rpc_put_locked(rpc);
+	return proof;
 }
 
 /** A relay's own trouble is no final result of the request. */
@@ -79,9 +124,11 @@ relay_is_better(const struct crt_path *path, d_rank_t via)
 {
 	const struct crt_path *to_via = crt_path_to_rank(path->peer->ctx, via);
 
+	if (via == path->peer->key.rank || via == path->peer->ctx->crt->self)
+		return false;
 	if (to_via == NULL)
 		return true;
-	if (to_via == path || crt_path_is_late(to_via))
+	if (crt_path_is_late(to_via))
 		return false;
 	return !crt_path_is_suspect(to_via->state) || !crt_path_is_suspect(path->by_replies) || path->peer->is_cut;
 }
@@ -123,12 +170,16 @@ proof_count(struct crt_path *path, int rc)
 	if (crt_detour_is_open(path)) /* If this relay has failed, the search for another one gets the full time. */
 		path->late_ns = plat_now_ns();
 	if (rc != 0) {
-		detour->via = CRT_NO_RANK;
+		detour->open_via = detour->via = CRT_NO_RANK;
 		detour->proof_nr = 0;
 	} else if (!crt_detour_is_open(path) && ++detour->proof_nr == PROOF_NR) {
 		D_WARN("rank %u %s this host, so its requests go through rank %u; check the network\n", path->peer->key.rank,
 		       crt_path_is_suspect(path->by_replies) ? "has a lossy link to" : "cannot be reached from", detour->via);
-		d_hash_foreach(&path->peer->ctx->peers, direct_abort, &path->peer->key.rank);
+		detour->open_via = detour->via;
+		if (path->peer->ctx->crt->attr.server) /* Its other paths to the rank may be good. */
+			crt_peer_abort(path->peer, -DER_UNREACH);
+		else
+			d_hash_foreach(&path->peer->ctx->peers, direct_abort, &path->peer->key.rank);
 	}
 }
 
@@ -143,12 +194,24 @@ proof_done(const struct crt_cb_info *info)
 	pthread_mutex_unlock(&peer->ctx->lock);
 }
 
+static bool
+detour_is_needed(const struct crt_path *path)
+{
+	struct crt *crt = path->peer->ctx->crt;
+
+	if (crt_detour_is_open(path))
+		return !crt->attr.server || path->state != CRT_PATH_GOOD;
+	if (crt_path_is_broken(path->state))
+		return true;
+	return crt_path_is_late(path) && (!crt->attr.server || crt_relay_to_rank(crt, path->peer->key.rank) != CRT_NO_RANK);
+}
+
 void
 crt_detour_tend(struct crt_path *path, uint64_t now_ns)
 {
 	struct crt_detour   *detour = &path->detour;
 	struct crt_rpc_priv *proof = NULL;
-	bool                 is_needed = crt_detour_is_open(path) || crt_path_is_late(path) || path->state == CRT_PATH_LOSSY;
+	bool                 is_needed = detour_is_needed(path);
 
 	if (detour->via != CRT_NO_RANK && (!is_needed || !relay_is_better(path, detour->via)))
 		proof_count(path, -DER_CANCELED);
@@ -156,12 +219,12 @@ crt_detour_tend(struct crt_path *path, uint64_t now_ns)
 		return;
 	if (detour->via == CRT_NO_RANK) {
 		detour->via = relay_choose(path);
-		/* This host's own port may be losing the packets. */
-		if (detour->via != CRT_NO_RANK && crt_path_is_suspect(path->by_replies))
+		/* This host's own port may be losing the packets. The pool services test that for a server. */
+		if (detour->via != CRT_NO_RANK && crt_path_is_suspect(path->by_replies) && !path->peer->ctx->crt->attr.server)
 			crt_path_test_locked(path->peer->ctx, &(crt_endpoint_t){.ep_rank = detour->via});
 	}
 	if (detour->via != CRT_NO_RANK)
-		proof = relay_alloc(path->peer, detour->via, CRT_INTERNAL_OPC(CRT_RPC_PING), PROOF_TIMEOUT_NS);
+		proof = proof_alloc(path);
 	detour->next_ns = proof == NULL ? now_ns + PROOF_NS : UINT64_MAX;
 	if (proof != NULL)
 		crt_req_send_locked(proof, proof_done, path->peer);
@@ -185,21 +248,31 @@ detour_done(const struct crt_cb_info *info)
 	pthread_mutex_unlock(&ctx->lock);
 }
 
+static d_rank_t
+relay_to(const struct crt_peer *peer)
+{
+	struct crt            *crt = peer->ctx->crt;
+	const struct crt_path *path = crt->attr.server ? peer->path : crt_path_to_rank(peer->ctx, peer->key.rank);
+
+	if (path != NULL && crt_detour_is_open(path))
+		return path->detour.via;
+	if (!crt->attr.server || peer->key.tag == crt->path_config.spared_tag ||
+	    (uint32_t)peer->ctx->idx == crt->path_config.spared_tag)
+		return CRT_NO_RANK;
+	return crt_relay_to_rank(crt, peer->key.rank);
+}
+
 bool
 crt_detour_send(struct crt_rpc_priv *rpc)
 {
-	struct crt_path     *path = crt_path_to_rank(rpc->pub.cr_ctx, rpc->peer->key.rank);
+	d_rank_t             via = relay_to(rpc->peer);
 	struct crt_rpc_priv *relay;
 
-	if (path == NULL || !crt_detour_is_open(path) || !may_be_relayed(rpc->pub.cr_opc) || (rpc->flags & CRT_RPC_NO_REPLY))
+	if (via == CRT_NO_RANK || rpc->is_direct || !may_be_relayed(rpc->pub.cr_opc) || (rpc->flags & CRT_RPC_NO_REPLY))
 		return false;
-	relay = relay_alloc(rpc->peer, path->detour.via, rpc->pub.cr_opc, rpc->timeout_ns);
+	relay = relay_alloc(rpc->peer, via, rpc, rpc->timeout_ns);
 	if (relay == NULL)
 		return false;
-	if (crt_input_pack(&rpc->pub, &relay->pub, &((struct crt_relay_in *)relay->pub.cr_input)->body) != 0) {
-		crt_rpc_put_locked(relay);
-		return false;
-	}
 	d_list_add_tail(&rpc->link, &rpc->pub.cr_ctx->detoured);
 	rpc->refs++;
 	rpc->carrier = relay;
@@ -229,15 +302,19 @@ forward(struct crt_rpc_priv *rpc)
 	const struct crt_relay_in *in = rpc->pub.cr_input;
 	struct crt_ctx            *ctx = rpc->pub.cr_ctx;
 	struct crt_peer           *peer = crt_peer_find(ctx, in->rank, in->tag);
+	bool                       of_server = rpc->pub.cr_ep.ep_rank != CRT_NO_RANK;
 	struct crt_rpc_priv       *next;
 	char                       uri[NA_URI_BYTES_MAX];
 
 	/* A context keeps each peer for ever, so a client must not be able to invent them. */
-	if (!ctx->crt->attr.server || rpc->pub.cr_ep.ep_rank != CRT_NO_RANK || in->tag >= ctx->crt->attr.ctx_nr_max ||
+	if (!ctx->crt->attr.server || in->tag >= ctx->crt->attr.ctx_nr_max ||
 	    crt_group_uri(ctx->crt, in->rank, uri, sizeof(uri)) != 0)
 		return -DER_UNREACH;
+	if (in->opc == proof_opc(true) && crt_rank_is_suspect(ctx->crt, in->rank))
+		return -DER_UNREACH;
 	/* The relay's own requests need credits too. */
-	if (peer != NULL && peer->inflight_nr > ctx->crt->attr.ep_credits / 2 && may_be_relayed(in->opc))
+	if (!of_server && peer != NULL && peer->inflight_nr - peer->creditless_nr > ctx->crt->attr.ep_credits / 2 &&
+	    may_be_relayed(in->opc))
 		return -DER_OVERLOAD_RETRY;
 	next = crt_internal_alloc(ctx, CRT_RPC_RELAYED);
 	if (next == NULL)
@@ -247,7 +324,10 @@ forward(struct crt_rpc_priv *rpc)
 									       .hlc = rpc->hlc,
 									       .life = rpc->incarnation,
 									       .name = crt_origin_name(rpc),
-									       .body = in->body};
+									       .body = in->body,
+									       .rank = rpc->pub.cr_ep.ep_rank,
+									       .tag = rpc->pub.cr_ep.ep_tag};
+	next->is_creditless = of_server;
 	next->pub.cr_ep = (crt_endpoint_t){.ep_rank = in->rank, .ep_tag = in->tag};
 	next->timeout_ns = MIN_OF(in->timeout_ns, TIMEOUT_NS_MAX);
 	rpc->refs++;
@@ -306,7 +386,8 @@ unwrap(struct crt_rpc_priv *carrier)
 	struct crt_rpc_priv         *rpc;
 	int                          rc;
 
-	if (carrier->pub.cr_ep.ep_rank == CRT_NO_RANK || !(may_be_relayed(in->opc) || in->opc == CRT_INTERNAL_OPC(CRT_RPC_PING)))
+	if (carrier->pub.cr_ep.ep_rank == CRT_NO_RANK ||
+	    !(may_be_relayed(in->opc) || in->opc == proof_opc(in->rank != CRT_NO_RANK)))
 		return -DER_NO_PERM;
 	rc = crt_proto_find(carrier->pub.cr_ctx->crt, in->opc, &def);
 	if (rc != 0 || def->handler == NULL)
@@ -324,7 +405,7 @@ unwrap(struct crt_rpc_priv *carrier)
 	rpc->user = in->user;
 	rpc->hlc = in->hlc;
 	rpc->incarnation = in->life;
-	rpc->pub.cr_ep = (crt_endpoint_t){.ep_rank = CRT_NO_RANK};
+	rpc->pub.cr_ep = (crt_endpoint_t){.ep_rank = in->rank, .ep_tag = in->tag};
 	crt_server_decode(rpc, in->body.iov_buf, in->body.iov_len);
 	return 0;
 }

@@ -322,6 +322,7 @@ crt_req_complete(struct crt_rpc_priv *rpc, int rc)
 		crt_req_complete(rpc->carrier, -DER_CANCELED);
 	if (flew) {
 		peer->urgent_nr -= rpc->check_ns == 0;
+		peer->creditless_nr -= rpc->is_creditless;
 		peer->inflight_nr--;
 		crt_peer_kick(peer);
 	}
@@ -453,7 +454,7 @@ req_start(struct crt_rpc_priv *rpc)
 	rpc->state = CRT_RPC_QUEUED;
 	D_DEBUG("%s id %lx to rank %u tag %u: queued: %s\n", crt_rpc_name(rpc), rpc->id,
 		rpc->pub.cr_ep.ep_rank, rpc->pub.cr_ep.ep_tag, crt_rpc_text(rpc, true));
-	if (UNLIKELY(!d_list_empty(&ctx->paths)) && crt_detour_send(rpc))
+	if (UNLIKELY(ctx->crt->path_nr != 0) && crt_detour_send(rpc))
 		return 0;
 	d_list_add_tail(&rpc->link, &rpc->peer->queue);
 	crt_peer_kick(rpc->peer);

@@ -152,6 +152,14 @@ cont_op_calendar(struct pool_svc *svc, crt_rpc_t *rpc)
 	return rc;
 }
 
+uint64_t
+cont_calendar_delay_s(struct pool_svc *svc)
+{
+	const struct calendar *cal = cont_calendar_now(svc);
+
+	return (cal->time_ns - calendar_confirmed_ns(cal)) / NSEC_PER_SEC;
+}
+
 /* ---- the database ---- */
 
 int
@@ -163,6 +171,24 @@ cont_calendar_put(struct pool_svc *svc, struct rdb_tx *tx)
 	d_iov_set(&key, KEY, strlen(KEY));
 	d_iov_set(&value, cal, calendar_bytes(cal));
 	return rdb_tx_update(tx, &(struct rdb_path){0}, &key, &value);
+}
+
+MAY_YIELD int
+cont_calendar_confirm(struct pool_svc *svc)
+{
+	struct dss_ras event = {.id = "pool_time_confirmed", .sev = DSS_RAS_NOTICE, .pool = svc->ps_rsvc.rs_uuid};
+	struct rdb_tx *tx;
+	uint64_t       delay_s;
+	int            rc = pool_tx_begin(svc, true, &tx);
+
+	if (rc != 0)
+		return rc;
+	delay_s = cont_calendar_delay_s(svc);
+	calendar_confirm(&keeper_of(svc)->cal);
+	dss_ras(svc->ps_rsvc.rs_engine, &event, "an administrator confirmed the system time; dates had applied %lu s late",
+		(unsigned long)delay_s);
+	rdb_tx_set_level(tx, RDB_URGENT);
+	return pool_tx_end(svc, tx, true, cont_calendar_put(svc, tx));
 }
 
 MAY_YIELD static void
@@ -216,6 +242,18 @@ latest_use_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 	return 0;
 }
 
+/** A mount can write for weeks without a trace in the service. */
+static uint64_t
+last_write_before_start(struct pool_svc *svc)
+{
+	struct ds_pool *pool = ds_pool_lookup(svc->ps_rsvc.rs_engine, svc->ps_rsvc.rs_uuid);
+	uint64_t        epoch = pool == NULL ? 0 : pool->sp_opened_epoch;
+
+	if (pool != NULL)
+		ds_pool_put(pool);
+	return epoch;
+}
+
 /** Only a pool of an earlier release has containers and no calendar. */
 MAY_YIELD static int
 load(struct rdb_tx *tx, struct cont_calendar *keeper)
@@ -247,6 +285,8 @@ cont_calendar_open(struct pool_svc *svc)
 		free(keeper);
 		return rc;
 	}
+	if (keeper->former_epoch != 0)
+		keeper->former_epoch = MAX_OF(keeper->former_epoch, last_write_before_start(svc));
 	/* If this engine has run without a jump since before the last reading, no time is lost by the election. */
 	keeper->mark = hlc->start;
 	keeper->mark_ns = hlc->start_steady_ns;

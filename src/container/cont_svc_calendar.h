@@ -14,3 +14,6 @@ const struct calendar *cont_calendar_now(struct pool_svc *svc);
 int cont_calendar_put(struct pool_svc *svc, struct rdb_tx *tx) MUST_CHECK;
 /** Copies the calendar to memory of @rpc if it has leads. Otherwise clients do not need it. Errors: NOMEM */
 int cont_calendar_reply(struct pool_svc *svc, crt_rpc_t *rpc, d_iov_t *ret_iov) MUST_CHECK;
+/** ds_pool_cont_ops.date_delay_s and ds_pool_cont_ops.time_confirm */
+uint64_t cont_calendar_delay_s(struct pool_svc *svc);
+MAY_YIELD int cont_calendar_confirm(struct pool_svc *svc) MUST_CHECK;

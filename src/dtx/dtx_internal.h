@@ -104,7 +104,6 @@ struct dtx_report {
 	uint32_t     version;
 	daos_epoch_t epoch; /**< It covers the writes from this epoch on. */
 	uint64_t     sent_ns;
-	uint32_t     rank_wrote; /**< The last version under which any target of this rank had reported writes. */
 };
 /** A report of reads is valid for this time after it was sent. */
 #define DTX_REPORT_LEASE_NS (3 * NSEC_PER_SEC)
@@ -189,6 +188,7 @@ struct dtx_tgt {
 	struct dtx_report     reports[POOL_USE_NR];
 	struct ult_mutex      report_lock;
 	uint32_t              unanswered_nr; /**< Reports that have not reached the service. */
+	uint32_t              asked_version; /**< of the last report, with or without a reply */
 };
 
 /* dtx_module.c */
@@ -205,7 +205,7 @@ struct dtx_successors {
 	struct dtx_member v[DTX_COPY_MAX];
 };
 /** @report is the last one of reads. Errors: AGAIN it is not of the present map | NOMEM */
-int dtx_successors_find(struct dtx_tgt *tgt, daos_unit_oid_t oid, const struct dtx_report *report,
+int dtx_successors_find(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version,
 			struct dtx_successors *ret) MUST_CHECK;
 /** Makes sure that no absent member has taken over the group of @oid (dtx_witness.c). Errors: AGAIN */
 MAY_YIELD int dtx_witness_read(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version) MUST_CHECK;

@@ -540,8 +540,10 @@ commit(struct dtx_lead *lead)
 		lead->ops->stored(lead->arg);
 	do {
 		rc = vos_dtx_commit_grouped(lead->hdl->sch_vos, &lead->att.id);
-		if (rc == -DER_NOSPACE || rc == -DER_NOMEM)
+		if (rc == -DER_NOSPACE || rc == -DER_NOMEM) {
+			dss_wait_has_reason();
 			ult_sleep_ns(LOOK_NS); /* it cannot be aborted any more: wait for others to free space */
+		}
 	} while ((rc == -DER_NOSPACE || rc == -DER_NOMEM) && !lead->tgt->stopping && !ds_cont_is_ending(lead->hdl));
 	if (rc != 0)
 		return -DER_AGAIN;
@@ -652,6 +654,7 @@ dtx_part_finish(struct dtx_lead *lead)
 			break;
 		/* A new member lacks the container, or has merged past the epoch: settling ends the part, and it gets a copy. */
 		rc = rc == -DER_NONEXIST || rc == -DER_EP_OLD ? -DER_AGAIN : 0;
+		dss_wait_has_reason();
 		ult_sleep_ns(LOOK_NS);
 	}
 	if (rc == 0)

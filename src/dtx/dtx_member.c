@@ -232,6 +232,7 @@ check_version(struct dtx_tgt *tgt, const struct dtx_call_in *in, struct dtx_call
 	struct ds_pool *pool = tgt->child->spc_pool;
 
 	out->map_version = pool->sp_map_version;
+	out->grants = 1;
 	if (in->op == DTX_COMMIT || in->op == DTX_FORGET || in->map_version == out->map_version)
 		return 0;
 	if (in->map_version < out->map_version)

@@ -30,6 +30,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
+#include "engine/engine_stall.h"
 #include "platform/platform.h"
 
 #define ASK_NS   (1 * NSEC_PER_SEC)
@@ -231,6 +232,7 @@ dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note)
 	while (lead->outcome == DTX_REF_PREPARED && !lead->tgt->stopping) {
 		if (ult_eventual_timedwait(&lead->decided, ASK_NS, &value) == 0)
 			continue;
+		dss_wait_has_reason();
 		state = decider_ask(lead->tgt, note, lead->att.cont, lead->att.epoch);
 		if (lead->outcome == DTX_REF_PREPARED) /* the decider may have told it meanwhile */
 			lead->outcome = state;

@@ -299,18 +299,18 @@ may_take_over(const struct pool_map *map, const struct pl_shard *shard, uint32_t
 }
 
 int
-dtx_successors_find(struct dtx_tgt *tgt, daos_unit_oid_t oid, const struct dtx_report *report, struct dtx_successors *ret)
+dtx_successors_find(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version, struct dtx_successors *ret)
 {
 	struct pool_map        *map = ds_pool_map_get(tgt->child->spc_pool);
 	const struct pl_layout *lo = NULL;
 	int                     rc = map == NULL ? -DER_AGAIN : group_get(tgt, oid.id_pub, uoid_grp(oid.id_shard), &lo);
 
-	if (rc == 0 && (lo->map_version != report->version || pool_map_version(map) != report->version))
+	if (rc == 0 && (lo->map_version != version || pool_map_version(map) != version))
 		rc = -DER_AGAIN;
 	D_ASSERT(rc != 0 || lo->copy_nr <= DTX_COPY_MAX);
 	ret->nr = 0;
 	for (uint32_t i = 0; rc == 0 && i < lo->grp_size; i++)
-		if (may_take_over(map, &lo->shards[i], report->rank_wrote))
+		if (may_take_over(map, &lo->shards[i], tgt->child->spc_pool->sp_wrote))
 			ret->v[ret->nr++] = member_of(&lo->shards[i]);
 	pool_map_decref(map);
 	return rc;

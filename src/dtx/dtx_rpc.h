@@ -52,7 +52,8 @@ _Static_assert(sizeof(struct dtx_ref) == 56, "sent");
 /** @tgt: the sender's, on its rank. @refs: struct dtx_ref, any number. @reads_near: 1, as in struct dtx_peer. */
 #define DTX_CALL_IN(F) \
 	F(uuid, pool) F(uint32_t, map_version) F(uint32_t, op) F(uint32_t, tgt) F(iov, refs) F(uint32_t, reads_near) DTX_RECEIPTS(F)
-#define DTX_CALL_OUT(F) F(int32_t, rc) F(uint32_t, map_version) F(iov, refs) DTX_RECEIPTS(F)
+/** @grants: 1, because this release waits for leases before it takes over (dtx_witness.c). */
+#define DTX_CALL_OUT(F) F(int32_t, rc) F(uint32_t, map_version) F(iov, refs) DTX_RECEIPTS(F) F(uint32_t, grants)
 CRT_RPC_DECLARE(dtx_call, DTX_CALL_IN, DTX_CALL_OUT)
 
 /** To be called for what has arrived, before it is looked at: messages do not align what they carry. */

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
+#include "engine/engine_stall.h"
 #include "platform/platform.h"
 #include "ult/ult_wait.h"
 
@@ -86,6 +87,7 @@ call_until(struct dtx_tgt *tgt, uint32_t version, const struct dtx_member *to, e
 	while (map_is(tgt, version)) {
 		if (dtx_call(tgt, to, op, refs, nr, ret_rpc) == 0)
 			return 0;
+		dss_wait_has_reason();
 		(void)!ult_eventual_timedwait(&tgt->stop, PAUSE_NS, &value);
 		if (tgt->stopping)
 			return -DER_SHUTDOWN;

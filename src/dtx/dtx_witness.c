@@ -10,8 +10,8 @@
  * renews only under the present map, and the member that takes over waits for its end (dtx_lease.c). A target that has reported a
  * write needs no lease, because the absent members then wait for it.
  *
- * The lease protects only against the members that could take over. A group without such members needs no renewal. If the service
- * is silent, those members can renew the lease themselves: one that still has the same map has not begun its wait.
+ * The lease protects only against the members that could take over. A group without such members needs no lease. If the service
+ * is silent, those members can grant it themselves: one that still has the same map has not begun its wait.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -34,13 +34,22 @@ is_reported(const struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos
 	return false;
 }
 
+static void
+wrote_note(struct ds_pool *pool, uint32_t version)
+{
+	uint32_t known = pool->sp_wrote;
+
+	while (known < version && !atomic_compare_exchange_weak(&pool->sp_wrote, &known, version))
+		continue;
+}
+
 /** Errors: STALE the map has changed | AGAIN the service has not answered */
 MAY_YIELD static int
 report(struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos_epoch_t epoch)
 {
 	struct ds_pool   *pool = tgt->child->spc_pool;
 	struct dtx_report made = {.version = version, .epoch = epoch};
-	uint32_t          unanswered_nr = tgt->unanswered_nr;
+	uint32_t          unanswered_nr = tgt->unanswered_nr, wrote;
 	int               rc;
 
 	if (epoch != DAOS_EPOCH_MAX)
@@ -54,9 +63,12 @@ report(struct dtx_tgt *tgt, uint32_t version, enum pool_use use, daos_epoch_t ep
 		rc = -DER_AGAIN;
 	} else {
 		made.sent_ns = plat_boot_ns();
-		rc = ds_pool_witness(pool, version, use, made.epoch, &made.rank_wrote);
-		if (rc == 0)
+		rc = ds_pool_witness(pool, version, use, made.epoch, &wrote);
+		if (rc == 0) {
 			tgt->reports[use] = made;
+			wrote_note(pool, wrote);
+		}
+		tgt->asked_version = version;
 		tgt->unanswered_nr += rc == -DER_AGAIN;
 	}
 	ult_mutex_unlock(&tgt->report_lock);
@@ -70,14 +82,27 @@ dtx_witness(struct ds_pool_child *child, uint32_t version, enum pool_use use, da
 														    : -DER_AGAIN;
 }
 
+/** An earlier release takes over at once, unless the service has stored a report of these reads. */
+MAY_YIELD static bool
+successor_grants(struct dtx_tgt *tgt, const struct dtx_member *successor, uint32_t version)
+{
+	crt_rpc_t *rpc;
+	bool       grants;
+
+	if (dtx_call(tgt, successor, DTX_KNOWS, NULL, 0, &rpc) != 0)
+		return false;
+	grants = ((const struct dtx_call_out *)rpc->cr_output)->grants != 0 || tgt->reports[POOL_USE_READ].version == version;
+	crt_req_decref(rpc);
+	return grants && version == tgt->child->spc_pool->sp_map_version;
+}
+
 /** An absent member is probably dead. Without @asks_any, this asks only those that have granted their last lease. */
 MAY_YIELD static bool
 successors_grant(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version, bool asks_any)
 {
-	const struct dtx_report *last = &tgt->reports[POOL_USE_READ];
-	struct dtx_successors    successors;
+	struct dtx_successors successors;
 
-	if (last->version != version || dtx_successors_find(tgt, oid, last, &successors) != 0)
+	if (tgt->asked_version != version || dtx_successors_find(tgt, oid, version, &successors) != 0)
 		return false;
 	for (uint32_t i = 0; i < successors.nr; i++) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &successors.v[i]);
@@ -87,7 +112,7 @@ successors_grant(struct dtx_tgt *tgt, daos_unit_oid_t oid, uint32_t version, boo
 			return false;
 		if (peer->granted == version && now_ns < peer->granted_ns + DTX_REPORT_LEASE_NS)
 			continue;
-		if (dtx_call(tgt, &peer->who, DTX_KNOWS, NULL, 0, NULL) != 0 || version != tgt->child->spc_pool->sp_map_version) {
+		if (!successor_grants(tgt, &peer->who, version)) {
 			peer->granted = 0;
 			return false;
 		}

@@ -44,6 +44,9 @@ struct engine_pulse {
 	struct plat_thread_look look;               /**< at the last of them */
 	uint64_t                wait_id, failed_nr; /**< at the xstream's last look: of its oldest request, and of its context */
 	_Atomic uint32_t        hung_nr;            /**< looks that found no reason for that wait */
+	uint64_t                seq;                /**< of the oldest request, */
+	_Atomic uint32_t        overdue_nr;         /**< and the looks that it has lasted without a reason */
+	_Atomic bool            is_excused;         /**< since the last look */
 };
 
 /** An xstream. Its thread alone touches it once it runs; starter and stopper reach it by ULTs. */

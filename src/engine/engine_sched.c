@@ -405,6 +405,7 @@ request_ult(void *arg)
 	if (req->pool != NULL)
 		ult_bill(&req->pool->run_ns);
 	req->ult = ult_self();
+	req->seq = req->sched->seq++;
 	d_list_add_tail(&req->link, &req->sched->running);
 	req->hdlr(req->rpc);
 	d_list_del(&req->link);
@@ -689,13 +690,14 @@ engine_sched_drain(void *arg)
 }
 
 struct ult *
-engine_sched_oldest(const struct engine_sched *sched, crt_opcode_t *ret_opc)
+engine_sched_oldest(const struct engine_sched *sched, crt_opcode_t *ret_opc, uint64_t *ret_seq)
 {
 	const struct sched_req *req = d_list_first(&sched->running, struct sched_req, link);
 
 	if (req == NULL)
 		return NULL;
 	*ret_opc = req->rpc->cr_opc;
+	*ret_seq = req->seq;
 	return req->ult;
 }
 

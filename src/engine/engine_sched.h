@@ -50,6 +50,6 @@ void engine_sched_fini(struct engine_sched *sched);
 /** The context's hook, arg is the engine_sched. */
 int  engine_sched_rpc(crt_context_t ctx, crt_rpc_t *rpc, crt_rpc_hdlr_t hdlr, void *arg);
 /** Returns the ULT of the oldest running request, or NULL. */
-struct ult *engine_sched_oldest(const struct engine_sched *sched, crt_opcode_t *ret_opc);
+struct ult *engine_sched_oldest(const struct engine_sched *sched, crt_opcode_t *ret_opc, uint64_t *ret_seq);
 /** Wait until every request ended. New ones must be refused by then (engine.state). */
 MAY_YIELD int engine_sched_drain(void *sched);

@@ -64,6 +64,7 @@ void
 dss_request_is_slow(struct engine *eng, d_rank_t rank)
 {
 	eng->stall.slow_peer = rank + 1ull;
+	dss_wait_has_reason();
 }
 
 struct broken {

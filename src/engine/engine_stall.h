@@ -14,6 +14,8 @@ MAY_YIELD int dss_rpc_multicast_directly(struct dss_xstream *dx, const struct ds
 #define DSS_SLOW_S 10u
 /** A request has waited for @rank for DSS_SLOW_S. Repeat the call while that lasts, and `dmg status` reports it. Any xstream. */
 void dss_request_is_slow(struct engine *eng, d_rank_t rank);
+/** The requests of this xstream rightly wait, for another target or for space. An unlimited loop calls this in each turn. */
+void dss_wait_has_reason(void);
 
 /**
  * Call this every second from a thread that is no xstream. Returns the name of an xstream that is stuck or has a hung request.

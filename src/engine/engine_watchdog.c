@@ -12,7 +12,8 @@
 
 #define LOOK_TICK_NR 3u  /**< So often an xstream gets a ULT. An idle one would otherwise stand still too. */
 #define BUSY_FACTOR  20u /**< A busy thread gets so much longer than a sleeping one. Only time reveals an endless loop. */
-#define HUNG_FACTOR  8u  /**< The same for a request. */
+#define HUNG_FACTOR    8u  /**< The same for a request in one wait, */
+#define OVERDUE_FACTOR 5u  /**< and beyond that for any request. No sender waits so long. */
 
 /* ---- requests ---- */
 
@@ -37,15 +38,11 @@ has_excuse(struct engine_xs *exs)
 	return !is_idle;
 }
 
-/** Only the oldest request counts, because the others may be waiting for it. A service may wait for its quorum for any time. */
+/** Finds a request of a target that nobody will wake. */
 static void
-look_ult(void *arg)
+wait_check(struct engine_xs *exs, uint64_t wait_id, crt_opcode_t opc)
 {
-	struct engine_xs *exs = arg;
-	struct engine    *eng = exs->pub.dx_engine;
-	crt_opcode_t      opc = 0;
-	struct ult       *oldest = exs->pub.dx_tgt_id >= 0 && exs->bio_open ? engine_sched_oldest(&exs->sched, &opc) : NULL;
-	uint64_t          wait_id = oldest == NULL ? 0 : ult_wait_id(oldest);
+	struct engine *eng = exs->pub.dx_engine;
 
 	if (wait_id == 0 || wait_id != exs->pulse.wait_id) {
 		exs->pulse.hung_nr = 0;
@@ -56,6 +53,54 @@ look_ult(void *arg)
 		exs->pulse.hung_nr++;
 	}
 	exs->pulse.wait_id = wait_id;
+}
+
+/* The requests of the system xstream may be waiting for this one. */
+void
+dss_wait_has_reason(void)
+{
+	struct engine *eng = dss_engine();
+
+	eng->xss[dss_self()->dx_id]->pulse.is_excused = true;
+	eng->xss[DSS_TAG_SYS]->pulse.is_excused = true;
+}
+
+static void
+suspect_note(const struct crt_path_info *path, void *is_excused)
+{
+	*(bool *)is_excused |= crt_path_is_suspect(path->state);
+}
+
+/** Finds any other request that never ends. While a rank is silent, it may be waiting for that rank or for a quorum. */
+static void
+age_check(struct engine_xs *exs, bool is_same, crt_opcode_t opc)
+{
+	struct engine *eng = exs->pub.dx_engine;
+	bool           is_excused = atomic_exchange(&exs->pulse.is_excused, false);
+
+	crt_paths_foreach(dss_crt(eng), suspect_note, &is_excused);
+	if (!is_same || is_excused) {
+		exs->pulse.overdue_nr = 0;
+	} else if (!exs->bio_open || bio_ctx_is_idle(exs->pub.dx_bio)) {
+		if (exs->pulse.overdue_nr + 1 == hung_limit(eng) * OVERDUE_FACTOR)
+			D_CRIT("%s: a request with opcode %#x does not end on xstream %s, although all ranks reply", eng->name, opc,
+			       exs->name);
+		exs->pulse.overdue_nr++;
+	}
+}
+
+/** Only the oldest request counts, because the others may be waiting for it. */
+static void
+look_ult(void *arg)
+{
+	struct engine_xs *exs = arg;
+	crt_opcode_t      opc = 0;
+	uint64_t          seq = UINT64_MAX;
+	struct ult       *oldest = exs->sched.dx != NULL ? engine_sched_oldest(&exs->sched, &opc, &seq) : NULL;
+
+	wait_check(exs, oldest != NULL && exs->pub.dx_tgt_id >= 0 && exs->bio_open ? ult_wait_id(oldest) : 0, opc);
+	age_check(exs, oldest != NULL && seq == exs->pulse.seq, opc);
+	exs->pulse.seq = seq;
 }
 
 /* ---- threads ---- */
@@ -114,7 +159,8 @@ engine_watchdog_tick(struct engine *eng)
 
 		if (pulse->still_nr > 0)
 			pulse->points += is_slow ? 1 : BUSY_FACTOR;
-		if (pulse->points >= eng->stall.stuck_tick_nr * BUSY_FACTOR || pulse->hung_nr >= hung_limit(eng))
+		if (pulse->points >= eng->stall.stuck_tick_nr * BUSY_FACTOR || pulse->hung_nr >= hung_limit(eng) ||
+		    pulse->overdue_nr >= hung_limit(eng) * OVERDUE_FACTOR)
 			return eng->xss[i]->name;
 	}
 	return NULL;

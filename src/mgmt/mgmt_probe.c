@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "base/telemetry.h"
+#include "cart/crt_path.h"
 #include "mgmt/mgmt_rpc.h"
 #include "platform/platform.h"
 
@@ -52,6 +53,7 @@ echo_send(struct echo *echo, uint64_t timeout_ns)
 		return rc;
 	in = rpc->cr_input;
 	d_iov_set(&in->data, zeroes, echo->large ? sizeof(zeroes) : 1);
+	crt_req_keep_direct(rpc);
 	echo->rpc = rpc;
 	rc = crt_req_set_timeout_ns(rpc, timeout_ns);
 	if (rc == 0)

@@ -355,6 +355,7 @@ health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct 
 	resp->reduced = out->too_wide != 0;
 	resp->svc_bytes = out->svc_bytes;
 	resp->svc_bytes_max = out->svc_bytes_max;
+	resp->date_delay_s = out->date_delay_s;
 	resp->redun_shortfall = out->redun_shortfall;
 	resp->redun_surplus = out->redun_surplus;
 	/* A target that does not answer may have lost all, and the map does not say so yet. */

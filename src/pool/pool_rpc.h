@@ -141,7 +141,7 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
 	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide) \
 	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max) F(iov, losses) \
-	F(uint32_t, redun_shortfall) F(uint32_t, redun_surplus)
+	F(uint32_t, redun_shortfall) F(uint32_t, redun_surplus) F(uint64_t, date_delay_s)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */
@@ -193,6 +193,7 @@ enum pool_map_change {
 	POOL_MAP_SHARD_REWOUND, /**< of an engine: one target has gone back in time. @nodes holds the engine's map version */
 	POOL_MAP_DISK_SPARE,    /**< of an engine: could the pool lose targets @tgts without losing data? It changes nothing */
 	POOL_MAP_PAGE_LOST,     /**< of an engine: like DISK_FAILED, but only if others have the data of the shards */
+	POOL_MAP_CONFIRM_TIME,  /**< without ranks: the system time is right. The map does not change */
 	POOL_MAP_CHANGE_NR
 };
 /**

@@ -105,11 +105,11 @@ blame_of(const struct pool_stall_facts *facts, struct pool_end end, d_rank_t opp
 	return (trouble_nr > 0 && !works ? BLAME_ISOLATED : trouble_nr * BLAME_PER_RANK) + (loses ? BLAME_LOSS : 0);
 }
 
-/** Only containers without redundancy give way to the others. One with rd_fac 1 must survive a dead node beside a broken link. */
+/** A detour serves all containers. Only if there can be none, those without redundancy give way to the others. */
 uint32_t
-pool_stall_limit(uint32_t lowest, uint32_t highest)
+pool_stall_limit(uint32_t lowest, uint32_t highest, bool is_isolated)
 {
-	return lowest == 0 ? MIN_OF(highest, 1u) : MIN_OF(lowest, highest);
+	return lowest == 0 && is_isolated ? MIN_OF(highest, 1u) : MIN_OF(lowest, highest);
 }
 
 struct candidate {
@@ -132,12 +132,14 @@ consider(const struct pool_stall_facts *facts, struct pool_stall_action action, 
 	bool             leads = pool_end_equal(action.victim, (struct pool_end){facts->leader, DSS_TAG_SYS});
 	d_rank_list_t    ranks = {.rl_ranks = &action.victim.rank, .rl_nr = 1};
 	uint32_t         tgt_nr = serving_nr(facts->map, action.victim), failed_nr;
-	bool             fits = pool_exclusion_fits(facts->map, &ranks, facts->redun_fac, &failed_nr);
+	uint32_t         limit = pool_stall_limit(facts->lowest_fac, facts->highest_fac, blame >= BLAME_ISOLATED);
+	bool             fits = pool_exclusion_fits(facts->map, &ranks, limit, &failed_nr);
 	struct candidate candidate = {action, {UINT32_MAX - blame, failed_nr, leads, tgt_nr}};
 
 	/* With a history, any target may have the last copy of some group. */
 	if ((leads && !facts->may_resign) || (tgt_nr > 0 && (!fits || pool_map_has_history(facts->map))))
 		return;
+	candidate.action.is_isolated = blame >= BLAME_ISOLATED;
 	if (tgt_nr == 0)
 		candidate.action.verb = POOL_STALL_RESIGN;
 	if (best->action.verb == POOL_STALL_WAIT || is_cheaper(&candidate, best))

@@ -28,13 +28,14 @@ struct pool_stall_facts {
 	uint32_t                path_nr;
 	d_rank_t                leader;     /**< Of the pool service. */
 	bool                    may_resign; /**< Another replica could lead. */
-	uint32_t                redun_fac;  /**< So many nodes may be out of service: pool_stall_limit(). */
+	uint32_t                lowest_fac, highest_fac; /**< The rd_fac of the containers. */
 };
 
 struct pool_stall_action {
 	enum { POOL_STALL_WAIT, POOL_STALL_EXCLUDE, POOL_STALL_RESIGN } verb;
 	struct pool_end  victim;
 	struct pool_path cause;
+	bool             is_isolated; /**< The victim works with no witness, so no detour leads to it. */
 };
 
 /** Is the end's target, or any target of the rank that it stands for, in service? */
@@ -42,6 +43,6 @@ bool pool_end_serves(const struct pool_map *map, struct pool_end end);
 /** Do requests depend on the path? That holds between targets in service, and between them and the service's @leader. */
 bool pool_path_matters(const struct pool_map *map, const struct pool_path *path, d_rank_t leader);
 /** How many nodes may be out of service, if the containers have an rd_fac from @lowest to @highest. */
-uint32_t pool_stall_limit(uint32_t lowest, uint32_t highest);
+uint32_t pool_stall_limit(uint32_t lowest, uint32_t highest, bool is_isolated);
 /** Returns one step. The caller asks again under the new map. */
 struct pool_stall_action pool_stall_next(const struct pool_stall_facts *facts);

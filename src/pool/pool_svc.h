@@ -245,6 +245,10 @@ struct ds_pool_cont_ops {
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
 	/** The lowest and the highest redundancy factor of the containers. Without containers they are UINT32_MAX and 0. */
 	MAY_YIELD int (*redun_facs)(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest);
+	/** By how much dates apply late, because a step of the time is in doubt. */
+	uint64_t (*date_delay_s)(struct pool_svc *svc);
+	/** An administrator ends that doubt. */
+	MAY_YIELD int (*time_confirm)(struct pool_svc *svc);
 	/** On the target xstream: a shard was opened; is being closed: drop what holds references. */
 	MAY_YIELD int  (*child_open)(struct ds_pool_child *child);
 	MAY_YIELD void (*child_close)(struct ds_pool_child *child);

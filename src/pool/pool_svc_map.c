@@ -450,6 +450,15 @@ rebuild_set(struct pool_svc *svc, crt_rpc_t *rpc)
 	return 0;
 }
 
+MAY_YIELD static int
+time_confirm(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+
+	((struct pool_map_change_out *)rpc->cr_output)->map_version = pool_map_version(svc->ps_map);
+	return ops == NULL ? 0 : ops->time_confirm(svc);
+}
+
 /** What an engine says of its own targets. */
 MAY_YIELD static int
 storage_change(struct pool_svc *svc, const struct pool_map_change_in *in)
@@ -480,6 +489,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 		return storage_change(svc, in);
 	if (in->change >= POOL_MAP_REBUILD && in->change <= POOL_MAP_HEAL_EVAL)
 		return rebuild_set(svc, rpc);
+	if (in->change == POOL_MAP_CONFIRM_TIME)
+		return time_confirm(svc, rpc);
 	rc = pool_map_change_check(svc->ps_map, in);
 	if (rc == 0 && in->change == POOL_MAP_REINTEGRATE)
 		shards_rc = check_shards(svc, in);

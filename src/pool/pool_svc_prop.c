@@ -131,6 +131,8 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 	out->svc_lacks = outlook.svc_lacks;
 	out->svc_bytes = rdb_state_bytes(svc->ps_rsvc.rs_rdb);
 	out->svc_bytes_max = rdb_state_bytes_max(svc->ps_rsvc.rs_rdb);
+	if (pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops != NULL)
+		out->date_delay_s = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops->date_delay_s(svc);
 	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + WIDTH_TEXT_BYTES + SCRUB_TEXT_BYTES);
 	if (out->outlook == NULL)
 		return -DER_NOMEM;

@@ -36,6 +36,9 @@ struct trial {
 	bool             rank_is_suspect; /**< POOL_PATH_RANK_SUSPECT */
 };
 
+/** Added to the state of a stored path: pool_stall_action.is_isolated. */
+#define CAUSE_ISOLATED 0x200u
+
 struct cause_df {
 	d_rank_t         rank;
 	struct pool_path path;
@@ -61,7 +64,7 @@ self_of(const struct pool_svc *svc)
 void
 pool_path_describe(const struct pool_path *path, char *buf, size_t buf_bytes)
 {
-	if (path->state == CRT_PATH_LOSSY)
+	if ((path->state & ~CAUSE_ISOLATED) == CRT_PATH_LOSSY)
 		snprintf(buf, buf_bytes, "packets are lost between rank %u and rank %u", path->from.rank, path->to.rank);
 	else if (path->to.tag == DSS_TAG_SYS)
 		snprintf(buf, buf_bytes, "rank %u gets no reply from rank %u", path->from.rank, path->to.rank);
@@ -300,9 +303,10 @@ causes_change(struct pool_svc *svc, const struct cause_df *removed, const struct
 
 /** After further failures, an excluded rank may have the last copy of data that the exclusion was meant to keep in service. */
 static bool
-needs_all_ranks(const struct pool_svc *svc)
+rank_is_needed(const struct pool_svc *svc, const struct cause_df *cause)
 {
-	uint32_t limit = pool_stall_limit(svc->ps_verdict.lowest_fac, svc->ps_verdict.highest_fac);
+	uint32_t limit = pool_stall_limit(svc->ps_verdict.lowest_fac, svc->ps_verdict.highest_fac,
+					  (cause->path.state & CAUSE_ISOLATED) != 0);
 
 	if (svc->ps_verdict.current == POOL_DATA_SERVED)
 		return false;
@@ -312,10 +316,10 @@ needs_all_ranks(const struct pool_svc *svc)
 const struct pool_path *
 pool_stall_cause(const struct pool_svc *svc, d_rank_t rank)
 {
-	if (svc->ps_stalls == NULL || needs_all_ranks(svc) || D_PLANTED(D_PLANTED_STALL_FLAPS))
+	if (svc->ps_stalls == NULL || D_PLANTED(D_PLANTED_STALL_FLAPS))
 		return NULL;
 	for (uint32_t i = 0; i < svc->ps_stalls->cause_nr; i++)
-		if (svc->ps_stalls->causes[i].rank == rank)
+		if (svc->ps_stalls->causes[i].rank == rank && !rank_is_needed(svc, &svc->ps_stalls->causes[i]))
 			return &svc->ps_stalls->causes[i].path;
 	return NULL;
 }
@@ -402,6 +406,7 @@ MAY_YIELD static int
 victim_exclude(struct pool_svc *svc, const struct pool_map *map, const struct pool_stall_action *action)
 {
 	struct pool_end  victim = action->victim;
+	struct cause_df  cause = {victim.rank, action->cause};
 	struct pool_map *after;
 	uint32_t         failed_nr;
 	int              rc;
@@ -410,7 +415,8 @@ victim_exclude(struct pool_svc *svc, const struct pool_map *map, const struct po
 	/* In a pool that has shrunk, the first absent node can already be one too many for an erasure code. */
 	if (pool_map_nodes_with(map, PO_ST_SERVES | PO_COMP_ST_DOWN) < failed_nr + MAX_OF(svc->ps_data_nr, 1u))
 		return -DER_RF;
-	rc = causes_change(svc, NULL, &(struct cause_df){victim.rank, action->cause});
+	cause.path.state |= action->is_isolated ? CAUSE_ISOLATED : 0;
+	rc = causes_change(svc, NULL, &cause);
 	if (rc != 0)
 		return rc;
 	if (victim.tag == DSS_TAG_SYS)
@@ -475,7 +481,10 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 
 	if (!paths_gather(svc, &facts) || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
 		return;
-	facts.redun_fac = (policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0 ? pool_stall_limit(factors.lowest, factors.highest) : 0;
+	if ((policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0) {
+		facts.lowest_fac = factors.lowest;
+		facts.highest_fac = factors.highest;
+	}
 	facts.may_resign = rdb_status(svc->ps_rsvc.rs_rdb).voter_nr > 1;
 	action = pool_stall_next(&facts);
 	if (action.verb == POOL_STALL_RESIGN) {

@@ -138,7 +138,11 @@ static int
 clock_follow(struct ds_pool *pool, const struct vos_pool *vos)
 {
 	int rc = D_PLANTED(D_PLANTED_CLOCK_BACK) ? 0 : hlc_follow(dss_hlc(pool->sp_engine), vos_pool_epoch_max(vos));
+	uint64_t known = pool->sp_opened_epoch;
 
+	while (known < vos_pool_epoch_max(vos) &&
+	       !atomic_compare_exchange_weak(&pool->sp_opened_epoch, &known, vos_pool_epoch_max(vos)))
+		continue;
 	if (rc != 0)
 		D_ERROR("pool " DF_UUID ": its data is dated after 2055, or 30 years after the system time; check the clocks",
 			DP_UUID(pool->sp_uuid));

@@ -75,7 +75,8 @@
 	  "x-amz-bypass-governance-retention: true as a user who has s3:BypassGovernanceRetention") \
 	X(OBJECT_HELD, "AccessDenied", 403, "Access denied: the version is protected by object lock. Remove its legal hold first") \
 	X(OBJECT_LOCKED, "AccessDenied", 403, \
-	  "Access denied: the version is protected by object lock in compliance mode until its retain-until date") \
+	  "Access denied: the version is protected by object lock in compliance mode until its retain-until date. " \
+	  "If that date has passed, an administrator finds the reason with dmg status") \
 	X(PRECONDITION_FAILED, "PreconditionFailed", 412, "A condition of the request does not hold") \
 	X(SIGNATURE, "SignatureDoesNotMatch", 403, \
 	  "The signature is not that of the secret key, or something changed the request on its way") \

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
-import datetime, os, time
+import datetime, json, os, time
 import pytest
 from cluster import Cluster, wait_until
 from defects import write_synced
 from installed import Installed
+from test_check import write_database
 from test_history import synced_second, utc
 from test_s3 import Gateway, code
 from wrong_clock import DAY, WrongClocks
@@ -135,6 +136,34 @@ def test_fast_clocks_end_no_retention_and_apply_no_rule():
             write_synced(mnt / 'expired', b'x')
             wait_until('the rules are applied', lambda: not (mnt / 'expired').exists())
         assert (mnt / 'kept').exists()
+        assert 'dmg pool confirm-time tank' in c.dmg('status').out
+        c.dmg('pool', 'confirm-time', 'tank', check=True)
+        wait_until('the date applies', lambda: not (mnt / 'kept').exists())
+        c.restart_with(0, 3 * DAY)
+        assert c.dmg('-j', 'pool', 'query', 'tank').json['response'].get('date_delay_s', 0) < DAY
+
+
+@pytest.mark.parametrize('hosts, delays', [(1, {2: 2}), (2, {2: 0, 42: 40})])
+def test_a_majority_measures_a_short_downtime(hosts, delays):
+    """@delays has the days on which the hosts boot, and by how many days dates are then late."""
+    with Joined(hosts=hosts, targets=1) as c:
+        c.up().pool('tank', '200MB')
+        last_day = 0
+        for day, delay in delays.items():
+            wait_until('the servers have stored their time', lambda: hosts == sum(
+                json.loads(file.read_text())['db']['time_ns'] / 1e9 > time.time() + (last_day - 1) * DAY
+                for file in c.dir.rglob('daos_clock.json')))
+            c.dmg('-j', 'pool', 'confirm-time', 'tank', check=True)  # This stores the calendar.
+            for host in range(hosts):
+                c.stop(f'server{host}')
+            for file in c.dir.rglob('daos_clock.json'):
+                write_database(file, {**json.loads(file.read_text())['db'], 'boot_id': 'earlier'})
+            for host in range(hosts):
+                c.set_clock(f'server{host}', day * DAY)
+                c.start_server(host)
+            pool = wait_until('the pool serves', lambda: c.dmg('-j', 'pool', 'query', 'tank', '--health-only').json['response'])
+            assert round(pool.get('date_delay_s', 0) / DAY) == delay
+            last_day = day
 
 
 def test_a_calendar_that_begins_with_a_fast_clock_ends_no_retention():

@@ -153,13 +153,29 @@ def test_a_container_without_redundancy_does_not_hold_up_the_others():
     data = os.urandom(8 << 20)
     (c.dir / 'weak').write_bytes(data)
     c.daos('fs', 'copy', '--src', c.dir / 'weak', '--dst', 'daos://tank/scratch', check=True)
-    with excluding(c, 1), dropping(a, f'ip saddr {c.address_of(b)}'), dropping(b, f'ip saddr {c.address_of(a)}'):
-        assert await_exclusion(c) in (a, b)
+    with excluding(c, 0), dropping(a, f'ip saddr {c.address_of(b)}'), dropping(b, f'ip saddr {c.address_of(a)}'):
         c.use_files()
-        assert 'gets no reply from' in c.dmg('status').out
-    c.daos('fs', 'copy', '--src', 'daos://tank/scratch/weak', '--dst', c.dir / 'back', check=True)
+        assert 'cannot connect to port' in c.dmg('status').out
+        c.use_files()
+        c.use_new_container()
+        c.daos('fs', 'copy', '--src', 'daos://tank/scratch/weak', '--dst', c.dir / 'back', check=True, timeout=PAUSE_LIMIT_S)
     assert (c.dir / 'back').read_bytes() == data
     c.daos('cont', 'destroy', 'tank', 'scratch', check=True)
+
+
+def test_a_link_breaks_while_a_host_is_out_of_service():
+    with System(hosts=len(HOSTS)) as c:
+        out, a, b = with_files(c).others()
+        c.cont('tank', 'strong', '--properties', 'rd_fac:2')
+        data = os.urandom(8 << 20)
+        (c.dir / 'strong').write_bytes(data)
+        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+        c.dmg('pool', 'exclude', 'tank', '--ranks', out, check=True)
+        with dropping(a, f'ip saddr {c.address_of(b)}'), dropping(b, f'ip saddr {c.address_of(a)}'):
+            c.use_files()
+            c.daos('fs', 'copy', '--src', c.dir / 'strong', '--dst', 'daos://tank/strong', check=True, timeout=PAUSE_LIMIT_S)
+            c.daos('fs', 'copy', '--src', 'daos://tank/strong/strong', '--dst', c.dir / 'again', check=True, timeout=PAUSE_LIMIT_S)
+            assert (c.dir / 'again').read_bytes() == data and c.query()['disabled_ranks'] == [out]
 
 
 def a_server_says(c, text):

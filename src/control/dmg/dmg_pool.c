@@ -427,6 +427,23 @@ run_rebuild(struct cli *cli)
 }
 
 static int
+run_confirm_time(struct cli *cli)
+{
+	json_t *resp;
+	int     rc = dmg_ms(cli, "pool/confirm-time", id_request(cli), &resp);
+
+	if (rc != CLI_OK)
+		return rc;
+	if (cli->json) {
+		cli_json_out(cli, resp, NULL, 0);
+		return CLI_OK;
+	}
+	printf("Pool %s now applies retentions and lifecycle rules by the system time\n", cli_arg(cli, 0));
+	json_decref(resp);
+	return CLI_OK;
+}
+
+static int
 run_get_prop(struct cli *cli)
 {
 	json_t     *req = id_request(cli), *names = json_array(), *resp;
@@ -602,6 +619,8 @@ const struct cli_cmd dmg_pool_cmds[] = {
 	 recover_service_opts, .run = run_recover_service},
 	{"evict", NULL, "Close all handles of a pool", "<pool>", 1, 1, .run = run_evict},
 	{"upgrade", NULL, "Upgrade a pool to the newest format", "<pool>", 1, 1, .run = run_upgrade},
+	{"confirm-time", NULL, "Confirm the servers' time, so that S3 dates apply without delay", "<pool>", 1, 1,
+	 .run = run_confirm_time},
 	{"get-prop", NULL, "Print pool properties", "<pool> [key[,key...]]", 1, 2, .run = run_get_prop},
 	{"set-prop", NULL, "Set pool properties", "<pool> <key:val[,key:val...]>", 2, 2, .run = run_set_prop},
 	{"get-acl", NULL, "Print the access control list", "<pool>", 1, 1, get_acl_opts, .run = run_acl,

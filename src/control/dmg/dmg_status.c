@@ -78,6 +78,25 @@ print_pools(const json_t *pools)
 	text_table_free(table);
 }
 
+/** This is no problem of the system's health: it follows each reboot of a single host, and concerns only S3. */
+static void
+print_date_delays(const json_t *pools)
+{
+	const json_t *pool;
+	size_t        i;
+
+	json_array_foreach(pools, i, pool) {
+		const char *label = json_string_value(json_object_get(pool, "label"));
+		long long   minutes = json_integer_value(json_object_get(pool, "date_delay_s")) / 60;
+
+		if (minutes > 0 && label != NULL)
+			printf("\nNote: S3 retentions and lifecycle rules in pool %s apply %lld h %lld min late, after downtime or "
+			       "a step of the clocks.\n"
+			       "  That ends within a week. If the servers' clocks are right, run `dmg pool confirm-time %s`.\n",
+			       label, minutes / 60, minutes % 60, label);
+	}
+}
+
 static void
 print_problems(const json_t *problems, bool verbose)
 {
@@ -124,6 +143,7 @@ print_report(const json_t *report, bool verbose)
 	else
 		printf("No pools are known.\n");
 	print_problems(problems, verbose);
+	print_date_delays(pools);
 }
 
 /** No server knows the administrator's certificate, so it is not part of the verdict. */

@@ -333,6 +333,7 @@ static const struct method {
 	{"pool/rebuild-stop", CALLER_ADMIN, true, method_pool_rebuild_stop},
 	{"pool/scrub", CALLER_ADMIN, true, method_pool_scrub},
 	{"pool/accept-loss", CALLER_ADMIN, true, method_pool_accept_loss},
+	{"pool/confirm-time", CALLER_ADMIN, true, method_pool_confirm_time},
 	{"pool/evict", CALLER_ADMIN, true, method_pool_evict},
 	{"pool/close-handles", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_pool_close_handles},
 	{"pool/get-prop", CALLER_ADMIN, true, method_pool_get_prop},

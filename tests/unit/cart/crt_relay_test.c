@@ -72,6 +72,8 @@ rights(void **state)
 
 	assert_int_equal(call(ctx, CRT_RPC_RELAY, &relay, sizeof(relay)), 0);
 	assert_int_equal(seen_rank, CRT_NO_RANK);
+	assert_int_equal(call(servers.ctx[1], CRT_RPC_RELAY, &relay, sizeof(relay)), 0);
+	assert_int_equal(seen_rank, 1);
 	relay.opc = CRT_INTERNAL_OPC(CRT_RPC_RELAYED);
 	assert_int_equal(call(ctx, CRT_RPC_RELAY, &relay, sizeof(relay)), -DER_NO_PERM);
 	relay.rank = 2;

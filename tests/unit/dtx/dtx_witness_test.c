@@ -101,7 +101,7 @@ run_no_successor_no_lease(void)
 	dw.rank_wrote = 2;
 	dw_map_set(2, PO_COMP_ST_DOWN | PO_ST_HELD);
 	assert_int_equal(read_without_service(), 0);
-	dw.rank_wrote = 0;
+	dw_self()->child.spc_pool->sp_wrote = dw.rank_wrote = 0;
 	dw_map_set(2, PO_COMP_ST_DOWN | PO_ST_LOST);
 	assert_int_equal(read_without_service(), 0);
 }
@@ -121,6 +121,30 @@ run_successor_grants(void)
 	dw_map_give(&dw.tgts[2]);
 	ult_sleep_ns(DTX_REPORT_LEASE_NS);
 	assert_int_equal(dtx_lease(&dw_self()->child, oid, 2), -DER_AGAIN);
+}
+
+static int
+first_read_without_service(void)
+{
+	dw.witness_rc = -DER_AGAIN;
+	return dtx_lease(&dw_self()->child, dw_oid_led_by(0, 3, 0), pool_map_version(dw.map));
+}
+
+static void
+run_first_read_is_granted(void)
+{
+	dw_map_set(2, PO_COMP_ST_DOWN);
+	assert_int_equal(first_read_without_service(), 0);
+}
+
+static void
+run_first_read_follows_a_write(void)
+{
+	leave();
+	dw.rank_wrote = 2;
+	(void)change_at(1, dw_oid_led_by(0, 3, 0));
+	dw_map_set(2, PO_COMP_ST_DOWN | PO_ST_HELD);
+	assert_int_equal(first_read_without_service(), 0);
 }
 
 /** Target 0 leaves first, and returns alone. The others may be only cut off, and still have a lease of the service. */
@@ -153,6 +177,8 @@ test_reports(void **state)
 	dw_run(3, run_read_report_expires);
 	dw_run(3, run_no_successor_no_lease);
 	dw_run(3, run_successor_grants);
+	dw_run(3, run_first_read_is_granted);
+	dw_run(3, run_first_read_follows_a_write);
 	dw_run(3, run_reports);
 }
 

@@ -131,6 +131,11 @@ dss_module_set_data(struct engine *eng, enum crt_mod_id mod, void *data)
 }
 
 void
+dss_wait_has_reason(void)
+{
+}
+
+void
 dss_request_is_slow(struct engine *eng, d_rank_t rank)
 {
 }

@@ -5,12 +5,13 @@
 #include <semaphore.h>
 #include "bio/bio_int.h"
 #include "engine/engine_internal.h"
+#include "platform/platform.h"
 #include "ult/ult_wait.h"
 
 #define DEV_BYTES (256u << 20)
 #define ALL_ROLES (BIO_ROLE_WAL | BIO_ROLE_META | BIO_ROLE_DATA)
 #define TARGET    DSS_XS_OF_TGT(0)
-#define NEVER     400u /* ticks */
+#define NEVER     800u /* ticks */
 
 static sem_t        blocked, released;
 static _Atomic bool disk_hangs, swaps;
@@ -60,13 +61,22 @@ __wrap_plat_thread_look(int id)
 
 /* ---- a request that waits ---- */
 
-enum wait { FOR_NOBODY, PATIENTLY, WITH_TIMEOUT, FOR_A_SERVICE };
+enum wait { FOR_NOBODY, PATIENTLY, WITH_TIMEOUT, FOR_A_SERVICE, POLLING, IN_A_SERVICE };
 
 #define WAIT_FIELDS(F) F(uint32_t, wait)
 CRT_RPC_DECLARE(test_wait, WAIT_FIELDS, WAIT_FIELDS)
 CRT_RPC_DEFINE(test_wait, WAIT_FIELDS, WAIT_FIELDS)
 
 static struct ult_eventual gate;
+static const char         *culprit = "daos_tgt_0";
+static bool                has_reason;
+
+static void
+reason_give(void *arg)
+{
+	dss_wait_has_reason();
+	sem_post(&blocked);
+}
 
 MAY_YIELD static void
 request_send(uint32_t tag, enum wait wait)
@@ -83,7 +93,7 @@ request_send(uint32_t tag, enum wait wait)
 MAY_YIELD static void
 request_ult(void *wait)
 {
-	request_send(TARGET, *(enum wait *)wait);
+	request_send(*(enum wait *)wait == IN_A_SERVICE ? DSS_TAG_SYS : TARGET, *(enum wait *)wait);
 }
 
 MAY_YIELD static void
@@ -95,6 +105,8 @@ wait_handler(crt_rpc_t *rpc)
 		request_send(DSS_TAG_SYS, FOR_NOBODY);
 	else
 		sem_post(&blocked);
+	while (wait == POLLING && !ult_eventual_is_set(&gate))
+		ult_sleep_ns(5 * NSEC_PER_MSEC);
 	if (wait == PATIENTLY)
 		ult_eventual_wait_patiently(&gate);
 	else
@@ -153,12 +165,16 @@ ticks_until_exit(struct engine *eng, uint32_t busy_xs)
 	for (uint32_t nr = 0; nr < NEVER; nr++) {
 		const char *name;
 
+		if (has_reason) {
+			assert_int_equal(dss_ult_create(eng, TARGET, ULT_POOL_IO, reason_give, NULL, NULL), 0);
+			sem_wait(&blocked);
+		}
 		for (uint32_t i = 0; i < eng->xs_nr; i++)
 			while (i != busy_xs && __real_plat_thread_look(eng->xss[i]->pulse.thread_id).is_busy)
 				sched_yield();
 		name = engine_watchdog_tick(eng);
 		if (name != NULL) {
-			assert_string_equal(name, "daos_tgt_0");
+			assert_string_equal(name, culprit);
 			return nr + 1;
 		}
 	}
@@ -225,7 +241,7 @@ swapping_does_not(void **state)
 static void
 computing_gets_minutes(void **state)
 {
-	assert_in_range(ticks_of_thread(BIO_FILE, ALL_ROLES, compute), 240, NEVER - 1);
+	assert_in_range(ticks_of_thread(BIO_FILE, ALL_ROLES, compute), 240, 399);
 }
 
 static void
@@ -238,14 +254,27 @@ data_in_ram_is_kept(void **state)
 static void
 a_hung_request_ends_the_engine(void **state)
 {
-	assert_in_range(ticks_of_request(FOR_NOBODY), 120, NEVER - 1);
+	assert_in_range(ticks_of_request(FOR_NOBODY), 120, 399);
+}
+
+static void
+any_other_request_gets_ten_minutes(void **state)
+{
+	assert_in_range(ticks_of_request(PATIENTLY), 600, NEVER - 1);
+	assert_in_range(ticks_of_request(WITH_TIMEOUT), 600, NEVER - 1);
+	assert_in_range(ticks_of_request(POLLING), 600, NEVER - 1);
+	culprit = "daos_sys";
+	assert_in_range(ticks_of_request(IN_A_SERVICE), 600, NEVER - 1);
+	culprit = "daos_tgt_0";
 }
 
 static void
 a_wait_with_a_reason_does_not(void **state)
 {
+	has_reason = true;
 	for (enum wait wait = PATIENTLY; wait <= FOR_A_SERVICE; wait++)
 		assert_int_equal(ticks_of_request(wait), NEVER);
+	has_reason = false;
 }
 
 int
@@ -259,6 +288,7 @@ main(void)
 		cmocka_unit_test(computing_gets_minutes),
 		cmocka_unit_test(a_hung_request_ends_the_engine),
 		cmocka_unit_test(a_wait_with_a_reason_does_not),
+		cmocka_unit_test(any_other_request_gets_ten_minutes),
 	};
 
 	sem_init(&blocked, 0, 0);

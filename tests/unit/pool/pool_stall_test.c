@@ -41,6 +41,8 @@ static const struct row {
 	{"the only voter stays", "0s%1s 2s~0s 2s=1s", "wait", "", 1, true},
 	{"a node that has failed already is cheaper", "5s!1s", "5s", "4s", 2},
 	{"no redundancy", "1s!2s", "wait", "", 0},
+	{"a weak container needs both ends of a link", "1s!2s 0s=1s 0s=2s 3s?2s", "wait", "", 0},
+	{"but not a rank that nobody reaches", "1s!2s 0s=1s 0s?2s 3s?2s", "2s", "", 0},
 	{"no redundancy is left", "1s!2s", "wait", "3a", 1},
 	{"the innocent end does not leave instead", "1a!2a 1s?2s 0s?2s 0s=1s", "wait", "1b", 1},
 	{"an excluded rank is no witness", "1s!2s 3s?1s", "2s", "3s", 2},
@@ -79,7 +81,8 @@ decisions(void **state)
 	for (const struct row *row = rows; row < rows + ARRAY_NR(rows); row++) {
 		struct pool_map         *map = map_of(row->down);
 		struct pool_path         paths[8];
-		struct pool_stall_facts  facts = {map, paths, .may_resign = !row->is_only_voter, .redun_fac = row->redun_fac};
+		struct pool_stall_facts  facts = {map, paths, .may_resign = !row->is_only_voter, .lowest_fac = row->redun_fac,
+						  .highest_fac = 2};
 		struct pool_stall_action action;
 		char                     got[16];
 
@@ -100,10 +103,10 @@ decisions(void **state)
 static void
 redundant_containers_stay_available(void **state)
 {
-	assert_int_equal(pool_stall_limit(1, 2), 1);
-	assert_int_equal(pool_stall_limit(2, 2), 2);
-	assert_int_equal(pool_stall_limit(0, 2), 1); /* A third container may have rd_fac 1. */
-	assert_int_equal(pool_stall_limit(0, 0), 0);
+	assert_int_equal(pool_stall_limit(1, 2, true), 1);
+	assert_int_equal(pool_stall_limit(2, 2, true), 2);
+	assert_int_equal(pool_stall_limit(0, 2, true), 1); /* A third container may have rd_fac 1. */
+	assert_int_equal(pool_stall_limit(0, 0, true), 0);
 }
 
 int

@@ -97,6 +97,8 @@ query_json(const struct ms_pool *rec, const Mgmt__PoolQueryResp *r, bool health_
 		json_object_set_new(doc, "containers_rd_fac", json_integer(r->redun_fac + r->redun_surplus));
 	json_object_set_new(doc, "svc_bytes", json_integer((json_int_t)r->svc_bytes));
 	json_object_set_new(doc, "svc_bytes_max", json_integer((json_int_t)r->svc_bytes_max));
+	if (r->date_delay_s != 0)
+		json_object_set_new(doc, "date_delay_s", json_integer((json_int_t)r->date_delay_s));
 	add_progress(json_object_get(doc, "rebuild"), r);
 	if (health_only) {
 		json_decref(tiers);

@@ -20,7 +20,8 @@ enum change {
 	CHANGE_REBUILD_STOP,
 	CHANGE_HEAL_EVAL,
 	CHANGE_ACCEPT_LOSS = 10, /* the values before it are reports of engines */
-};                               /* PoolRanksReq.change */
+	CHANGE_CONFIRM_TIME = 14,
+}; /* PoolRanksReq.change */
 
 /** One result a rank, as for other commands about ranks; and who has not heard yet. */
 static json_t *
@@ -45,6 +46,8 @@ explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 				   "pool %s: only excluded ranks can be given up, and nothing was changed; `dmg pool query` lists "
 				   "them as disabled ranks",
 				   label);
+	if (rc == -DER_INVAL && change == CHANGE_CONFIRM_TIME)
+		return answer_fail(a, rc, "pool %s: its service runs an earlier release; upgrade all servers first", label);
 	if (rc == -DER_RF && change == CHANGE_DRAIN)
 		return answer_fail(a, rc,
 				   "pool %s: too few nodes (fault domains) would remain for all replicas and erasure-coded cells; "
@@ -322,6 +325,12 @@ method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a)
 	if (!json_is_true(json_object_get(req, "force")))
 		return answer_fail(a, -DER_NO_PERM, "accepting a loss cannot be undone, and requires \"force\"");
 	return change_ranks(srv, req, a, CHANGE_ACCEPT_LOSS);
+}
+
+int
+method_pool_confirm_time(struct server *srv, json_t *req, struct answer *a)
+{
+	return change_ranks(srv, req, a, CHANGE_CONFIRM_TIME);
 }
 
 int

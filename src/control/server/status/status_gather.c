@@ -374,6 +374,7 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 				   .reserve_pct = (uint32_t)db_int(doc, "space_rb"),
 				   .svc_bytes = (uint64_t)db_int(doc, "svc_bytes"),
 				   .svc_bytes_max = (uint64_t)db_int(doc, "svc_bytes_max"),
+				   .date_delay_s = (uint64_t)db_int(doc, "date_delay_s"),
 				   .meta = read_tier(doc, 0),
 				   .bulk = read_tier(doc, 1)};
 

@@ -773,6 +773,8 @@ pool_json(const struct status_pool *pool)
 						      (int)MAX_OF(meta_pct, tier_used_pct(pool, &pool->bulk))));
 	if (pool->reply == STATUS_REPLIED && pool->scrub != NULL && pool->scrub[0] != '\0')
 		json_object_set_new(doc, "scrubs", json_boolean(strcmp(pool->scrub, "off") != 0));
+	if (pool->date_delay_s != 0)
+		json_object_set_new(doc, "date_delay_s", json_integer((json_int_t)pool->date_delay_s));
 	if (pool->reply == STATUS_REPLIED && pool->survives.text != NULL)
 		json_object_set_new(doc, "survives", json_integer(pool->survives.now));
 	return doc;

@@ -131,6 +131,7 @@ struct status_pool {
 	const json_t      *notes;      /**< sentences of the pool service about its rebuild */
 	uint32_t           redun_fac, domain_nr, target_nr, reserve_pct;
 	uint64_t           svc_bytes, svc_bytes_max; /**< the database of the pool service; 0: not known */
+	uint64_t           date_delay_s;
 	struct status_tier meta, bulk; /**< the metadata tier, and the data tier */
 
 	struct ms_ranks        enabled;  /**< ranks with all targets in service */
