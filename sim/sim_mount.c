@@ -87,7 +87,11 @@ sim_mount_close(struct sim_mount *mount)
 {
 	if (mount->dfs != NULL)
 		dfs_leases_stop(mount->dfs);
+	if (mount->read_leases != NULL)
+		dfs_read_leases_stop(mount->read_leases);
 	sim_tasks_end(mount->w->sc);
+	if (mount->read_leases != NULL)
+		dfs_read_leases_destroy(mount->read_leases);
 	if (mount->top != NULL)
 		(void)dfs_release(mount->top);
 	if (mount->dfs != NULL)

@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include "dfs/dfs_ext.h"
+#include "dfs/session/dfs_read_leases.h"
 
 /* ---- the background tasks of the write-back cache (sim_tasks.c) ---- */
 
@@ -26,6 +26,8 @@ struct sim_mount {
 	dfs_t             *dfs;
 	dfs_obj_t         *top; /**< the directory of the workload */
 	bool               has_write_leases;
+
+	struct dfs_read_leases *read_leases; /**< NULL: none. sim_mount_close() ends them. */
 };
 
 /** Mounts the file system for one life of @w. False: the faults ended first. Call sim_mount_close() in both cases. */
@@ -54,25 +56,3 @@ bool sim_mount_await_burst(struct sim_mount *mount);
 void sim_mount_risk_fault(struct sim_mount *mount);
 /** True until the first fault or change of the pool map. So far no lease can have expired. */
 bool sim_is_calm(void);
-
-/* ---- a holder of read leases (sim_holder.c) ---- */
-
-/** The place for one answer in a holder's cache. */
-struct sim_answer {
-	daos_obj_id_t oids[2]; /**< the objects that the answer depends on */
-	uint64_t      stamp;   /**< a ticket from the last recall of one of them, or from the last read that got no lease */
-	bool          is_cached;
-	uint32_t      version;
-};
-
-struct sim_holder;
-/** Takes sessions, and keeps them in the background. The holder drops the @nr @answers when the engines recall them. */
-struct sim_holder *sim_holder_start(struct sim_mount *mount, struct sim_answer *answers, uint32_t nr);
-/** Ends the sessions. The write-back cache may report to the holder until the unmount, so its memory is never freed. */
-void sim_holder_stop(struct sim_holder *holder);
-/** Take a ticket before a read, and pass it to sim_holder_cache(). */
-uint64_t sim_holder_ticket(struct sim_holder *holder);
-/** Caches @version if the objects of @answer have been leased since before @ticket. */
-void sim_holder_cache(struct sim_holder *holder, struct sim_answer *answer, uint64_t ticket, uint32_t version);
-/** Would a call that begins now get @answer from the cache? Any node may ask, even while the holder is paused. */
-bool sim_holder_has(struct sim_holder *holder, const struct sim_answer *answer);

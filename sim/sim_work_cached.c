@@ -2,13 +2,14 @@
 /**
  * The promise of read leases: a cached answer is never older than a change that another client finished before the call began.
  *
- * All workers hold read leases (sim_holder.c), and read and change a few *items*. An item is a property of the file system that
+ * All workers hold read leases, and read and change a few *items*. An item is a property of the file system that
  * counts its own changes. One worker at a time changes it. When a change is finished, the writer looks into the caches of all other
  * workers. That checks every call that could begin from then on, and not only the calls that the workers happen to make.
  */
 #include "sim_mount.h"
 
 #include <stdlib.h>
+#include "platform/platform.h"
 
 #define ITEM_NR      6u
 #define VERSION_MAX  60000u
@@ -33,16 +34,96 @@ static struct item {
 	bool          is_synced[VERSION_MAX]; /**< a version that is not synced may reach the engines after later ones */
 } items[ITEM_NR];
 
+/** What a worker has cached of an item, as dfuse would. */
+struct answer {
+	uint32_t slots[3]; /**< that it depends on */
+	bool     is_cached;
+	uint32_t version;
+};
+
 /** One life of a worker. It lives in the world's memory, so that other workers can look at its cache. */
 struct reader {
 	struct sim_mount   mount;
 	uint32_t           life_nr;
-	struct sim_holder *holder;
+	_Atomic uint64_t   ticket_nr;
+	uint64_t           until_ns; /**< of its cache, by the world's clock, from which its own differs by 50 ppm at most */
 	dfs_obj_t         *dirs[ITEM_NR], *files[ITEM_NR];
-	struct sim_answer  answers[ITEM_NR];
+	struct answer      answers[ITEM_NR];
 	struct sim_listing listing;
 };
 static struct reader *readers[WORKER_MAX];
+
+/* ---- the cache ---- */
+
+/** Would a call that begins now get item @i from the cache? Any node may ask, even while the reader is paused. */
+static bool
+cache_has(const struct reader *reader, uint32_t i)
+{
+	return reader->answers[i].is_cached && psim_now() < reader->until_ns;
+}
+
+static void
+cache_put(struct reader *reader, uint32_t i, uint64_t ticket, uint32_t version)
+{
+	struct answer *answer = &reader->answers[i];
+
+	answer->version = version;
+	answer->is_cached = true;
+	for (uint32_t s = 0; s < ARRAY_NR(answer->slots); s++)
+		answer->is_cached &= dfs_read_leases_cover(reader->mount.read_leases, answer->slots[s], ticket);
+}
+
+static void
+cache_recall(void *arg, uint32_t slot, bool will_change)
+{
+	struct reader *reader = arg;
+
+	for (struct answer *answer = reader->answers; answer < reader->answers + ITEM_NR; answer++)
+		for (uint32_t s = 0; s < ARRAY_NR(answer->slots); s++)
+			answer->is_cached &= answer->slots[s] != slot;
+}
+
+static void
+cache_set_until(void *arg, uint64_t until_ns)
+{
+	struct reader *reader = arg;
+
+	for (uint32_t i = 0; i < ITEM_NR; i++)
+		reader->answers[i].is_cached = cache_has(reader, i);
+	reader->until_ns = until_ns == 0 ? 0 : psim_now() + until_ns - plat_boot_ns();
+}
+
+/** There is no kernel to notify. */
+static void
+cache_flush(void *arg, bool renews)
+{
+}
+
+static void
+leases_run(void *leases)
+{
+	dfs_read_leases_run(leases);
+}
+
+static void
+cache_start(struct reader *reader)
+{
+	static const struct dfs_read_cache_ops ops = {.recall = cache_recall, .set_until = cache_set_until, .flush = cache_flush};
+	struct dfs_read_leases_conf            conf = {&ops, reader, sim_task_spawn, &reader->ticket_nr, .idle_ns = SIM_SEC / 2};
+
+	for (uint32_t i = 0; i < ITEM_NR; i++) {
+		struct dfs_entry_slots entry = dfs_name_slots(items[i].dir_oid, "0");
+		uint32_t               dir = obj_read_lease_slot(items[i].dir_oid);
+
+		if (i % ITEM_KIND_NR == ITEM_NAME)
+			reader->answers[i] = (struct answer){{dir, dir, dir}};
+		else
+			reader->answers[i] = (struct answer){{entry.all, entry.own, obj_read_lease_slot(items[i].file_oid)}};
+	}
+	conf.eager_nr = psim_below(2) == 0 ? 0 : UINT32_MAX;
+	SIM_CHECK(dfs_read_leases_create(reader->mount.dfs, &conf, &reader->mount.read_leases) == 0, "no memory for read leases");
+	SIM_CHECK(sim_task_spawn(leases_run, reader->mount.read_leases) == 0, "no thread");
+}
 
 /* ---- checks ---- */
 
@@ -68,7 +149,7 @@ caches_check(uint32_t i)
 
 		if (sc == NULL || !sc->running || sc->life_nr != reader->life_nr)
 			continue;
-		SIM_CHECK(!sim_holder_has(reader->holder, &reader->answers[i]) ||
+		SIM_CHECK(!cache_has(reader, i) ||
 				  !version_is_outdated(&items[i], reader->answers[i].version, item_finished(&items[i])),
 			  "worker %u answers version %u of item %u from its cache, but version %u is finished", id,
 			  reader->answers[i].version, i, item_finished(&items[i]));
@@ -155,19 +236,19 @@ item_read(struct reader *reader, uint32_t i)
 	uint64_t           ticket;
 	int                err;
 
-	if (sim_holder_has(reader->holder, &reader->answers[i]))
+	if (cache_has(reader, i))
 		return;
 	sim_call_begin(w, "reading an item");
 	returned = items[i].returned;
 	synced = items[i].synced;
-	ticket = sim_holder_ticket(reader->holder);
+	ticket = ++reader->ticket_nr;
 	err = version_read(reader, i, &version);
 	if (!sim_mount_call_end(&reader->mount, err))
 		return;
 	SIM_CHECK(err == 0, "worker %u cannot read item %u: %s", w->id, i, strerror(err));
 	SIM_CHECK(version <= items[i].begun && !version_is_outdated(&items[i], version, sim_is_calm() ? returned : synced),
 		  "worker %u reads version %u of item %u: %u was written, %u synced", w->id, version, i, returned, synced);
-	sim_holder_cache(reader->holder, &reader->answers[i], ticket, version);
+	cache_put(reader, i, ticket, version);
 	sim_log("worker %u: item %u has version %u, cached: %d", w->id, i, version, reader->answers[i].is_cached);
 	caches_check(i);
 }
@@ -268,17 +349,12 @@ reader_run(struct reader *reader)
 {
 	uint32_t id = reader->mount.w->id;
 
-	for (uint32_t i = 0; i < ITEM_NR; i++) {
-		reader->answers[i].oids[0] = items[i].dir_oid;
-		reader->answers[i].oids[1] = i % ITEM_KIND_NR == ITEM_NAME ? items[i].dir_oid : items[i].file_oid;
-	}
-	reader->holder = sim_holder_start(&reader->mount, reader->answers, ITEM_NR);
+	cache_start(reader);
 	readers[id] = reader;
 	for (uint32_t i = 0; sim.verifying && i < ITEM_NR; i++)
 		item_read(reader, i);
 	while (!sim.verifying && sim_mount_await_burst(&reader->mount))
 		burst_run(reader);
-	sim_holder_stop(reader->holder);
 	readers[id] = NULL;
 }
 

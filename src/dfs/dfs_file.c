@@ -6,6 +6,7 @@
 
 #include "client/client_array.h"
 #include "dfs/diff/diff_hint.h"
+#include "dfs/session/read_leases.h"
 
 #define PUNCH_CHUNK_NR 16 /* at a time */
 
@@ -241,8 +242,14 @@ int
 dfs_get_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t *size)
 {
 	int rc = dfs == NULL || obj == NULL || size == NULL || !S_ISREG(obj->mode) ? EINVAL : wb_obj_uncache(obj);
+	uint64_t end = rc == 0 ? read_memo_get_end(obj) : 0;
 
-	return rc != 0 ? rc : daos_der2errno(daos_array_get_size(obj->oh, DAOS_TX_NONE, size, NULL));
+	if (rc != 0)
+		return rc;
+	if (end == CLIENT_ARRAY_END_UNKNOWN)
+		return daos_der2errno(daos_array_get_size(obj->oh, DAOS_TX_NONE, size, NULL));
+	*size = end;
+	return 0;
 }
 
 int
@@ -352,6 +359,20 @@ dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	return rc == 0 ? punch_range(obj, offset, size - 1 - offset) : rc;
 }
 
+/** A mount that is alone on a file knows where its last append has ended. */
+static int
+append_stored(dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off)
+{
+	struct read_mark mark = read_mark_take(obj->dfs, obj->oid);
+	int              rc;
+
+	*ret_off = read_memo_get_end(obj);
+	rc = client_array_append(obj->oh, buf, bytes, ret_off);
+	if (rc == 0)
+		read_memo_put_end(obj->dfs, &mark, *ret_off + bytes);
+	return daos_der2errno(rc);
+}
+
 int
 dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off, size_t *ret_bytes)
 {
@@ -374,8 +395,7 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 		rc = dfs_charge_write(obj, size + bytes);
 	if (rc != 0)
 		return rc;
-	*ret_off = CLIENT_ARRAY_END_UNKNOWN;
-	rc = daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off));
+	rc = append_stored(obj, buf, bytes, ret_off);
 	if (rc == 0)
 		dfs_file_note_write(obj, *ret_off, *ret_bytes);
 	else if (rc == ENOSPC)

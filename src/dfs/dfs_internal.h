@@ -75,6 +75,9 @@ struct dfs_obj {
 
 	_Atomic uint64_t findable_ns; /**< A diff from a state before this time can find the file's name: diff/diff_hint.h. */
 
+	bool         is_created; /**< the call that opened it has created it */
+	_Atomic bool is_large;   /**< of a directory: it had too many names when its subdirectories were last counted */
+
 	_Atomic uint32_t end_checked_at; /**< the version of the pool map under which dfs_loss_check_end() has last succeeded */
 
 	_Atomic enum dfs_unsettled unsettled;
@@ -114,6 +117,9 @@ struct dfs {
 	uint32_t            pool_gets, cont_gets;
 
 	_Atomic(struct dfs_session *) session; /**< NULL: it has none */
+
+	struct dfs_read_leases *read_leases; /**< NULL: it has none */
+	struct read_memo       *read_memo;   /**< likewise */
 
 	struct dfs_record_numbers *record_numbers; /**< of dfs_record.c; NULL until it is needed */
 

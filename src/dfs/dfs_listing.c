@@ -6,7 +6,9 @@
 #include "dfs/dfs_feature.h"
 #include "dfs/dfs_listing.h"
 #include "dfs/dfs_record.h"
+#include "dfs/session/read_leases.h"
 #include "object/obj_survey.h"
+#include "platform/platform.h"
 
 #define MODE_BYTES   4
 #define COUNT_NR_MAX 1000 /* entries of a directory whose subdirectories are counted, as in dfs_subdirs_count() */
@@ -181,7 +183,7 @@ survey_check(dfs_obj_t *dir)
 }
 
 static int
-page_make(const dfs_t *dfs, const struct dc_obj_survey *survey, struct dfs_listing **ret_page)
+page_make(const dfs_t *dfs, const struct dc_obj_survey *survey, uint64_t begin_ns, struct dfs_listing **ret_page)
 {
 	struct dfs_listing *page = calloc(1, sizeof(*page) + survey->nr * sizeof(page->names[0]));
 	bool               *asks = calloc(survey->nr + 1, sizeof(*asks));
@@ -189,6 +191,9 @@ page_make(const dfs_t *dfs, const struct dc_obj_survey *survey, struct dfs_listi
 
 	if (rc == 0) {
 		page_complete(dfs, page, asks);
+		for (struct dfs_listed *listed = page->names; listed < page->names + page->nr; listed++)
+			if (listed->has_usage)
+				listed->is_leased = read_leases_note_array(dfs, listed->entry.oid, begin_ns, listed->is_leased);
 		*ret_page = page;
 	} else {
 		dfs_listing_free(page);
@@ -197,8 +202,9 @@ page_make(const dfs_t *dfs, const struct dc_obj_survey *survey, struct dfs_listi
 	return rc;
 }
 
-int
-dfs_listing_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, struct dfs_listing **ret_page)
+/** @param name  the only one to list, or NULL */
+static int
+page_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, const char *name, struct dfs_listing **ret_page)
 {
 	daos_recx_t          inode = {.rx_nr = DFS_INODE_BYTES};
 	daos_iod_t           iods[AT_NR] = {[AT_INODE] = iod_of(DFS_INODE_AKEY, &inode),
@@ -207,17 +213,43 @@ dfs_listing_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, struct 
 					    [AT_DUNS] = iod_of(DFS_XATTR_PREFIX DUNS_XATTR_NAME, NULL)};
 	daos_anchor_t        next = *anchor;
 	struct dc_obj_survey survey = {.oh = dir->oh, .anchor = &next, .iod_nr = AT_NR, .iods = iods, .ref_at = MODE_BYTES};
-	int rc = nr_max == 0 || anchor->da_shard != 0 || dc_obj_anchor_is_in_tail(anchor) ? ENOTSUP : survey_check(dir);
+	uint64_t             begin_ns = plat_now_ns();
+	int                  rc;
 
 	survey.nr_max = MIN_OF(nr_max, OBJ_SURVEY_NR_MAX);
+	if (name != NULL)
+		d_iov_set(&survey.dkey, (char *)name, strlen(name));
+	rc = survey_run(&survey);
+	if (rc == 0 && name != NULL && (survey.nr != 1 || survey.kds[0].kd_key_len != survey.dkey.iov_len))
+		rc = ENOTSUP;
+	if (rc == 0 && name != NULL && survey.sizes[AT_INODE] == 0 && survey.sizes[AT_POINTER] == 0)
+		rc = ENOENT;
+	/* A replica that does not lead the file's group gives no lease. Each later lookup would then take a request too. */
+	if (rc == 0 && name != NULL && dir->dfs->read_leases != NULL && !survey.ends[0].is_leased)
+		survey.ends[0].is_known = 0;
 	if (rc == 0)
-		rc = survey_run(&survey);
-	if (rc == 0)
-		rc = page_make(dir->dfs, &survey, ret_page);
+		rc = page_make(dir->dfs, &survey, begin_ns, ret_page);
 	if (rc == 0)
 		*anchor = next;
 	dc_obj_survey_fini(&survey);
 	return rc;
+}
+
+int
+dfs_listing_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, struct dfs_listing **ret_page)
+{
+	int rc = nr_max == 0 || anchor->da_shard != 0 || dc_obj_anchor_is_in_tail(anchor) ? ENOTSUP : survey_check(dir);
+
+	return rc != 0 ? rc : page_read(dir, anchor, nr_max, NULL, ret_page);
+}
+
+int
+dfs_listing_read_name(dfs_obj_t *dir, const char *name, struct dfs_listing **ret_page)
+{
+	if (!S_ISDIR(dir->mode) || dfs_name_check(name) != 0 || !dfs_has_feature(dir->dfs, DFS_FEATURE_PROGRESSIVE) ||
+	    wb_has_dir(dir))
+		return ENOTSUP;
+	return read_memo_lacks_name(dir, name) ? ENOENT : page_read(dir, &(daos_anchor_t)DAOS_ANCHOR_INIT, 1, name, ret_page);
 }
 
 void
@@ -257,9 +289,9 @@ subdirs_count(const struct dc_obj_survey *survey)
 	return nr;
 }
 
-/** Finds the times of @dir and the number of its subdirectories, in one request. */
-static int
-subdir_stat(dfs_obj_t *dir, const struct dfs_entry *entry, struct stat *ret_st)
+/** One request finds the times, the number of subdirectories, and which names are missing. */
+int
+dfs_dir_stat(dfs_obj_t *dir, const struct dfs_entry *entry, struct stat *ret_st)
 {
 	daos_recx_t          mode = {.rx_nr = MODE_BYTES};
 	daos_iod_t           iod = iod_of(DFS_INODE_AKEY, &mode);
@@ -270,14 +302,17 @@ subdir_stat(dfs_obj_t *dir, const struct dfs_entry *entry, struct stat *ret_st)
 				       .iod_nr = 1,
 				       .iods = &iod,
 				       .ref_at = OBJ_SURVEY_NO_REF};
-	int                  rc = survey_check(dir);
+	struct read_mark     mark = read_mark_take(dir->dfs, dir->oid);
+	int                  rc = dir->is_large || wb_has_dir(dir) ? ENOTSUP : survey_check(dir);
 
 	if (rc == 0)
 		rc = survey_run(&survey);
 	if (rc == 0)
 		dfs_entry_stat_with(dir->dfs, entry, &(struct client_array_usage){.newest = survey.newest}, ret_st);
-	if (rc == 0 && daos_anchor_is_eof(&anchor))
+	if (rc == 0 && daos_anchor_is_eof(&anchor)) {
 		ret_st->st_nlink = 2 + subdirs_count(&survey);
+		read_memo_put_names(dir->dfs, &mark, survey.kds, survey.keys, survey.nr);
+	}
 	dc_obj_survey_fini(&survey);
 	return rc == 0 ? 0 : dfs_entry_stat(dir->dfs, entry, dir->oh, ret_st);
 }
@@ -297,7 +332,7 @@ dfs_listed_open(dfs_obj_t *dir, const struct dfs_listed *listed, int flags, dfs_
 		client_array_note_seen(obj->oh, listed->usage.newest);
 		dfs_entry_stat_with(dir->dfs, &listed->entry, &listed->usage, ret_st);
 	} else if (S_ISDIR(obj->mode)) {
-		rc = subdir_stat(obj, &listed->entry, ret_st);
+		rc = dfs_dir_stat(obj, &listed->entry, ret_st);
 	} else {
 		rc = dfs_entry_stat(dir->dfs, &listed->entry, obj->oh, ret_st);
 	}

@@ -30,6 +30,8 @@ struct dfs_listing {
  * ENOTSUP: there are no pages of this directory now, and the anchor is unchanged. The caller then lists and looks up names.
  */
 int  dfs_listing_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, struct dfs_listing **ret_page) MUST_CHECK;
+/** Reads a page that has only @name. ENOENT | ENOTSUP: the caller looks the name up in the usual way */
+int  dfs_listing_read_name(dfs_obj_t *dir, const char *name, struct dfs_listing **ret_page) MUST_CHECK;
 void dfs_listing_free(struct dfs_listing *page);
 
 /** As dfs_stat(). It sends requests only for what the page lacks. */
@@ -40,3 +42,5 @@ int dfs_listed_stat(dfs_obj_t *dir, const struct dfs_listed *listed, struct stat
  */
 int dfs_listed_open(dfs_obj_t *dir, const struct dfs_listed *listed, int flags, dfs_obj_t **ret_obj,
 		    struct stat *ret_st) MUST_CHECK;
+/** The attributes of @dir, which has @entry, with that link count. */
+int dfs_dir_stat(dfs_obj_t *dir, const struct dfs_entry *entry, struct stat *ret_st) MUST_CHECK;

@@ -212,6 +212,7 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 	if (rc == 0)
 		rc = dfs_obj_from_entry(a->dfs, a->parent->oid, a->name, a->flags, &entry, ret_obj);
 	if (rc == 0) {
+		(*ret_obj)->is_created = true;
 		(*ret_obj)->record_doubted = true; /* a new directory has no record */
 		dfs_trail_set(*ret_obj, a->parent);
 		dfs_charge_new(*ret_obj, a->parent, &entry, &reservation);

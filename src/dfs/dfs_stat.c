@@ -14,6 +14,8 @@
 #include <unistd.h>
 #include "client/client_array.h"
 #include "dfs/dfs_acl.h"
+#include "dfs/dfs_listing.h"
+#include "dfs/session/read_leases.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 
@@ -231,6 +233,24 @@ may_be_removed(dfs_obj_t *obj, daos_epoch_t seen_before, const struct client_arr
 	       (seen_before != 0 || data->size == 0);
 }
 
+/** A new name changes the times of its directory, but not the directory's entry, which a read lease keeps current. */
+static int
+leased_dir_stat(dfs_obj_t *dir, daos_handle_t oh, const char *key, struct stat *ret_st)
+{
+	struct dfs_entry entry;
+	daos_obj_id_t    holder;
+	int              rc = daos_der2errno(dc_obj_id(client_current(), oh, &holder));
+
+	if (rc == 0 && !read_memo_get_entry(dir, holder, key, &entry)) {
+		struct read_mark mark = read_mark_take(dir->dfs, holder);
+
+		rc = dfs_obj_entry(dir, oh, key, &entry);
+		if (rc == 0)
+			read_memo_put_entry(dir->dfs, &mark, key, &entry);
+	}
+	return rc != 0 ? rc : dfs_dir_stat(dir, &entry, ret_st);
+}
+
 static int
 stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
 {
@@ -243,6 +263,8 @@ stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
 		rc = dfs_obj_entry(obj, oh, key, &entry);
 		return rc != 0 ? rc : dfs_entry_stat(obj->dfs, &entry, obj->oh, stbuf);
 	}
+	if (S_ISDIR(obj->mode) && obj->dfs->read_leases != NULL)
+		return leased_dir_stat(obj, oh, key, stbuf);
 	rc = entry_and_data(obj, oh, DAOS_TX_NONE, key, &entry, &data);
 	if (rc == 0 && may_be_removed(obj, seen_before, &data))
 		rc = dfs_obj_entry(obj, oh, key, &entry);

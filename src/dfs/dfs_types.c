@@ -191,6 +191,7 @@ dfs_subdirs_count(dfs_obj_t *dir, uint32_t *ret_nr)
 
 	for (unsigned asked = 0; rc == 0 && !daos_anchor_is_eof(&anchor); asked++)
 		rc = asked == COUNT_ASK_MAX ? E2BIG : dfs_list_typed(dir, &anchor, count_one, &count);
+	dir->is_large = rc == E2BIG;
 	*ret_nr = count.dir_nr;
 	return rc;
 }

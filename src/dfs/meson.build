@@ -9,6 +9,7 @@ dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/
   'writeback/wb_conflict.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_space.c')
 dfs_sources += files('undo/undo_attrs.c', 'undo/undo_file.c', 'undo/undo_install.c', 'undo/undo_moment.c', 'undo/undo_node.c',
   'undo/undo_object.c', 'undo/undo_run.c', 'undo/undo_space.c', 'undo/undo_tree.c')
+dfs_sources += files('session/read_leases.c', 'session/read_memo.c')
 dfs_sources += files('dfs_bucket.c', 'dfs_sorted.c', 'undo/undo_bucket.c')
 dfs_sources += files('dfs_item.c', 'dfs_path_lease.c', 'dfs_txn.c')
 dfs_sources += files('dfs_chunks.c', 'dfs_damage.c', 'dfs_health.c', 'dfs_hold.c', 'dfs_loss.c', 'dfs_record.c', 'dfs_split.c')

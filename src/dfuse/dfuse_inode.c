@@ -12,6 +12,7 @@
 #include "platform/platform.h"
 #include "dfs/dfs_listing.h"
 #include "dfs/session/dfs_session.h"
+#include "dfs/session/dfs_read_leases.h"
 
 #define DAY_SEC       86400
 #define LOOKUP_TRY_NR 100
@@ -294,12 +295,16 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	return 0;
 }
 
-/** Nothing was read of the new file, so only a write lease can keep other clients from changing it unnoticed. */
 MAY_YIELD int
 dfuse_inode_get_new(struct dfuse *d, struct dfuse_inode *parent, const char *name, dfs_obj_t *obj, const struct stat *st,
 		    uint64_t ticket, struct dfuse_inode **ret_inode)
 {
-	return dfuse_inode_get(d, parent, name, obj, st, ticket != 0 && dfs_obj_is_cached(obj) ? ticket : 0, ret_inode);
+	bool is_cached = ticket != 0 && dfs_obj_is_cached(obj), is_created = dfs_obj_is_created(obj);
+	int  rc = dfuse_inode_get(d, parent, name, obj, st, is_cached ? ticket : 0, ret_inode);
+
+	if (rc == 0 && !is_cached && is_created && name != NULL)
+		readlease_attrs_created(*ret_inode, parent, ticket);
+	return rc;
 }
 
 /** Finds the root of the container that directory @obj stands for. ENODATA: it stands for none | ENOENT: that is gone */
@@ -423,13 +428,48 @@ lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, co
 	return rc;
 }
 
+/** A directory whose name is still leased needs only new attributes. Returns a reference, or NULL. */
+static MAY_YIELD struct dfuse_inode *
+subdir_refresh(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct stat *ret_st)
+{
+	daos_obj_id_t        oid;
+	bool                 is_present = readlease_name_find(parent, name, &oid) == READLEASE_NAME_PRESENT;
+	struct dfuse_ientry *e = is_present ? dfuse_itable_find(d->itable, parent->cont, oid) : NULL;
+	struct dfuse_inode  *inode = e == NULL ? NULL : CONTAINER_OF(e, struct dfuse_inode, ie);
+
+	if (inode == NULL || (S_ISDIR(inode->st.st_mode) && dfuse_inode_stat(inode, ret_st) == 0 && !inode->lost_name &&
+			      readlease_name_find(parent, name, &oid) == READLEASE_NAME_PRESENT && dfs_same_oid(oid, e->oid)))
+		return inode;
+	dfuse_inode_put(d, inode, 1);
+	return NULL;
+}
+
+/** One request brings the entry, and the size of a small file that is on the same target. */
+static MAY_YIELD int
+lookup_surveyed(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode, struct stat *ret_st)
+{
+	uint64_t            ticket = readlease_ticket(parent->cont);
+	struct dfs_listing *page = NULL;
+	int                 rc;
+
+	*ret_inode = subdir_refresh(d, parent, name, ret_st);
+	if (*ret_inode != NULL)
+		return 0;
+	rc = dfuse_snap_is_dir(d, parent, name) ? ENOTSUP : dfs_listing_read_name(parent->obj, name, &page);
+	if (rc != 0 && rc != ENOTSUP)
+		return dfuse_moment_errno(parent, rc);
+	rc = lookup_in_cont(d, parent, name, page == NULL ? NULL : page->names, ticket, ret_inode, ret_st);
+	dfs_listing_free(page);
+	return rc;
+}
+
 MAY_YIELD int
 dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode, struct stat *ret_st)
 {
 	int rc;
 
 	if (parent->cont != NULL)
-		return lookup_in_cont(d, parent, name, NULL, readlease_ticket(parent->cont), ret_inode, ret_st);
+		return lookup_surveyed(d, parent, name, ret_inode, ret_st);
 	rc = lookup_virtual(d, parent, name, ret_inode);
 	return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 }
@@ -600,6 +640,8 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 			inode->lost_name = true;
 			ticket = 0; /* the place that it has now may be newer than the attributes */
 		}
+		if (S_ISDIR(st.st_mode) && st.st_nlink >= DFUSE_NEW_DIR_LINKS) /* it was counted under the inode's lock */
+			inode->subdirs = (struct dfuse_subdirs){0};
 		if (st.st_nlink == 0)
 			inode->lost_name = true;
 		dfuse_inode_learn(inode, &st, ticket);

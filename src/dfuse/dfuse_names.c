@@ -441,6 +441,7 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	struct dfuse_permits permits;
 	int                 rc;
 
+	readlease_name_removed(dir, name);
 	dfuse_permits_init(&permits, d);
 	dfuse_permits_add(&permits, fuse_req_ctx(req), dir, name, false);
 	dfuse_lease_want(dir);
@@ -452,10 +453,8 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	while (dfuse_holds_await(rc) || dfuse_permits_extend(&permits, rc));
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
-	if (rc == 0) {
-		readlease_name_removed(dir, name);
+	if (rc == 0)
 		dfuse_inode_gone(d, dir->cont, &gone);
-	}
 	ult_rwlock_unlock(&d->names_lock);
 	if (rc == 0 && dfs_may_have_quotas(dir->cont->dfs)) { /* the program counts on the room */
 		destroy_gone(dir->cont, &gone);
@@ -559,6 +558,8 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 		dfuse_reply_err(req, EXDEV);
 		return;
 	}
+	readlease_name_removed(r.dir, name);
+	readlease_name_removed(r.new_dir, new_name);
 	dfuse_permits_init(&r.permits, d);
 	dfuse_permits_add(&r.permits, fuse_req_ctx(req), r.dir, name, r.dir != r.new_dir);
 	dfuse_permits_add(&r.permits, fuse_req_ctx(req), r.new_dir, new_name, r.dir != r.new_dir && flags == RENAME_EXCHANGE);

@@ -213,7 +213,8 @@ attrs_suit_open(struct dfuse_inode *inode, pid_t pid)
 	if (inode->cont->readlease == NULL || pid == 0)
 		return is_young;
 	state = readlease_attrs_state(inode);
-	return state == READLEASE_ATTRS_EXACT ? inode->st_until_ns != 0 : state == READLEASE_ATTRS_ADJUSTED && is_young;
+	return state == READLEASE_ATTRS_EXACT ? inode->st_until_ns != 0
+					      : state == READLEASE_ATTRS_ADJUSTED && plat_now_ns() < inode->st_until_ns;
 }
 
 /** With the lock held: attributes as they are now. */

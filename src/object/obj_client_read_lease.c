@@ -32,9 +32,14 @@ dc_read_lease_targets_get(struct client *cl, daos_handle_t coh, struct dc_read_l
 	map = dc_pool_map_get(cont->dc_pool);
 	*ret_targets = (struct dc_read_lease_targets){.map_version = pool_map_version(map),
 						      .ids = calloc(pool_map_target_nr(map), sizeof(uint32_t))};
-	for (uint32_t id = 0; ret_targets->ids != NULL && id < pool_map_target_nr(map); id++)
-		if (pool_map_target(map, id)->status & PO_ST_SERVES)
+	ret_targets->is_settled = true;
+	for (uint32_t id = 0; ret_targets->ids != NULL && id < pool_map_target_nr(map); id++) {
+		uint32_t status = pool_map_target(map, id)->status;
+
+		if (status & PO_ST_SERVES)
 			ret_targets->ids[ret_targets->nr++] = id;
+		ret_targets->is_settled &= status == PO_COMP_ST_UPIN || status == PO_COMP_ST_DOWNOUT;
+	}
 	pool_map_decref(map);
 	dc_cont_put(cont);
 	return ret_targets->ids == NULL ? -DER_NOMEM : 0;
@@ -75,6 +80,8 @@ step_fill(struct obj_op *op, struct obj_part *part, void *request)
 	in->step = args->step;
 	in->serial = args->serial;
 	in->acked_nr = args->acked_nr;
+	in->level = OBJ_READ_LEASE_DKEYS;
+	in->own_lo = args->own_lo;
 	return args->step == OBJ_READ_LEASE_GIVE || in->hdr.map_version == args->map_version ? 0 : -DER_STALE;
 }
 
@@ -95,6 +102,7 @@ step_answer(struct obj_op *op, struct obj_part *part, void *reply, int rc)
 		args->ret_recalls->slots[i] = slots->v[i];
 	}
 	args->ret_recalls->nr = slots->nr;
+	args->ret_recalls->level = ((const struct obj_read_lease_out *)reply)->level;
 	return 0;
 }
 

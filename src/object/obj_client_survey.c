@@ -35,6 +35,8 @@ prepare_survey(struct obj_op *op)
 		return -DER_INVAL;
 	if (grp_nr != 1 || (survey->nr_max > 0 && dc_cont_is_opaque(op->obj->cont)))
 		return -DER_NOTSUPPORTED;
+	if (survey->dkey.iov_len > 0 && (op->req_flags & OBJ_RF_CSUM)) /* a fetch verifies the values */
+		return -DER_NOTSUPPORTED;
 	obj_op_set_part(op, 0);
 	op->part1.asks_leader = true; /* the arrays are expected there; if it does not answer, the next try asks another member */
 	return 0;
@@ -47,7 +49,8 @@ fill_survey(struct obj_op *op, struct obj_part *part, void *vin)
 	struct obj_survey_in       *in = vin;
 
 	in->iods = (struct obj_iods){.nr = survey->iod_nr, .v = survey->iods};
-	in->nr = survey->nr_max;
+	in->dkey = survey->dkey;
+	in->nr = survey->dkey.iov_len > 0 ? 0 : survey->nr_max;
 	in->key_room = (uint64_t)survey->nr_max * KEY_BYTES_USUAL;
 	in->data_room = (uint64_t)survey->nr_max * VALUE_BYTES_USUAL + VALUE_BYTES_EXTRA;
 	if (survey->nr_max > 0)

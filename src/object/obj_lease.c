@@ -385,9 +385,9 @@ lease_new(struct obj_call *call, const struct obj_lease_in *in)
 	lease = malloc(sizeof(*lease));
 	if (lease == NULL)
 		return -DER_NOMEM;
-	*lease = (struct lease){.key = key_of(call), .holder = obj_call_holder(call), .serial = in->serial, .life_ns = LIFE_NS};
-	if (obj_read_lease_is_holder(call)) /* its read leases, which last longer, also cover what it has created under this one */
-		lease->life_ns = OBJ_READ_LEASE_TARGET_NS + OBJ_READ_LEASE_KEEP_NS;
+	*lease = (struct lease){.key = key_of(call), .holder = obj_call_holder(call), .serial = in->serial};
+	/* The holder's read leases, which last longer, also cover what it has created under this one. */
+	lease->life_ns = OBJ_READ_LEASE_TARGET_NS + OBJ_READ_LEASE_KEEP_NS;
 	rc = d_hash_insert(&ls->table, &lease->node, &lease->key, sizeof(lease->key));
 	D_ASSERT(rc == 0);
 	d_list_add_tail(&lease->link, &ls->all);

@@ -298,16 +298,22 @@ wants_read_lease(const struct obj_op *op)
 	       !(op->kind->opc == OBJ_OPC_FETCH && op->bulk != NULL && daos_is_array(op->obj->oid));
 }
 
-/** Tells the holder of read leases if @rpc has read the present state of an object without getting a lease. */
+/** Tells the holder of read leases if @rpc has read the present state of an object. */
 static void
 read_lease_note(const struct obj_op *op, const crt_rpc_t *rpc)
 {
 	struct dc_read_watch *watch = op->obj->cont->dc_read_watch;
+	const struct obj_hdr *hdr = rpc->cr_input;
+	struct dc_read        read = {.oid = op->obj->oid, .grp = hdr->oid.id_shard, .begin_ns = op->begin_ns};
 
-	if (watch == NULL || op->kind->changes || obj_opc_is_lease(op->kind->opc))
+	if (watch == NULL || op->kind->changes || obj_opc_is_lease(op->kind->opc) ||
+	    (op->epoch != 0 && !(op->req_flags & OBJ_RF_TX)))
 		return;
-	if ((op->epoch == 0 || (op->req_flags & OBJ_RF_TX)) && !obj_reply_is_leased(rpc->cr_output))
-		watch->on_unleased(watch, op->obj->oid);
+	pthread_mutex_lock(&op->obj->lock);
+	read.is_granted = obj_reply_is_leased(rpc->cr_output);
+	read.layout = op->obj->layout;
+	watch->on_read(watch, &read);
+	pthread_mutex_unlock(&op->obj->lock);
 }
 
 /** The member to ask, as in obj_grp_where(). The newest state is known to each that has all data, unless a change of it is so
@@ -734,6 +740,22 @@ renew_credential(struct obj_op *op)
 	svc->ds_renew(svc, op->task, credential_renewed, op);
 }
 
+/** Tells the holder of read leases which objects a round may have changed. */
+static void
+read_lease_note_change(const struct obj_op *op)
+{
+	struct dc_read_watch   *watch = op->obj->cont->dc_read_watch;
+	const struct obj_tx_op *tx_ops = op->buf;
+
+	if (watch == NULL || !op->kind->changes)
+		return;
+	if (op->kind->opc != OBJ_OPC_TX)
+		watch->on_change(watch, op->obj->oid);
+	for (uint32_t i = 0; op->kind->opc == OBJ_OPC_TX && i < op->part1.nr; i++)
+		if (tx_ops[i].kind != OBJ_TX_READ)
+			watch->on_change(watch, tx_ops[i].oid.id_pub);
+}
+
 static void
 round_end(struct obj_op *op)
 {
@@ -742,6 +764,7 @@ round_end(struct obj_op *op)
 	obj_op_check(op);
 	D_ASSERT(op->pending == 0 && op->task != NULL);
 	D_CHECK_INVARIANTS(obj_op_check_invariants(op));
+	read_lease_note_change(op);
 	op->timeout_nr += rc == -DER_TIMEDOUT;
 	if (daos_rc_is_transient(rc) || may_be_back(op, rc)) {
 		op->map_asked |= needs_other_map(rc);

@@ -6,7 +6,8 @@
  * Invariants, checked by obj_read_leases_check_invariants():
  *  1. A session lasts here for longer than its holder uses it, unless the holder has ended it.
  *  2. A change begins only if no other client's session has the object's slot leased, or recalled and not yet acknowledged. While
- *     the change is in flight, the slot is leased to no other client.
+ *     the change is in flight, the slot is leased to no other client. The same holds for the dkeys that it changes, and for an
+ *     array that the other client has created.
  *  3. A session belongs to one version of the pool map. Under a later version it is not renewed, and counts as holding every slot.
  *  4. A container records durably that it has sessions. After a restart it is not changed until they have expired.
  *
@@ -32,6 +33,24 @@
 #define PERIOD_RECALL_NR 8u /* after so many recalls in one period, a slot is not leased for the rest of it */
 #define SESSION_NR_MAX   1024u
 #define WAITER_NR_MAX    128u
+#define TAKEN_NR         128u /* recalls of single dkeys that a session remembers */
+#define DKEY_NR_MAX      32u  /* after so many in one object, and no read of it, all of its dkeys are recalled */
+#define WEIGHT_NR        4096u
+/* If a holder has read so many dkeys of an object, another client gets its write lease only after so many changes in a row. */
+#define WEIGHT_HEAVY 200u
+#define STREAK_NR    16u
+
+/** A dkey that was recalled alone. Its object has not been read since. */
+struct taken_dkey {
+	bool     is_used;
+	uint32_t object_slot, slot;
+};
+
+/** The existing dkeys that a change may alter. */
+struct dkey_set {
+	uint32_t nr; /**< above DKEY_NR_MAX: any of them */
+	uint32_t slots[DKEY_NR_MAX];
+};
 
 struct session_key {
 	uuid_t   pool, cont;
@@ -49,6 +68,14 @@ struct read_session {
 	uint64_t           acked_nr;                                     /**< recalls that the holder has acknowledged so far */
 	uint32_t           recall_nr, recalls[OBJ_READ_LEASE_RECALL_NR]; /**< the slots of later recalls, oldest first */
 	uint8_t            leased[OBJ_READ_LEASE_SLOT_NR / 8];
+	uint32_t           changed_slot; /**< of the holder's last change of a directory, until it has read that again */
+
+	enum obj_read_lease_level level; /**< what follows is for OBJ_READ_LEASE_DKEYS */
+	uint32_t                  own_lo;
+	uint64_t                  own_hi;   /**< the holder's own arrays are leased from this number on */
+	uint64_t                  taken_nr; /**< so far; @taken is a ring */
+	struct taken_dkey         taken[TAKEN_NR];
+	uint8_t                   weights[WEIGHT_NR]; /**< by slot: about how many dkeys the holder has read */
 };
 
 /* ---- sessions ---- */
@@ -141,12 +168,6 @@ session_find(const struct obj_call *call)
 	return NULL;
 }
 
-bool
-obj_read_lease_is_holder(const struct obj_call *call)
-{
-	return session_find(call) != NULL;
-}
-
 /** Does the container of @key have a session that belongs to a pool map older than @version? */
 static bool
 cont_has_session_before(struct obj_read_leases *leases, const struct session_key *key, uint32_t version)
@@ -185,12 +206,47 @@ traffic_of(const struct obj_call *call)
 	return &call->tls->read_leases.traffic[obj_read_lease_slot(call->in->oid.id_pub) % OBJ_READ_TRAFFIC_NR];
 }
 
+static bool
+slot_is_leased(const struct read_session *session, uint32_t slot)
+{
+	return (session->leased[slot / 8] >> slot % 8 & 1) != 0;
+}
+
+static void
+slot_grant(struct read_session *session, uint32_t slot)
+{
+	session->leased[slot / 8] |= (uint8_t)(1u << slot % 8);
+}
+
+static void
+weight_add(struct read_session *session, uint32_t slot, uint32_t nr)
+{
+	session->weights[slot % WEIGHT_NR] = (uint8_t)MIN_OF(session->weights[slot % WEIGHT_NR] + nr, (uint32_t)UINT8_MAX);
+}
+
+static void
+dkeys_grant(struct read_session *session, uint32_t slot)
+{
+	slot_grant(session, obj_read_lease_dkeys_slot(slot));
+	for (uint32_t i = 0; session->taken_nr != 0 && i < TAKEN_NR; i++)
+		if (session->taken[i].object_slot == slot)
+			session->taken[i].is_used = false;
+}
+
+/** A reader must not slow a writer down much. A client that writes too causes at most one recall for each of its changes. */
+static bool
+slot_is_too_busy(const struct read_session *session, const struct obj_read_traffic *traffic, uint32_t slot)
+{
+	return traffic->recall_nr >= PERIOD_RECALL_NR && plat_boot_ns() < traffic->period_ns && !slot_is_leased(session, slot) &&
+	       session->changed_slot != slot;
+}
+
 void
 obj_read_lease_grant(struct obj_call *call)
 {
-	const struct obj_read_traffic *traffic;
-	struct read_session           *session;
-	uint32_t                       slot;
+	struct obj_read_traffic *traffic;
+	struct read_session     *session;
+	uint32_t                 slot;
 
 	if (LIKELY(call->tls->read_leases.table.node_nr == 0) || call->follows || (call->in->flags & OBJ_RF_OWN) ||
 	    (call->in->epoch != 0 && !(call->in->flags & OBJ_RF_TX)))
@@ -201,32 +257,158 @@ obj_read_lease_grant(struct obj_call *call)
 	traffic = traffic_of(call);
 	if (traffic->change_nr > 0 && traffic->changer != session->key.holder && !D_PLANTED(D_PLANTED_READ_IN_FLIGHT))
 		return;
-	if (traffic->recall_nr >= PERIOD_RECALL_NR && plat_boot_ns() < traffic->period_ns)
-		return;
 	slot = obj_read_lease_slot(call->in->oid.id_pub);
-	session->leased[slot / 8] |= (uint8_t)(1u << slot % 8);
+	if (slot_is_too_busy(session, traffic, slot))
+		return;
+	if (traffic->changer != session->key.holder)
+		traffic->streak_nr = 0;
+	if (session->changed_slot == slot)
+		session->changed_slot = OBJ_READ_LEASE_SLOT_NR;
+	slot_grant(session, slot);
+	if (session->level == OBJ_READ_LEASE_DKEYS && !daos_is_array(call->in->oid.id_pub)) {
+		dkeys_grant(session, slot);
+		weight_add(session, slot, CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_FETCH);
+	}
 	obj_reply_set_leased(call->out);
 }
 
-/** Returns true while the holder may have @slot cached. Sets *@recalled if this call has begun the recall. */
-static bool
-slot_recall(struct read_session *session, uint32_t slot, bool *recalled)
+void
+obj_read_lease_count_dkeys(const struct obj_call *call, uint32_t nr)
 {
-	uint8_t bit = (uint8_t)(1u << slot % 8);
+	struct read_session *session = obj_reply_is_leased(call->out) ? session_find(call) : NULL;
 
-	if ((session->leased[slot / 8] & bit) == 0) {
-		for (uint32_t i = 0; i < session->recall_nr; i++)
-			if (session->recalls[i] == slot)
-				return true;
+	if (session != NULL && session->level == OBJ_READ_LEASE_DKEYS)
+		weight_add(session, obj_read_lease_slot(call->in->oid.id_pub), nr);
+}
+
+/* ---- recalls. Each function *_recall() returns true while the holder may have its subject cached. ---- */
+
+static bool
+recall_is_pending(const struct read_session *session, uint32_t slot)
+{
+	for (uint32_t i = 0; i < session->recall_nr; i++)
+		if (session->recalls[i] == slot)
+			return true;
+	return false;
+}
+
+/** False: there is no room, and the change tries again after an acknowledgement. */
+static bool
+recall_queue(struct read_session *session, uint32_t slot)
+{
+	if (session->recall_nr == OBJ_READ_LEASE_RECALL_NR)
 		return false;
-	}
-	if (session->recall_nr < OBJ_READ_LEASE_RECALL_NR) { /* otherwise the change tries again after an acknowledgement */
-		session->leased[slot / 8] &= (uint8_t)~bit;
-		session->recalls[session->recall_nr++] = slot;
-		ult_cond_broadcast(session->news);
-		*recalled = true;
-	}
+	session->recalls[session->recall_nr++] = slot;
+	ult_cond_broadcast(session->news);
 	return true;
+}
+
+static bool
+slot_recall(struct read_session *session, uint32_t slot)
+{
+	if (!slot_is_leased(session, slot))
+		return recall_is_pending(session, slot);
+	if (recall_queue(session, slot))
+		session->leased[slot / 8] &= (uint8_t) ~(1u << slot % 8);
+	return true;
+}
+
+/** The holder numbers its arrays upwards. So those that it creates after this recall are leased again. */
+static bool
+own_array_recall(struct read_session *session, daos_obj_id_t oid)
+{
+	if (session->own_lo == 0 || session->own_lo != (uint32_t)oid.lo)
+		return false;
+	if ((uint32_t)oid.hi < session->own_hi)
+		return recall_is_pending(session, OBJ_READ_LEASE_SLOT_NEW);
+	if (recall_queue(session, OBJ_READ_LEASE_SLOT_NEW))
+		session->own_hi = (uint64_t)(uint32_t)oid.hi + 1;
+	return true;
+}
+
+static bool
+all_dkeys_recall(struct read_session *session, uint32_t object_slot)
+{
+	if (slot_is_leased(session, obj_read_lease_dkeys_slot(object_slot)))
+		session->weights[object_slot % WEIGHT_NR] = 0;
+	return slot_recall(session, obj_read_lease_dkeys_slot(object_slot));
+}
+
+static bool
+dkey_recall(struct read_session *session, uint32_t object_slot, uint32_t slot)
+{
+	uint32_t nr = 0;
+
+	if (!slot_is_leased(session, obj_read_lease_dkeys_slot(object_slot)))
+		return all_dkeys_recall(session, object_slot);
+	for (const struct taken_dkey *taken = session->taken; taken < session->taken + TAKEN_NR; taken++) {
+		if (!taken->is_used || taken->object_slot != object_slot)
+			continue;
+		if (taken->slot == slot)
+			return recall_is_pending(session, slot);
+		nr++;
+	}
+	/* With a long queue, the ring could forget a recall before its change has seen the acknowledgement. */
+	if (nr >= DKEY_NR_MAX || session->recall_nr >= TAKEN_NR / 2 || !recall_queue(session, slot))
+		return all_dkeys_recall(session, object_slot);
+	session->taken[session->taken_nr++ % TAKEN_NR] = (struct taken_dkey){true, object_slot, slot};
+	return true;
+}
+
+static bool
+session_recall(struct read_session *session, daos_obj_id_t oid, const struct dkey_set *dkeys)
+{
+	uint32_t slot = obj_read_lease_slot(oid);
+	bool     is_cached = slot_recall(session, slot);
+
+	if (session->level == OBJ_READ_LEASE_OBJECTS)
+		return is_cached;
+	if (daos_is_array(oid))
+		return own_array_recall(session, oid) || is_cached;
+	if (dkeys->nr > DKEY_NR_MAX)
+		return all_dkeys_recall(session, slot) || is_cached;
+	for (uint32_t i = 0; i < dkeys->nr; i++)
+		is_cached |= dkey_recall(session, slot, dkeys->slots[i]);
+	return is_cached;
+}
+
+/** An empty @dkey stands for the whole object. */
+static void
+dkey_set_add(struct dkey_set *set, uint32_t slot, const daos_key_t *dkey)
+{
+	if (dkey->iov_len == 0 || set->nr >= DKEY_NR_MAX)
+		set->nr = DKEY_NR_MAX + 1;
+	else
+		set->slots[set->nr++] = obj_read_lease_dkey_slot(slot, dkey->iov_buf, dkey->iov_len);
+}
+
+static void
+dkey_set_of(const struct obj_call *call, struct dkey_set *ret_set)
+{
+	const struct obj_rw_in    *update = call->rpc->cr_input;
+	const struct obj_punch_in *punch = call->rpc->cr_input;
+	const struct obj_tx_in    *tx = call->rpc->cr_input;
+	uint32_t                   slot = obj_read_lease_slot(call->in->oid.id_pub);
+
+	ret_set->nr = 0;
+	switch (CRT_OPC_IDX(call->rpc->cr_opc)) {
+	case OBJ_OPC_UPDATE:
+		if (!(call->in->conds & DAOS_COND_DKEY_INSERT))
+			dkey_set_add(ret_set, slot, &update->dkey);
+		break;
+	case OBJ_OPC_PUNCH_DKEY:
+	case OBJ_OPC_PUNCH_AKEY:
+		for (uint32_t i = 0; i < punch->dkeys.nr; i++)
+			dkey_set_add(ret_set, slot, &punch->dkeys.v[i]);
+		break;
+	case OBJ_OPC_TX:
+		for (uint32_t i = 0; i < tx->ops.nr && obj_read_lease_slot(tx->ops.v[i].oid.id_pub) == slot; i++)
+			if (tx->ops.v[i].kind != OBJ_TX_READ && !(tx->ops.v[i].conds & DAOS_COND_DKEY_INSERT))
+				dkey_set_add(ret_set, slot, &tx->ops.v[i].dkey);
+		break;
+	default:
+		ret_set->nr = DKEY_NR_MAX + 1;
+	}
 }
 
 static void
@@ -247,15 +429,19 @@ others_recall(struct obj_call *call)
 	struct session_key      key = session_key_of(call);
 	struct read_session    *session;
 	uint64_t                now_ns = plat_boot_ns();
-	uint32_t                slot = obj_read_lease_slot(call->in->oid.id_pub);
+	struct dkey_set         dkeys;
 	bool                    is_cached = false, recalled = false;
 
+	dkey_set_of(call, &dkeys);
 	sessions_expire(leases, now_ns);
 	d_list_for_each(session, &leases->sessions, link) {
 		if (!is_same_cont(&session->key, &key) || session->key.holder == key.holder)
 			continue;
 		if (session->map_version == call->hdl->sch_pool->spc_pool->sp_map_version || D_PLANTED(D_PLANTED_READ_OLD_MAP)) {
-			is_cached |= slot_recall(session, slot, &recalled);
+			uint32_t nr = session->recall_nr;
+
+			is_cached |= session_recall(session, call->in->oid.id_pub, &dkeys);
+			recalled |= session->recall_nr > nr;
 		} else { /* invariant 3 */
 			is_cached = true;
 			ult_cond_broadcast(session->news);
@@ -266,6 +452,24 @@ others_recall(struct obj_call *call)
 	return is_cached;
 }
 
+/** A write lease empties the caches that others have of its directory. A few changes are cheaper without it. */
+static bool
+write_lease_pays(const struct obj_call *call)
+{
+	struct obj_read_traffic *traffic = traffic_of(call);
+	struct session_key       key = session_key_of(call);
+	struct read_session     *session;
+	uint32_t                 slot = obj_read_lease_slot(call->in->oid.id_pub);
+	bool                     is_busy = traffic->changer == key.holder && traffic->streak_nr >= STREAK_NR;
+
+	traffic->streak_nr = 0;
+	d_list_for_each(session, &call->tls->read_leases.sessions, link)
+		if (is_same_cont(&session->key, &key) && session->key.holder != key.holder &&
+		    session->weights[slot % WEIGHT_NR] >= WEIGHT_HEAVY && slot_is_leased(session, obj_read_lease_dkeys_slot(slot)))
+			return is_busy;
+	return true;
+}
+
 MAY_YIELD int
 obj_read_leases_recall(struct obj_call *call)
 {
@@ -274,6 +478,8 @@ obj_read_leases_recall(struct obj_call *call)
 
 	if (UNLIKELY(leases->grace_ns != 0) && cont_is_in_grace(leases, obj_call_vos(call)))
 		return not_yet;
+	if (CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_LEASE && !write_lease_pays(call))
+		return -DER_BUSY;
 	if (LIKELY(leases->table.node_nr == 0) || !others_recall(call))
 		return 0;
 	if (leases->waiter_nr == WAITER_NR_MAX || plat_now_ns() - call->begun_ns > WAIT_NS)
@@ -289,7 +495,12 @@ obj_read_lease_change_begin(struct obj_call *call)
 {
 	struct obj_read_traffic *traffic = traffic_of(call);
 	uint64_t                 holder = obj_call_holder(call);
+	bool                     may_hold = call->tls->read_leases.table.node_nr > 0 && !daos_is_array(call->in->oid.id_pub);
+	struct read_session     *session = may_hold ? session_find(call) : NULL;
 
+	if (session != NULL)
+		session->changed_slot = obj_read_lease_slot(call->in->oid.id_pub);
+	traffic->streak_nr = traffic->changer == holder ? MIN_OF(traffic->streak_nr + 1, STREAK_NR) : 1;
 	traffic->changer = traffic->change_nr == 0 || traffic->changer == holder ? holder : 0;
 	traffic->change_nr++;
 	call->traffic = traffic;
@@ -368,6 +579,9 @@ session_take(struct obj_call *call, const struct obj_read_lease_in *in)
 		return -DER_NOMEM;
 	session->key = session_key_of(call);
 	session->serial = in->serial;
+	session->level = MIN_OF(in->level, (uint32_t)OBJ_READ_LEASE_DKEYS);
+	session->own_lo = in->own_lo;
+	session->changed_slot = OBJ_READ_LEASE_SLOT_NR;
 	session->map_version = in->hdr.map_version;
 	session->until_ns = plat_boot_ns() + OBJ_READ_LEASE_TARGET_NS;
 	session->news = &leases->news[session->key.holder % OBJ_READ_NEWS_NR];
@@ -463,6 +677,7 @@ ds_obj_read_lease_hdlr(crt_rpc_t *rpc)
 	uint32_t                   slots[OBJ_READ_LEASE_RECALL_NR];
 	int                        rc = obj_call_open(&call, rpc, OBJ_READS);
 
+	out->level = OBJ_READ_LEASE_DKEYS;
 	out->hdr.rc = rc != 0 ? rc : step_serve(&call, rpc->cr_input, slots);
 	(void)!crt_reply_send(rpc);
 	if (call.hdl != NULL)

@@ -14,6 +14,7 @@ struct obj_read_traffic {
 	uint32_t change_nr; /**< changes in flight */
 	uint32_t recall_nr; /**< recalls in the period that ends at period_ns */
 	uint64_t period_ns;
+	uint32_t streak_nr; /**< changes in a row by @changer, since another client's read or a request for a write lease */
 	uint64_t changer; /**< the client that makes all changes in flight; 0: there are several */
 };
 
@@ -38,13 +39,14 @@ void obj_read_leases_fini(struct obj_read_leases *leases);
 /** The read leases of the calling target. */
 struct obj_read_leases *obj_read_leases_own(void);
 
-/** Does the client that sent @call have a session here? */
-bool obj_read_lease_is_holder(const struct obj_call *call);
 /** A read is about to be served. If its client has a session, this leases the object to it and says so in the reply. */
 void obj_read_lease_grant(struct obj_call *call);
+/** The read has returned the values of @nr dkeys. */
+void obj_read_lease_count_dkeys(const struct obj_call *call, uint32_t nr);
 /**
  * Recalls the object of @call from all other clients. Returns 0, without having waited, if none of them can have it cached.
- * OBJ_CALL_REPEAT: the call has waited, and must be checked again. Errors: AGAIN not yet | TX_BUSY the same for a part
+ * OBJ_CALL_REPEAT: the call has waited, and must be checked again. Errors: AGAIN not yet | TX_BUSY the same for a part |
+ * BUSY a write lease is not worth the recall
  */
 MAY_YIELD int obj_read_leases_recall(struct obj_call *call) MUST_CHECK;
 /** A change is in flight from here until obj_read_lease_change_end(), which may be called for any request. */

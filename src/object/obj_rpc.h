@@ -258,7 +258,7 @@ CRT_RPC_DECLARE(obj_pipe, OBJ_PIPE_IN, OBJ_PIPE_OUT)
 /** The fields of struct dc_obj_survey (obj_survey.h). @ids: two numbers each, lo and hi. The rooms are those of a pipeline. */
 #define OBJ_SURVEY_IN(F)                                                                                               \
 	F(obj_hdr, hdr) F(obj_iods, iods) F(uint32_t, nr) F(uint64_t, key_room) F(uint64_t, data_room)                 \
-	F(obj_anchor, anchor) F(uint32_t, ref_at) F(u64s, ids) F(iov, akey)
+	F(obj_anchor, anchor) F(uint32_t, ref_at) F(u64s, ids) F(iov, akey) F(iov, dkey)
 /** @ends: a struct obj_array_end for each dkey, and then one for each of the IDs. */
 #define OBJ_SURVEY_OUT(F)                                                                                              \
 	F(obj_rhdr, hdr) F(obj_kds, kds) F(iov, keys) F(u64s, sizes) F(iov, data) F(obj_anchor, anchor)                \
@@ -278,9 +278,11 @@ CRT_RPC_DECLARE(obj_cells, OBJ_CELLS_IN, OBJ_CELLS_OUT)
 #define OBJ_LEASE_OUT(F) F(obj_rhdr, hdr) F(uint32_t, recalled)
 CRT_RPC_DECLARE(obj_lease, OBJ_LEASE_IN, OBJ_LEASE_OUT)
 
-/** @step: enum obj_read_lease_step. @serial rises with each session of a holder. @acked_nr: all recalls that it has received. */
-#define OBJ_READ_LEASE_IN(F)  F(obj_hdr, hdr) F(uint32_t, step) F(uint64_t, serial) F(uint64_t, acked_nr)
-#define OBJ_READ_LEASE_OUT(F) F(obj_rhdr, hdr) F(u32s, slots)
+/** @step: enum obj_read_lease_step. @serial rises with each session of a holder. @acked_nr: all recalls that it has received.
+ *  @level: enum obj_read_lease_level. @own_lo: the low 32 bits of `lo` in the IDs of the arrays that it creates; 0: none. */
+#define OBJ_READ_LEASE_IN(F)                                                                                           \
+	F(obj_hdr, hdr) F(uint32_t, step) F(uint64_t, serial) F(uint64_t, acked_nr) F(uint32_t, level) F(uint32_t, own_lo)
+#define OBJ_READ_LEASE_OUT(F) F(obj_rhdr, hdr) F(u32s, slots) F(uint32_t, level)
 CRT_RPC_DECLARE(obj_read_lease, OBJ_READ_LEASE_IN, OBJ_READ_LEASE_OUT)
 
 /** The fields of struct vos_changes_anchor. The stage is 0 in the first request and in the last reply. */

@@ -130,10 +130,12 @@ list_rows(struct obj_call *call, const void *vin)
 	const struct obj_survey_in *in = vin;
 	struct obj_survey_out      *out = call->rpc->cr_output;
 	struct obj_pipe_out         rows = {0};
-	struct obj_pipe_in          pipe = {.hdr = in->hdr, .iods = in->iods, .nr = in->nr, .anchor = in->anchor};
+	struct obj_pipe_in          pipe = {.hdr = in->hdr, .iods = in->iods, .anchor = in->anchor};
 	daos_epoch_t                newest = 0;
 	int rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, 0, call->epoch, NULL, NULL, NULL, NULL, &newest);
 
+	pipe.dkey = in->dkey;
+	pipe.nr = MAX_OF(in->nr, 1u);
 	pipe.key_room = in->key_room;
 	pipe.data_room = in->data_room;
 	if (rc == 0 || rc == -DER_NONEXIST)
@@ -147,6 +149,8 @@ list_rows(struct obj_call *call, const void *vin)
 	out->anchor = rows.anchor;
 	out->newest = newest;
 	call->bytes = rows.data.iov_len;
+	if (in->ref_at != OBJ_SURVEY_NO_REF && rows.data.iov_len > 0)
+		obj_read_lease_count_dkeys(call, rows.kds.nr);
 	return 0;
 }
 
@@ -168,7 +172,7 @@ ds_obj_survey_hdlr(crt_rpc_t *rpc)
 
 	if (rc == 0)
 		rc = check_survey(in);
-	if (rc == 0 && in->nr > 0)
+	if (rc == 0 && (in->nr > 0 || in->dkey.iov_len > 0))
 		rc = obj_call_look(&call, list_rows);
 	if (rc == 0)
 		rc = arrays_examine(&call);

@@ -28,6 +28,7 @@ struct dc_obj_survey {
 	daos_handle_t  oh;     /**< its leader is asked first. It must have one group. */
 	uint32_t       nr_max; /**< dkeys to list; 0: none */
 	daos_anchor_t *anchor; /**< [in, out] if @nr_max > 0 */
+	daos_key_t     dkey;   /**< with @nr_max 1: this one is listed, even if it is missing. Engines of release 3 list none. */
 	uint32_t       iod_nr;
 	daos_iod_t    *iods;   /**< what to fetch of each dkey */
 	uint32_t       ref_at; /**< the offset of an object ID (lo 8, hi 8, little-endian) in the first value of a dkey */

@@ -305,6 +305,20 @@ dir_is_confirmed(const struct wb_cache *wb, const struct wb_dir *dir)
 	return dir->depth > 0 || dir->has_record || dfs_is_root(wb->dfs, dir->oid);
 }
 
+MAY_YIELD bool
+wb_has_dir(dfs_obj_t *obj)
+{
+	struct wb_cache *wb = obj->dfs->wb;
+	bool             has_dir;
+
+	if (wb == NULL)
+		return false;
+	wb_lock(wb);
+	has_dir = wb_dir_find(wb, obj->oid) != NULL;
+	wb_unlock(wb);
+	return has_dir;
+}
+
 MAY_YIELD int
 wb_dir_exists(dfs_obj_t *obj)
 {

@@ -39,6 +39,8 @@ MAY_YIELD int wb_entry_get(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *re
 MAY_YIELD int wb_entry_load(dfs_obj_t *obj) MUST_CHECK;
 /** Returns the cached size of the object of @entry, and puts its cached mtime into @entry. */
 MAY_YIELD int wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data) MUST_CHECK;
+/** False if the cache has nothing of @dir, so that the engines have all its names. */
+MAY_YIELD bool wb_has_dir(dfs_obj_t *dir);
 /** Lists all names of @dir at once. @cb must not wait. */
 MAY_YIELD int wb_list(dfs_obj_t *dir, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
 /** Does @dir exist? Only the cache is asked. ENOENT: it was removed in the cache, or its name was lost with a batch */

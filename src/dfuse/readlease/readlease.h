@@ -18,7 +18,14 @@ struct dfuse_inode;
 struct fuse_buf;
 struct fuse_entry_param;
 
-enum readlease_dep_kind { READLEASE_DEP_OBJECT, READLEASE_DEP_ENTRY };
+/** Says which member of struct readlease_inode a dependency is, or that it belongs to a name. */
+enum readlease_dep_kind {
+	READLEASE_DEP_OBJECT,
+	READLEASE_DEP_NAMES,
+	READLEASE_DEP_ENTRY,
+	READLEASE_DEP_ENTRIES,
+	READLEASE_DEP_NAME
+};
 
 /** Says that something cached depends on a slot of object IDs. */
 struct readlease_dep {
@@ -32,7 +39,9 @@ enum readlease_pages { READLEASE_PAGES_KEPT, READLEASE_PAGES_RECALLED, READLEASE
 
 /** A part of each inode. The lock of its container's struct readlease protects it. */
 struct readlease_inode {
-	struct readlease_dep  object, entry;  /**< on the inode's own object, and on the object that has its entry */
+	struct readlease_dep  object;         /**< on the inode's own object */
+	struct readlease_dep  names;          /**< of a directory: on all entries in it */
+	struct readlease_dep  entry, entries; /**< on its own entry, and on all entries beside that */
 	d_list_t              link;           /**< in readlease.inodes, once it has had a dependency */
 	d_list_t              drop_link;      /**< in readlease.drops, while the kernel has attributes that it must forget */
 	struct readlease_dir *dir;            /**< NULL: it has no cached names and no listing */
@@ -88,6 +97,8 @@ uint64_t readlease_ticket(const struct dfuse_cont *cont);
  * @param stored_size  as the engines reported it, without buffered writes
  */
 void readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ticket);
+/** This mount has created @inode in @dir on the engines, after @ticket was taken. Nothing was read of it. */
+void readlease_attrs_created(struct dfuse_inode *inode, struct dfuse_inode *dir, uint64_t ticket);
 
 enum readlease_attrs {
 	READLEASE_ATTRS_UNLEASED, /**< another client may have changed them */
@@ -128,7 +139,7 @@ MAY_YIELD void readlease_entry_cache(const struct readlease_reply *reply, struct
 
 enum readlease_name_state { READLEASE_NAME_UNKNOWN, READLEASE_NAME_MISSING, READLEASE_NAME_PRESENT };
 enum readlease_name_state readlease_name_find(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid);
-/** This mount has removed the name, or is about to make the kernel forget it. */
+/** A request of this mount is about to remove or replace the name, or to make the kernel forget it. */
 void readlease_name_removed(struct dfuse_inode *dir, const char *name);
 
 /** Keeps a complete listing, in a form of the caller's choice. Takes @data, which comes from malloc(). */

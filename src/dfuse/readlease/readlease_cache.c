@@ -4,7 +4,7 @@
  *
  * Invariants, checked by readlease_check_invariants():
  *  1. Attributes are leased only while the inode depends on the slots of its object and of its entry.
- *  2. A directory has valid names or a listing only while it depends on the slot of its object.
+ *  2. A directory has valid names only while it depends on the slot of all its entries. A listing needs that of its object too.
  *  3. Nothing depends on any slot while the lease has lapsed.
  *  4. The kernel caches no attributes beyond the end of the lease, so a stopped dfuse need not tell it anything.
  *  5. A recall takes only readlease.lock. It never waits for an engine, or for the lock of an inode here or in the kernel.
@@ -41,8 +41,9 @@ readlease_check_invariants(const struct readlease *rl, const struct dfuse_inode 
 	const struct readlease_inode *lease = &inode->readlease;
 
 	D_ASSERT(lease->attrs_ticket == 0 || (dep_is_linked(&lease->object) && dep_is_linked(&lease->entry)));
-	if (lease->dir != NULL && !dep_is_linked(&lease->object))
-		D_ASSERT(d_list_empty(&lease->dir->valid) && lease->dir->listing == NULL);
+	D_ASSERT(dep_is_linked(&lease->entry) == dep_is_linked(&lease->entries));
+	D_ASSERT(lease->dir == NULL || dep_is_linked(&lease->names) || d_list_empty(&lease->dir->valid));
+	D_ASSERT(lease->dir == NULL || dep_is_linked(&lease->object) || lease->dir->listing == NULL);
 	D_ASSERT(rl->until_ns != 0 || (!dep_is_linked(&lease->object) && !dep_is_linked(&lease->entry)));
 }
 
@@ -51,7 +52,7 @@ readlease_check_invariants(const struct readlease *rl, const struct dfuse_inode 
 void
 readlease_dep_link(struct readlease *rl, struct readlease_dep *dep, uint32_t slot)
 {
-	d_list_t *deps = &rl->slots[slot].deps;
+	d_list_t *deps = &rl->slots[slot];
 
 	if (deps->next == NULL)
 		d_list_init(deps);
@@ -71,6 +72,7 @@ static void
 entry_recall(struct readlease *rl, struct dfuse_inode *inode)
 {
 	d_list_del(&inode->readlease.entry.link);
+	d_list_del(&inode->readlease.entries.link);
 	inode->readlease.attrs_ticket = 0;
 	readlease_drop_queue(rl, inode);
 }
@@ -82,25 +84,50 @@ object_recall(struct readlease *rl, struct dfuse_inode *inode)
 	d_list_del(&inode->readlease.object.link);
 	inode->readlease.attrs_ticket = 0;
 	readlease_drop_queue(rl, inode);
+	readlease_listing_recall(rl, inode);
+}
+
+static void
+names_recall(struct readlease *rl, struct dfuse_inode *inode)
+{
+	object_recall(rl, inode);
+	d_list_del(&inode->readlease.names.link);
 	readlease_dir_recall(rl, inode);
+}
+
+static void
+slot_drop(struct readlease *rl, uint32_t slot, bool with_pages)
+{
+	d_list_t *deps = &rl->slots[slot];
+
+	while (deps->next != NULL && !d_list_empty(deps)) {
+		struct readlease_dep *dep = d_list_first(deps, struct readlease_dep, link);
+
+		if (dep->kind == READLEASE_DEP_OBJECT && with_pages)
+			readlease_pages_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
+		if (dep->kind == READLEASE_DEP_OBJECT)
+			object_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
+		else if (dep->kind == READLEASE_DEP_NAMES)
+			names_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.names));
+		else if (dep->kind == READLEASE_DEP_NAME)
+			readlease_name_recall(rl, CONTAINER_OF(dep, struct readlease_name, dep));
+		else if (dep->kind == READLEASE_DEP_ENTRIES)
+			entry_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.entries));
+		else
+			entry_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.entry));
+	}
 }
 
 void
 readlease_slot_recall(struct readlease *rl, uint32_t slot)
 {
-	d_list_t *deps = &rl->slots[slot].deps;
+	slot_drop(rl, slot, true);
+}
 
-	rl->slots[slot].stamp = ticket_next(rl);
-	while (deps->next != NULL && !d_list_empty(deps)) {
-		struct readlease_dep *dep = d_list_first(deps, struct readlease_dep, link);
-
-		if (dep->kind == READLEASE_DEP_OBJECT)
-			readlease_pages_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
-		if (dep->kind == READLEASE_DEP_OBJECT)
-			object_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
-		else
-			entry_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.entry));
-	}
+void
+readlease_slot_lapse(struct readlease *rl, uint32_t slot)
+{
+	slot_drop(rl, slot, false);
 }
 
 void
@@ -111,7 +138,7 @@ readlease_recall_all(struct readlease *rl)
 	rl->first_ticket = ticket_next(rl);
 	while ((inode = d_list_first(&rl->inodes, struct dfuse_inode, readlease.link)) != NULL) {
 		d_list_del(&inode->readlease.link);
-		object_recall(rl, inode);
+		names_recall(rl, inode);
 		entry_recall(rl, inode);
 	}
 }
@@ -127,16 +154,9 @@ readlease_until_set(struct readlease *rl, uint64_t until_ns)
 void
 readlease_lock(struct readlease *rl)
 {
-	uint64_t now_ns;
-
 	pthread_mutex_lock(&rl->lock);
-	now_ns = plat_boot_ns();
-	if (rl->until_ns != 0 && now_ns >= rl->until_ns)
+	if (rl->until_ns != 0 && plat_boot_ns() >= rl->until_ns)
 		readlease_until_set(rl, 0);
-	if (rl->blocked_ns != 0 && now_ns >= rl->blocked_ns) {
-		rl->blocked_ns = 0;
-		rl->first_ticket = ticket_next(rl);
-	}
 }
 
 void
@@ -148,7 +168,7 @@ readlease_unlock(struct readlease *rl)
 bool
 readlease_covers(struct readlease *rl, uint32_t slot, uint64_t ticket)
 {
-	return rl->until_ns != 0 && rl->blocked_ns == 0 && ticket > rl->first_ticket && ticket > rl->slots[slot].stamp;
+	return rl->until_ns != 0 && ticket > rl->first_ticket && dfs_read_leases_cover(rl->leases, slot, ticket);
 }
 
 /* ---- inodes ---- */
@@ -160,6 +180,10 @@ readlease_inode_init(struct dfuse_inode *inode)
 
 	lease->object.kind = READLEASE_DEP_OBJECT;
 	lease->entry.kind = READLEASE_DEP_ENTRY;
+	lease->names.kind = READLEASE_DEP_NAMES;
+	lease->entries.kind = READLEASE_DEP_ENTRIES;
+	d_list_init(&lease->names.link);
+	d_list_init(&lease->entries.link);
 	d_list_init(&lease->object.link);
 	d_list_init(&lease->entry.link);
 	d_list_init(&lease->link);
@@ -179,7 +203,9 @@ readlease_inode_fini(struct dfuse_inode *inode)
 	readlease_lock(rl);
 	readlease_dir_free(rl, inode);
 	d_list_del(&lease->object.link);
+	d_list_del(&lease->names.link);
 	d_list_del(&lease->entry.link);
+	d_list_del(&lease->entries.link);
 	d_list_del(&lease->link);
 	d_list_del(&lease->drop_link);
 	d_list_del(&lease->pages_link);
@@ -200,34 +226,61 @@ leased_size_max(const struct dfuse_inode *inode, off_t stored_size)
 	return (daos_size_t)stored_size <= chunk_bytes ? (off_t)MIN_OF(chunk_bytes, (daos_size_t)INT64_MAX) : INT64_MAX;
 }
 
+/** Adds the dependencies that are covered since @ticket. @param slot  of the inode's object. @param entry  may be NULL */
+static void
+attrs_link(struct readlease *rl, struct dfuse_inode *inode, uint32_t slot, const struct dfs_entry_slots *entry, uint64_t ticket)
+{
+	struct readlease_inode *lease = &inode->readlease;
+	bool                    is_dir = S_ISDIR(inode->st.st_mode);
+
+	if (!readlease_covers(rl, slot, ticket) || (is_dir && !readlease_covers(rl, obj_read_lease_dkeys_slot(slot), ticket)))
+		return;
+	if (!dep_is_linked(&lease->object))
+		lease->object_ticket = ticket_next(rl);
+	readlease_dep_link(rl, &lease->object, slot);
+	if (is_dir)
+		readlease_dep_link(rl, &lease->names, obj_read_lease_dkeys_slot(slot));
+	if (d_list_empty(&lease->link))
+		d_list_add_tail(&lease->link, &rl->inodes);
+	if (entry == NULL || !readlease_covers(rl, entry->all, ticket) || !readlease_covers(rl, entry->own, ticket))
+		return;
+	readlease_dep_link(rl, &lease->entries, entry->all);
+	readlease_dep_link(rl, &lease->entry, entry->own);
+	lease->attrs_ticket = ticket;
+}
+
 void
 readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ticket)
 {
 	struct readlease_inode *lease = &inode->readlease;
 	struct readlease       *rl = readlease_of(inode);
-	uint32_t                slot = obj_read_lease_slot(inode->ie.oid);
-	daos_obj_id_t           entry_oid;
+	struct dfs_entry_slots  entry;
 	bool                    has_entry;
 
 	if (rl == NULL)
 		return;
-	has_entry = dfs_obj_entry_oid(inode->obj, &entry_oid);
+	has_entry = dfs_obj_entry_slots(inode->obj, &entry);
 	readlease_lock(rl);
 	lease->attrs_ticket = 0;
 	lease->learnt_ticket = ticket;
 	lease->size_max = leased_size_max(inode, stored_size);
-	if (readlease_covers(rl, slot, ticket)) {
-		if (!dep_is_linked(&lease->object))
-			lease->object_ticket = ticket_next(rl);
-		readlease_dep_link(rl, &lease->object, slot);
-		if (d_list_empty(&lease->link))
-			d_list_add_tail(&lease->link, &rl->inodes);
-		if (has_entry && readlease_covers(rl, obj_read_lease_slot(entry_oid), ticket)) {
-			readlease_dep_link(rl, &lease->entry, obj_read_lease_slot(entry_oid));
-			lease->attrs_ticket = ticket;
-		}
-	}
+	attrs_link(rl, inode, obj_read_lease_slot(inode->ie.oid), has_entry ? &entry : NULL, ticket);
 	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
+	readlease_unlock(rl);
+}
+
+/** The lease of a directory's object covers all its entries, including those that this mount adds. */
+void
+readlease_attrs_created(struct dfuse_inode *inode, struct dfuse_inode *dir, uint64_t ticket)
+{
+	struct readlease      *rl = readlease_of(inode);
+	struct dfs_entry_slots entry;
+
+	if (rl == NULL || !dfs_obj_entry_slots(inode->obj, &entry) || !dfs_read_leases_hold_new(inode->obj))
+		return;
+	readlease_lock(rl);
+	if (inode->readlease.learnt_ticket == 0 && readlease_dir_is_leased(rl, dir, ticket))
+		attrs_link(rl, inode, OBJ_READ_LEASE_SLOT_NEW, &entry, ticket);
 	readlease_unlock(rl);
 }
 
@@ -354,7 +407,7 @@ readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_
 		return ADJUSTED_SEC;
 	readlease_lock(rl);
 	if (attrs_state(inode) != READLEASE_ATTRS_UNLEASED && readlease_covers(rl, lease->object.slot, ticket) &&
-	    readlease_covers(rl, lease->entry.slot, ticket))
+	    readlease_covers(rl, lease->entry.slot, ticket) && readlease_covers(rl, lease->entries.slot, ticket))
 		sec = attrs_tell(rl, inode);
 	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
 	readlease_unlock(rl);
@@ -403,7 +456,7 @@ readlease_request_abandoned(const struct readlease_request *request)
 		rl = readlease_of(inode);
 		readlease_lock(rl);
 		inode->pages_doubted = true;
-		object_recall(rl, inode);
+		names_recall(rl, inode);
 		readlease_unlock(rl);
 		readlease_flush(rl);
 	}

@@ -3,18 +3,14 @@
 #pragma once
 
 #include "base/hash.h"
+#include "dfs/session/dfs_read_leases.h"
 #include "dfuse/dfuse.h"
-#include "object/obj_client_read_lease.h"
-
-struct readlease_slot {
-	_Atomic uint64_t stamp; /**< a ticket from the last recall, or from the last read that got no lease */
-	d_list_t         deps;  /**< struct readlease_dep; all zeros before its first use */
-};
 
 /** A name that dfuse has cached. It can also say that the name does not exist. */
 struct readlease_name {
 	struct d_hash_node  node; /**< in readlease_dir.names, while the name is valid */
 	d_list_t            link; /**< in readlease_dir.valid */
+	struct readlease_dep dep;  /**< on its entry, or on the object of @dir if it does not exist */
 	struct dfuse_inode *dir;
 	daos_obj_id_t       oid; /**< nil: the name does not exist */
 	uint64_t            ticket;
@@ -34,16 +30,13 @@ struct readlease_dir {
 struct readlease {
 	struct dfuse        *d;
 	struct dfuse_cont   *cont;
-	struct dc_read_watch watch;
+	struct dfs_read_leases *leases;
 	_Atomic bool         has_begun;
-	struct ult_eventual  tried;       /**< each session has been requested once */
 	struct ult_mutex     drop_lock;   /**< is held while the kernel is told of `drops' */
-	uint64_t             serial;      /**< of the last session; only the worker that keeps the sessions uses it */
 
 	pthread_mutex_t     lock;         /**< of what follows, and of the parts of inodes; never held during a wait */
 	uint64_t            until_ns;     /**< the lease lasts until then, by plat_boot_ns(); 0: it has lapsed */
 	uint64_t            first_ticket; /**< answers with an earlier ticket are not cached */
-	uint64_t            blocked_ns;   /**< nothing is cached until then, because a write lease may expire; 0: none may */
 	d_list_t            inodes, drops;
 	struct dfuse_inode *dropping; /**< the inode of which the kernel is being told; NULL if it was freed meanwhile */
 	uint32_t            name_nr;  /**< valid names */
@@ -55,7 +48,7 @@ struct readlease {
 	uint32_t dropper_nr;          /**< tasks */
 	bool     has_watcher;
 
-	struct readlease_slot slots[OBJ_READ_LEASE_SLOT_NR];
+	d_list_t slots[OBJ_READ_LEASE_SLOT_NR]; /**< struct readlease_dep; all zeros before its first use */
 };
 
 static inline struct readlease *
@@ -73,6 +66,8 @@ void readlease_unlock(struct readlease *rl);
 void readlease_until_set(struct readlease *rl, uint64_t until_ns);
 /** Drops everything that depends on @slot. The kernel learns of that in readlease_flush(). */
 void readlease_slot_recall(struct readlease *rl, uint32_t slot);
+/** The same without the pages of open files, which programs go on using while an engine is away. */
+void readlease_slot_lapse(struct readlease *rl, uint32_t slot);
 /** Drops everything, and keeps the lease. */
 void readlease_recall_all(struct readlease *rl);
 /** Was @slot leased from before @ticket until now, provided that it was read in that time? */
@@ -89,6 +84,9 @@ void readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode);
 void readlease_name_recall(struct readlease *rl, struct readlease_name *name);
 /** The same for all names of @dir, and for its listing. */
 void readlease_dir_recall(struct readlease *rl, struct dfuse_inode *dir);
+void readlease_listing_recall(struct readlease *rl, struct dfuse_inode *dir);
+/** Has @dir been leased since before @ticket? */
+bool readlease_dir_is_leased(struct readlease *rl, const struct dfuse_inode *dir, uint64_t ticket);
 void readlease_dir_free(struct readlease *rl, struct dfuse_inode *dir);
 
 /* ---- readlease_kernel.c ---- */

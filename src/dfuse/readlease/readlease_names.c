@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The names and listings of leased directories. They answer lookups until this mount changes their directory. The kernel gets none
- * of them to cache, because it forgets a name only under the lock of its directory, for which a recall cannot wait.
+ * The names and listings of leased directories. Missing names and listings last until the directory changes, and other names until
+ * their own entry does. The kernel gets none of them to cache, because it forgets a name only under the lock of its directory,
+ * for which a recall cannot wait.
  */
 #include "dfuse/readlease/readlease_internal.h"
 
@@ -34,9 +35,8 @@ dir_get(struct dfuse_inode *inode)
 	return dir;
 }
 
-/** Has @dir been leased since before @ticket? */
-static bool
-dir_is_leased(struct readlease *rl, const struct dfuse_inode *dir, uint64_t ticket)
+bool
+readlease_dir_is_leased(struct readlease *rl, const struct dfuse_inode *dir, uint64_t ticket)
 {
 	const struct readlease_inode *lease = &dir->readlease;
 
@@ -76,6 +76,8 @@ name_get(struct readlease *rl, struct dfuse_inode *dir, const char *text)
 		return NULL;
 	memcpy(name->text, text, length);
 	name->dir = dir;
+	name->dep.kind = READLEASE_DEP_NAME;
+	d_list_init(&name->dep.link);
 	rc = d_hash_insert(&dir->readlease.dir->names, &name->node, name->text, length);
 	D_ASSERT(rc == 0);
 	d_list_add_tail(&name->link, &dir->readlease.dir->valid);
@@ -90,6 +92,7 @@ readlease_name_recall(struct readlease *rl, struct readlease_name *name)
 
 	d_hash_remove(&dir->names, &name->node);
 	d_list_del(&name->link);
+	d_list_del(&name->dep.link);
 	rl->name_nr--;
 	free(name);
 }
@@ -110,6 +113,13 @@ listing_free(struct readlease *rl, struct readlease_dir *dir)
 	rl->listing_bytes -= dir->listing_bytes;
 	dir->listing = NULL;
 	dir->listing_bytes = 0;
+}
+
+void
+readlease_listing_recall(struct readlease *rl, struct dfuse_inode *inode)
+{
+	if (inode->readlease.dir != NULL)
+		listing_free(rl, inode->readlease.dir);
 }
 
 void
@@ -145,16 +155,20 @@ static void
 name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_id_t oid)
 {
 	struct readlease_name *name;
+	uint32_t               slot =
+                daos_obj_id_is_nil(oid) ? reply->dir->readlease.object.slot : dfs_name_slots(reply->dir->ie.oid, reply->name).own;
 
 	if (rl->name_nr >= NAME_NR_MAX)
 		readlease_recall_all(rl);
-	if (!dir_is_leased(rl, reply->dir, reply->ticket) || (!reply->is_new && !dir_is_unchanged(reply->dir, reply->ticket)))
+	if (!readlease_dir_is_leased(rl, reply->dir, reply->ticket) ||
+	    (!reply->is_new && !dir_is_unchanged(reply->dir, reply->ticket)))
 		return;
-	name = name_get(rl, reply->dir, reply->name);
+	name = readlease_covers(rl, slot, reply->ticket) ? name_get(rl, reply->dir, reply->name) : NULL;
 	if (name == NULL)
 		return;
 	name->oid = oid;
 	name->ticket = reply->ticket;
+	readlease_dep_link(rl, &name->dep, slot);
 }
 
 MAY_YIELD void
@@ -185,7 +199,7 @@ readlease_name_find(struct dfuse_inode *dir, const char *text, daos_obj_id_t *re
 		return state;
 	readlease_lock(rl);
 	name = name_find(dir, text);
-	if (name != NULL && dir_is_unchanged(dir, name->ticket)) {
+	if (name != NULL && (!daos_obj_id_is_nil(name->oid) || dir_is_unchanged(dir, name->ticket))) {
 		*ret_oid = name->oid;
 		state = daos_obj_id_is_nil(name->oid) ? READLEASE_NAME_MISSING : READLEASE_NAME_PRESENT;
 	}
@@ -216,7 +230,7 @@ readlease_listing_store(struct dfuse_inode *inode, uint64_t ticket, void *data, 
 	struct readlease_dir *dir;
 
 	readlease_lock(rl);
-	dir = dir_is_leased(rl, inode, ticket) && dir_is_unchanged(inode, ticket) ? dir_get(inode) : NULL;
+	dir = readlease_dir_is_leased(rl, inode, ticket) && dir_is_unchanged(inode, ticket) ? dir_get(inode) : NULL;
 	if (dir != NULL)
 		listing_free(rl, dir);
 	if (dir != NULL && rl->listing_bytes + bytes <= LISTING_BYTES_MAX) {
@@ -262,7 +276,7 @@ readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket)
 	if (rl == NULL)
 		return false;
 	readlease_lock(rl);
-	is_quiet = dir_is_leased(rl, dir, ticket) && rl->change_nr == 0 && rl->change_ticket < ticket;
+	is_quiet = readlease_dir_is_leased(rl, dir, ticket) && rl->change_nr == 0 && rl->change_ticket < ticket;
 	readlease_unlock(rl);
 	return is_quiet;
 }

@@ -17,6 +17,7 @@
 #include "object/obj_client.h"
 #include "object/obj_client_split.h"
 #include "object/obj_pipe.h"
+#include "object/obj_client_read_lease.h"
 #include "object/obj_survey.h"
 #include "platform/platform.h"
 #include "pool/pool_client.h"
@@ -106,6 +107,7 @@ NOT_HERE(dc_obj_list_recx_task)
 NOT_HERE(dc_obj_list_oid_task)
 NOT_HERE(dc_obj_pipe_task)
 NOT_HERE(dc_obj_survey_task)
+NOT_HERE(dc_obj_read_lease_task)
 NOT_HERE(dc_mgmt_list_task)
 NOT_HERE(dc_mgmt_ask_task)
 NOT_HERE(dc_mgmt_param_task)
@@ -135,6 +137,8 @@ NOT_SHARED(dc_obj_grps, struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 NOT_SHARED(dc_obj_anchor_key, struct client *cl, daos_handle_t oh, const daos_key_t *dkey, const daos_key_t *akey,
 	   daos_anchor_t *anchor)
 NOT_SHARED(dc_obj_list_damage, struct client *cl, daos_handle_t oh, uint64_t wait_ns, daos_change_cb_t cb, void *arg)
+NOT_SHARED(dc_read_watch_set, struct client *cl, daos_handle_t coh, struct dc_read_watch *watch)
+NOT_SHARED(dc_read_lease_targets_get, struct client *cl, daos_handle_t coh, struct dc_read_lease_targets *ret_targets)
 NOT_SHARED(dc_pool_share, struct client *cl, daos_handle_t poh, d_iov_t *glob)
 NOT_SHARED(dc_pool_shared_open, struct client *cl, const d_iov_t *glob, daos_handle_t *ret_poh)
 NOT_SHARED(dc_cont_at_snap, struct client *cl, daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_coh)
@@ -154,6 +158,12 @@ dc_obj_anchor_grp(daos_anchor_t *anchor, uint32_t grp)
 void
 dc_obj_survey_fini(struct dc_obj_survey *survey)
 {
+}
+
+uint32_t
+dc_read_lease_map_version(struct client *cl, daos_handle_t coh)
+{
+	return 0;
 }
 
 uint64_t
