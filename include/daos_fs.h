@@ -369,10 +369,11 @@ enum {
 
 /**
  * Find files and directories that no name leads to, as a crash may leave them, and print how many there are.
- * Nobody else may have the container open.
+ * It spares what other clients are using.
  * @param flags  DFS_CHECK_*
  * @param name   of the directory below /lost+found; NULL: the time
- * Returns 0 or a positive errno: EBUSY it is open | EEXIST there is such a directory | EINVAL, ENOENT |
+ * Returns 0 or a positive errno: EBUSY a client of an earlier release, or another check, has it open |
+ * EAGAIN a client does not respond | EEXIST there is such a directory | EINVAL, ENOENT |
  * ELOOP DFS_CHECK_REMOVE found directories that form a loop, and kept them
  */
 int

@@ -293,7 +293,7 @@ file_chmod(struct player *player, const struct handle *file)
 		file->node->mode = mode;
 }
 
-/** libdfs takes no holds (dfs_hold.h), so a file that was removed is only closed. */
+/** These mounts pin no files, so a file that was removed is only closed. */
 static void
 file_step(struct player *player, struct handle *file)
 {

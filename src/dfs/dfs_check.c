@@ -5,9 +5,14 @@
  *
  * Lost directories can form a loop, if two clients moved them into each other. Then each one has a name, but none can be reached.
  * Nobody removed such a tree, so the check never deletes it.
+ *
+ * If others have the container open, the check is *shared*. It then reads the tree in the snapshot of the table. A mount can store
+ * an object before its name, so the check spares all objects of mounts that still have a session. For the other mounts, it reads
+ * the tree once more, in a snapshot from after their end.
  */
 #include <daos/dfs_lib_int.h>
 #include <daos_damage.h>
+#include <daos_fs_session.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -15,20 +20,26 @@
 
 #include "client/client_array.h"
 #include "dfs/dfs_chunks.h"
+#include "dfs/orphans/orphan_list.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_tree.h"
+#include "dfs/session/dfs_session.h"
 #include "platform/platform.h"
 
 #define OIDS_AT_ONCE   256
+#define SILENCE_NS     (60 * NSEC_PER_SEC) /* longer than it takes to fence a silent client */
 #define LOST_FOUND     "lost+found"
 
 struct check {
 	dfs_t         *dfs;
+	dfs_t         *view; /**< for reading the tree: @dfs, or a snapshot */
+	bool           is_shared;
 	daos_handle_t  table;
 	daos_epoch_t   epoch; /**< of the snapshot that it is of */
 	uint64_t       flags;
 	dfs_obj_t     *lost; /**< directory for what is found */
-	uint64_t       marked_nr, lost_nr, loop_nr;
+	uint64_t       marked_nr, lost_nr, loop_nr, spared_nr, doubted_nr;
 	daos_obj_id_t *damaged; /**< what entries that make no sense name: each may be a directory */
 	uint32_t       damaged_nr, looked_nr;
 
@@ -48,18 +59,28 @@ mark_object(struct check *c, daos_obj_id_t oid)
 	return daos_oit_mark(c->table, oid, &marker, NULL);
 }
 
+static int
+spread_mark_restore(dfs_t *dfs, daos_obj_id_t head, bool stores, bool *ret_was_missing)
+{
+	daos_handle_t oh;
+	int           rc = dfs_array_open(dfs, head, stores ? DAOS_OO_RW : DAOS_OO_RO, 1, &oh);
+
+	if (rc != 0)
+		return rc;
+	rc = client_array_restore_mark(oh, stores, ret_was_missing);
+	(void)daos_array_close(oh, NULL);
+	return rc;
+}
+
 /** Readers do not see the tail of a file whose head was lost with its spread mark. A relink stores the mark again. */
 static int
 check_spread_mark(struct check *c, daos_obj_id_t head)
 {
-	bool          stores = (c->flags & DFS_CHECK_RELINK) != 0, was_missing = false;
-	daos_handle_t oh;
-	int           rc = dfs_array_open(c->dfs, head, DAOS_OO_RW, 1, &oh);
+	bool stores = (c->flags & DFS_CHECK_RELINK) != 0, was_missing = false;
+	int  rc = spread_mark_restore(c->view, head, false, &was_missing);
 
-	if (rc != 0)
-		return rc;
-	rc = client_array_restore_mark(oh, stores, &was_missing);
-	(void)daos_array_close(oh, NULL);
+	if (rc == 0 && was_missing && stores)
+		rc = spread_mark_restore(c->dfs, head, true, &was_missing);
 	c->left.df_hidden_nr += was_missing && !stores;
 	if (rc == 0 && was_missing)
 		printf("DFS checker: file %" PRIu64 ".%" PRIu64 " has data beyond its first chunk that readers do not see; %s\n",
@@ -74,8 +95,13 @@ static int
 check_split_map(struct check *c, daos_obj_id_t head)
 {
 	bool exists = false, stores = (c->flags & DFS_CHECK_RELINK) != 0;
-	int  rc = dfs_split_map_exists(c->dfs, DAOS_TX_NONE, head, &exists);
+	int  rc = dfs_split_map_exists(c->view, DAOS_TX_NONE, head, &exists);
 
+	if (rc == 0 && !exists && c->view != c->dfs) { /* the snapshot does not show a repair */
+		rc = add_damaged(c, obj_split_tail_of(head));
+		if (rc == 0)
+			rc = dfs_split_map_exists(c->dfs, DAOS_TX_NONE, head, &exists);
+	}
 	if (rc != 0 || exists)
 		return rc;
 	c->left.df_hidden_nr += !stores;
@@ -164,10 +190,10 @@ visit_below(struct check *c, daos_obj_id_t oid, dfs_tree_cb_t cb, void *arg)
 
 	if (daos_is_array(oid) || dfs_oid_is_table(oid))
 		return 0;
-	rc = dfs_obj_from_entry(c->dfs, c->dfs->root.oid, LOST_FOUND, O_RDONLY, &entry, &dir);
+	rc = dfs_obj_from_entry(c->view, c->dfs->root.oid, LOST_FOUND, O_RDONLY, &entry, &dir);
 	if (rc != 0)
 		return rc;
-	rc = dfs_tree_each(c->dfs, dir, cb, arg);
+	rc = dfs_tree_each(c->view, dir, cb, arg);
 	(void)dfs_release(dir);
 	return rc;
 }
@@ -192,6 +218,17 @@ mark_below_damaged(struct check *c)
 	return rc;
 }
 
+/** A reaper may be freeing the file, so this does not compare its head with its tail. */
+static int
+mark_orphan(void *check, const struct dfs_gone *orphan)
+{
+	int rc = mark_object(check, orphan->oid);
+
+	if ((rc == 0 || rc == -DER_NONEXIST) && client_array_is_head(orphan->oid))
+		rc = mark_object(check, client_array_tail_of(orphan->oid));
+	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
+}
+
 static int
 mark_all(struct check *c)
 {
@@ -200,7 +237,9 @@ mark_all(struct check *c)
 	if (rc == 0)
 		rc = mark(c, c->dfs->root.oid);
 	if (rc == 0)
-		rc = dfs_tree_each(c->dfs, &c->dfs->root, mark_entry, c);
+		rc = dfs_tree_each(c->view, &c->view->root, mark_entry, c);
+	for (uint32_t part = 0; rc == 0 && part < DFS_ORPHAN_PART_NR; part++)
+		rc = dfs_orphans_each(c->view, part, DAOS_EQ_WAIT, mark_orphan, c);
 	return rc == 0 ? mark_below_damaged(c) : rc;
 }
 
@@ -221,6 +260,114 @@ each_lost(struct check *c, int (*fn)(struct check *c, daos_obj_id_t oid))
 			    daos_obj_id2type(oids[i]) == DAOS_OT_DKEY_LEXICAL || daos_is_array(oids[i]))
 				rc = fn(c, oids[i]);
 	}
+	return rc;
+}
+
+/* ---- beside other clients ---- */
+
+/** Returns true, after a pause, if the call that gave @rc should be repeated. */
+static bool
+awaits_clients(int rc, uint64_t begin_ns)
+{
+	if (rc != EAGAIN || plat_now_ns() - begin_ns > SILENCE_NS)
+		return false;
+	dfs_pause(NSEC_PER_SEC);
+	return true;
+}
+
+/** The service may not know all that a fenced client uses, and that client can return. */
+static int
+client_refuse_fenced(void *arg, const dfs_client_t *client)
+{
+	return client->dc_state == DFS_CLIENT_FENCED ? EAGAIN : 0;
+}
+
+/** The session keeps clients of earlier releases away, which would not answer. The lock does so with other checks. */
+static int
+sharing_begin(struct check *c)
+{
+	const struct cont_lock all = {.last = CONT_LOCK_END, .type = CONT_LOCK_WRITE};
+	int                    rc = dfs_session_start(c->dfs, &(struct dfs_session_conf){0});
+
+	if (rc == 0)
+		rc = dfs_lock_take(c->dfs, dfs_creator_of(0), &all, &(struct dfs_lock_wait){.limit_ns = SILENCE_NS});
+	return rc == EPROTONOSUPPORT || rc == EAGAIN ? EBUSY : rc;
+}
+
+static int
+orphans_free(struct check *c)
+{
+	uint64_t begin_ns = plat_now_ns();
+	int      rc;
+
+	do
+		rc = dfs_reap_all(c->dfs);
+	while (awaits_clients(rc, begin_ns));
+	return rc;
+}
+
+static int
+mark_all_at(struct check *c, daos_epoch_t epoch)
+{
+	struct daos_prop_co_roots roots = {.cr_oids = {c->dfs->super_oid, c->dfs->root.oid}};
+	dfs_t                    *snapshot;
+	int                       rc = dfs_mount_at(c->dfs->poh, c->dfs->coh, epoch, &roots, &snapshot);
+
+	if (rc != 0)
+		return rc;
+	c->marked_nr = c->left.df_entry_nr = c->left.df_hidden_nr = c->looked_nr = 0;
+	c->view = snapshot;
+	rc = mark_all(c);
+	c->view = c->dfs;
+	(void)dfs_umount(snapshot);
+	return rc;
+}
+
+/** Marks @oid and what is below it, if a session has @number open. */
+static int
+spare_if_open(struct check *c, daos_obj_id_t oid, uint64_t number)
+{
+	uint64_t begin_ns = plat_now_ns();
+	bool     is_open = false;
+	int      rc;
+
+	do
+		rc = dfs_session_find_open(c->dfs, &number, 1, &is_open);
+	while (awaits_clients(rc, begin_ns));
+	if (rc == 0 && !is_open)
+		rc = dfs_clients_list(c->dfs->coh, client_refuse_fenced, NULL);
+	c->spared_nr += is_open;
+	c->doubted_nr += !is_open;
+	return rc != 0 || !is_open ? rc : daos_der2errno(mark_object(c, oid)) ?: mark_below(c, oid);
+}
+
+static int
+spare_new(struct check *c, daos_obj_id_t oid)
+{
+	return dfs_oid_is_table(oid) ? 0 : spare_if_open(c, oid, dfs_creator_of(dfs_oid2ino(oid)));
+}
+
+static int
+spare_open(struct check *c, daos_obj_id_t oid)
+{
+	return daos_is_array(oid) ? spare_if_open(c, oid, dfs_oid2ino(oid)) : 0;
+}
+
+static int
+mark_all_shared(struct check *c)
+{
+	daos_epoch_t epoch = 0;
+	int          rc = mark_all_at(c, c->epoch) ?: each_lost(c, spare_new);
+
+	if (rc == 0 && c->doubted_nr > 0)
+		rc = daos_der2errno(daos_cont_create_snap(c->dfs->coh, &epoch, NULL, NULL));
+	if (rc == 0 && epoch != 0) {
+		rc = mark_all_at(c, epoch) ?: each_lost(c, spare_open);
+		(void)daos_cont_destroy_snap(c->dfs->coh, (daos_epoch_range_t){.epr_lo = epoch, .epr_hi = epoch}, NULL);
+	}
+	if (rc == 0 && c->spared_nr > 0)
+		printf("DFS checker: %" PRIu64 " objects without a name stay, because running clients may use them\n",
+		       c->spared_nr);
 	return rc;
 }
 
@@ -305,20 +452,39 @@ punch(struct check *c, daos_obj_id_t oid)
 	return daos_der2errno(rc);
 }
 
-/** Nobody else has the container open, so there is no lock and no hold. Notes of places go if they lead nowhere. */
+struct place_sweep {
+	dfs_obj_t  *table;
+	const char *key;
+};
+
+/** The transaction reads the note first, so it fails if a rename moves the file meanwhile. */
+static int
+sweep_place_tx(daos_handle_t th, void *arg)
+{
+	const struct place_sweep *sweep = arg;
+	struct dfs_place          place;
+	dfs_obj_t                *obj = NULL;
+	int                       rc = dfs_place_get(sweep->table->oh, th, sweep->key, &place);
+
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	rc = dfs_open_by_number(sweep->table->dfs, strtoull(sweep->key + 1, NULL, 16), &obj);
+	if (obj != NULL)
+		(void)dfs_release(obj);
+	return rc == ENOENT ? dfs_entry_remove(sweep->table->oh, th, sweep->key) : 0;
+}
+
+/** No client of an earlier release runs, so their locks and their open files go. Notes of places go if they lead nowhere. */
 static int
 sweep_row(dfs_t *dfs, dfs_obj_t *table, const char *key, void *arg)
 {
 	struct dfs_entry entry;
-	dfs_obj_t       *obj = NULL;
 	bool             stale = key[0] == DFS_ROW_LOCKS || key[0] == DFS_ROW_HOLDER || key[0] == DFS_ROW_HOLDS;
 
 	if (key[0] == DFS_ROW_ENTRY)
 		stale = dfs_entry_fetch(table->oh, key, false, &entry) == 0 && dfs_file_has_flag(&entry, DFS_SIZE_UNLINKED);
 	if (key[0] == DFS_ROW_PLACE)
-		stale = dfs_open_by_number(dfs, strtoull(key + 1, NULL, 16), &obj) == ENOENT;
-	if (obj != NULL)
-		(void)dfs_release(obj);
+		return dfs_tx_run(dfs, sweep_place_tx, &(struct place_sweep){table, key});
 	return stale ? dfs_entry_remove(table->oh, DAOS_TX_NONE, key) : 0;
 }
 
@@ -364,7 +530,7 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 		c->left.df_orphan_nr++;
 		return 0;
 	}
-	rc = dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)); /* it may have had hard links, or holds */
+	rc = dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)); /* it may have had hard links */
 	if (rc != 0 && rc != ENOENT)
 		return rc;
 	dfs_charge_drop(c->dfs, oid);
@@ -441,7 +607,7 @@ run(struct check *c, const char *name)
 	int      rc = c->flags & DFS_CHECK_VERIFY ? compare_copies(c) : 0;
 
 	if (rc == 0)
-		rc = mark_all(c);
+		rc = c->is_shared ? mark_all_shared(c) : mark_all(c);
 	if (rc == 0)
 		printf("DFS checker: marked %" PRIu64 " files/directories\n", c->marked_nr);
 	if (rc == 0 && (c->flags & DFS_CHECK_RELINK))
@@ -501,13 +667,24 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 	if (name != NULL && (rc = dfs_name_check(name)) != 0)
 		return rc;
 	rc = daos_cont_open(poh, cont, DAOS_COO_EX | (flags & DFS_CHECK_EVICT_ALL ? DAOS_COO_EVICT_ALL : 0), &coh, NULL, NULL);
+	c.is_shared = rc == -DER_BUSY;
+	if (c.is_shared)
+		rc = daos_cont_open(poh, cont, DAOS_COO_RW, &coh, NULL, NULL);
 	if (rc != 0)
 		return daos_der2errno(rc);
 	rc = dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
 	if (rc == 0) {
+		c.view = c.dfs;
 		rc = dfs_begin_maintenance(c.dfs);
+		if (rc == 0 && c.is_shared)
+			rc = sharing_begin(&c);
+		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
+			rc = orphans_free(&c);
 		if (rc == 0)
 			rc = with_table(&c, name);
+		if (rc == EAGAIN)
+			printf("DFS checker: a client does not respond; `daos filesystem clients` shows it, and can evict it\n");
+		dfs_lock_release_tagged(c.dfs, dfs_creator_of(0), 0);
 		(void)dfs_umount(c.dfs);
 		free(c.damaged);
 	}

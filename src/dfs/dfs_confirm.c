@@ -3,7 +3,7 @@
  * Checks that an open file still exists. Another client can remove it at any time, and the engines do not notice: a removed file
  * reads like a hole.
  *
- * A client always removes the name first and the data afterwards. So if the name is still there after a read, the read was good.
+ * A client always removes the entry first and the data afterwards. So if the entry is still there after a read, the read was good.
  */
 #include "client/client_array.h"
 #include "dfs/writeback/wb_ops.h"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Listing and removing. A name is looked at and removed in one transaction: by then it may be another file's. What it named is
- * punched after that, so a crash in between leaves an object nobody can reach, never a name of nothing.
+ * Listing and removing. A name is looked at and removed in one transaction: by then it may be another file's.
  */
 #include "dfs/quota/quota_charge.h"
-#include "client/client_array.h"
 #include "dfs/dfs_expect.h"
 #include "dfs/dfs_listing.h"
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_ops.h"
 
 #define LIST_NR_MAX 1024
@@ -268,29 +268,7 @@ dfs_dir_is_empty(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, bool *ret_empt
 int
 dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone)
 {
-	return gone->found && wb_destroy_defer(dfs, gone) == 0 ? 0 : dfs_gone_punch(dfs, gone);
-}
-
-int
-dfs_gone_punch(dfs_t *dfs, const struct dfs_gone *gone)
-{
-	daos_handle_t oh;
-	int           rc;
-
-	if (gone->found)
-		dfs_charge_drop(dfs, gone->oid);
-	if (!gone->found || (!S_ISREG(gone->mode) && !S_ISDIR(gone->mode)))
-		return 0;
-	if (gone->is_placed)
-		(void)!dfs_place_forget(dfs, dfs_oid2ino(gone->oid)); /* otherwise a check removes the row */
-	if (client_array_is_head(gone->oid))
-		return dfs_head_destroy(dfs, gone->oid);
-	rc = daos_obj_open(dfs->coh, gone->oid, DAOS_OO_RW, &oh, NULL);
-	if (rc == 0) {
-		rc = daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL); /* shards without data have nothing to write */
-		daos_obj_close(oh, NULL);
-	}
-	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
+	return !gone->found || wb_destroy_defer(dfs, gone) == 0 ? 0 : dfs_reaper_add(dfs, gone);
 }
 
 static int
@@ -333,6 +311,21 @@ unlink_tx(daos_handle_t th, void *arg)
 	return rc != 0 ? rc : dfs_entry_remove(u->parent->oh, th, u->name);
 }
 
+static int
+unlink_run(struct unlinking *u)
+{
+	int rc = wb_bypass_begin(u->dfs, u->parent->oid, u->name, DFS_USE_NAME);
+
+	if (rc == 0)
+		rc = dfs_tx_run_in(u->parent, u->parent, unlink_tx, u);
+	if (rc == ENOSPC && u->gone.kind != DFS_ORPHAN_NONE) {
+		dfs_orphans_note_full(u->dfs);
+		rc = dfs_tx_run_in(u->parent, u->parent, unlink_tx, u);
+	}
+	wb_bypass_end(u->dfs, u->parent->oid, DFS_USE_NAME, rc);
+	return rc;
+}
+
 /** Within libdfs, @type can also be S_IFMT, which accepts a name of any type. */
 int
 dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct dfs_gone *ret_gone)
@@ -357,10 +350,7 @@ dfs_unlink_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t typ
 	if (rc != WB_NOT_CACHED)
 		return rc;
 	u.parent = parent;
-	rc = wb_bypass_begin(dfs, parent->oid, name, DFS_USE_NAME);
-	if (rc == 0)
-		rc = dfs_tx_run_in(parent, parent, unlink_tx, &u);
-	wb_bypass_end(dfs, parent->oid, DFS_USE_NAME, rc);
+	rc = unlink_run(&u);
 	if (rc == 0)
 		*ret_gone = u.gone;
 	return rc;
@@ -379,10 +369,7 @@ dfs_remove_if(dfs_t *dfs, dfs_obj_t *parent, const char *name, ino_t expected)
 	if (rc != 0)
 		return rc;
 	u.parent = parent;
-	rc = wb_bypass_begin(dfs, parent->oid, name, DFS_USE_NAME);
-	if (rc == 0)
-		rc = dfs_tx_run_in(parent, parent, unlink_tx, &u);
-	wb_bypass_end(dfs, parent->oid, DFS_USE_NAME, rc);
+	rc = unlink_run(&u);
 	return rc != 0 ? rc : dfs_gone_destroy(dfs, &u.gone);
 }
 

@@ -228,7 +228,7 @@ dfs_entry_remove(daos_handle_t parent_oh, daos_handle_t th, const char *name)
 
 /* ---- transactions ---- */
 
-#define TRY_NR_MAX   1000u /* about half a minute; renames in one directory restart each other */
+#define TRY_NR_MAX   1000u /* about half a minute */
 #define QUICK_TRY_NR 8u
 #define PAUSE_NS     (50 * NSEC_PER_USEC) /* at most, before the first try that is not quick; up to 1,024 times that later */
 
@@ -370,7 +370,7 @@ image_add_xattr(void *arg, const char *akey, daos_size_t bytes)
 }
 
 static int
-image_load_values(daos_handle_t oh, daos_handle_t th, const char *name, struct dfs_entry_image *image)
+image_load_values(daos_handle_t oh, const char *name, struct dfs_entry_image *image)
 {
 	for (uint32_t i = 0; i < image->xattr_nr; i++) {
 		struct image_xattr *x = &image->xattrs[i];
@@ -382,12 +382,26 @@ image_load_values(daos_handle_t oh, daos_handle_t th, const char *name, struct d
 		key_set(&dkey, name);
 		single_iod(&iod, x->akey, DAOS_REC_ANY);
 		sgl_set(&sgl, &iov, x->value, x->bytes);
-		rc = daos_obj_fetch(oh, th, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
+		rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
 		if (rc != 0)
 			return daos_der2errno(rc);
 		x->bytes = iod.iod_size; /* 0: it was removed meanwhile, writing it punches */
 	}
 	return 0;
+}
+
+/**
+ * A listing in a transaction would count as a read of the whole directory, so this reads outside of @th. That is safe: @th depends
+ * on the dkey, and does not commit if that has changed.
+ */
+static int
+image_load_xattrs(daos_handle_t oh, daos_handle_t th, const char *name, struct dfs_entry_image *image)
+{
+	int rc = dfs_xattr_each(oh, DAOS_TX_NONE, name, image_add_xattr, image);
+
+	if (rc == 0)
+		rc = image_load_values(oh, name, image);
+	return daos_handle_is_valid(th) && (rc == ENOENT || rc == E2BIG) ? ERESTART : rc;
 }
 
 int
@@ -400,9 +414,7 @@ dfs_image_load(daos_handle_t parent_oh, daos_handle_t th, const char *name, stru
 		return ENOMEM;
 	rc = dfs_entry_fetch_tx(parent_oh, th, name, true, &image->entry);
 	if (rc == 0 && !image->entry.is_pointer)
-		rc = dfs_xattr_each(parent_oh, th, name, image_add_xattr, image);
-	if (rc == 0)
-		rc = image_load_values(parent_oh, th, name, image);
+		rc = image_load_xattrs(parent_oh, th, name, image);
 	if (rc == 0)
 		*ret_image = image;
 	else
@@ -481,6 +493,23 @@ int
 dfs_image_insert(daos_handle_t parent_oh, daos_handle_t th, const char *name, struct dfs_entry_image *image)
 {
 	return image_write(parent_oh, th, name, DAOS_COND_DKEY_INSERT, image, NULL);
+}
+
+int
+dfs_entry_copy(daos_handle_t oh, const char *key, const struct dfs_entry *entry, daos_handle_t th, const struct dfs_row *to)
+{
+	struct dfs_entry_image *image = calloc(1, sizeof(*image));
+	int                     rc;
+
+	if (image == NULL)
+		return ENOMEM;
+	image->entry = *entry;
+	rc = key == NULL ? 0 : image_load_xattrs(oh, th, key, image);
+	if (rc == 0)
+		rc = image_write(to->oh, th, to->key, 0, image, NULL);
+	image->entry.value = NULL; /* the caller's */
+	dfs_image_free(image);
+	return rc;
 }
 
 int

@@ -82,12 +82,22 @@ int dfs_subdirs_count(dfs_obj_t *dir, uint32_t *ret_nr) MUST_CHECK;
  */
 void dfs_keep_dirs_whole(dfs_t *dfs);
 
-/** Something that lost its last name here but is still in use. */
+/** How a file is on the list of orphans (orphans/README.md). The values are stored. */
+enum dfs_orphan_kind {
+	DFS_ORPHAN_NONE,
+	DFS_ORPHAN_REMOVED = 'r',
+	DFS_ORPHAN_UNNAMED = 't', /**< it never had a name, and may get one */
+};
+
+/** Something that has lost its last name here. */
 struct dfs_gone {
-	daos_obj_id_t oid;
-	mode_t        mode;
-	bool          found; /**< there is such a thing; else @oid, if it is set, has other names or is held by another client */
-	bool          is_placed; /**< a row of a table says where it was */
+	daos_obj_id_t        oid;
+	mode_t               mode;
+	bool                 found;         /**< there is such a thing; else @oid, if it is set, has other names */
+	bool                 is_placed;     /**< a row of a table says where it was */
+	bool                 stays_charged; /**< the caller wants quotas to count it while any client has it open */
+	enum dfs_orphan_kind kind;
+	daos_size_t          bytes; /**< its size, if the caller knows it; a large file is freed sooner */
 };
 
 /**
@@ -107,7 +117,7 @@ int dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_p
 int dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name) MUST_CHECK;
 /** True if the file is known to have, or to have had, more than one name. */
 bool dfs_obj_had_hard_links(const dfs_obj_t *obj);
-/** A file as @parent would have it, but without a name: nothing is stored. Ended with dfs_gone_destroy() or dfs_name_give(). */
+/** A file as @parent would have it, but an orphan. Ended with dfs_gone_destroy(), dfs_name_give() or dfs_hard_link(). */
 int dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, struct stat *stbuf) MUST_CHECK;
 struct dfs_xattr {
 	const char *name;
@@ -123,7 +133,11 @@ struct dfs_unnamed {
 };
 /** It appears with all of that at once. EEXIST */
 int dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, const struct dfs_unnamed *file) MUST_CHECK;
-/** Free the space of what lost its name. */
+/** After a restart, dfuse has reopened a file of dfs_open_unnamed(). */
+int dfs_unnamed_resume(dfs_obj_t *file) MUST_CHECK;
+/** Lists an open file without a name, which dfuse of an earlier release knew only in its memory. */
+int dfs_orphan_adopt(dfs_obj_t *file, const struct stat *st, enum dfs_orphan_kind kind) MUST_CHECK;
+/** The caller is done with what has lost its name. Its space is freed when no session has it open. */
 int dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 /** An open object was renamed by somebody else: where it is now. */
 void dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Data of files: reads and writes of the file's array, sizes, holes. */
 #include "dfs/dfs_loss.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -183,6 +184,8 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
 	if (ev != NULL) /* @obj may be gone */
 		return rc;
+	if (rc == ENOSPC && dfs_reap_for_space(obj->dfs))
+		rc = io_run(obj, iod, range, sgl, true, NULL, NULL);
 	if (rc == ENOSPC)
 		dfs_file_note_no_space(obj);
 	dfs_charge_wrote(obj);
@@ -396,6 +399,8 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 	if (rc != 0)
 		return rc;
 	rc = append_stored(obj, buf, bytes, ret_off);
+	if (rc == ENOSPC && dfs_reap_for_space(dfs))
+		rc = append_stored(obj, buf, bytes, ret_off);
 	if (rc == 0)
 		dfs_file_note_write(obj, *ret_off, *ret_bytes);
 	else if (rc == ENOSPC)

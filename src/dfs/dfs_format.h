@@ -28,6 +28,9 @@
 #define DFS_OID_HI_TABLE 256 /* the first of the tables */
 #define DFS_TABLE_NR     256
 
+#define DFS_OID_HI_ORPHANS 576 /* the first part of the list of orphans */
+#define DFS_ORPHAN_PART_NR 64u
+
 /** X(field, bytes) in the order they lie in the inode. */
 #define DFS_INODE_FIELDS(X)                                                                        \
 	X(MODE, 4) X(OID, 16) X(MTIME, 8) X(CTIME, 8) X(CHUNK_SIZE, 8) X(OCLASS, 4)                \
@@ -50,8 +53,7 @@ enum dfs_field {
 #define DFS_SIZE_ACL         1     /* it has or had an access control list, or an attribute security.* */
 #define DFS_SIZE_QUOTA       0x100 /* of a directory: the container has quotas */
 #define DFS_SIZE_PLACED      0x200 /* of a file: it was renamed, and a row of a table says where it is */
-#define DFS_SIZE_HELD        0x400 /* of a file: a row of a table lists clients that have it open */
-#define DFS_SIZE_UNLINKED    0x800 /* of a file in a table: it has no name, and is kept for those clients */
+#define DFS_SIZE_UNLINKED    0x800 /* of a file: it has no name. Earlier releases have used 0x400. */
 #define DFS_LINK_NR_MAX      65000
 
 struct dfs_entry {

@@ -8,10 +8,10 @@
  *   1. An entry is either complete or absent, because one conditional update inserts all of it.
  *   2. An update of an entry has the condition that the entry exists. A change that arrives after an unlink therefore does not
  *      bring the name back.
- *   3. A created file has a name until it is unlinked. A crash during a rename never leaves it without a name. A crash during an
- *      unlink can leave an object without a name.
+ *   3. A created file has a name until it is unlinked. A crash during a rename never leaves it without a name. A regular file
+ *      without a name is on the list of orphans (orphans/README.md).
  *   4. An entry in a table counts the pointers to it, and both change in one transaction. The entry stays in the table until it
- *      has neither a name nor a hold (dfs_hold.h).
+ *      has no name.
  *   5. No name is added to a directory that was removed, and no directory is its own ancestor (dfs_record.h).
  *
  * Items 3 to 5 are about stored state. tests/unit/dfs/dfs_faults_test.c covers them by failing each request of each operation,
@@ -62,6 +62,8 @@ struct dfs_obj {
 	_Atomic bool     by_name_only;           /**< it is not looked for under another name: dfs_obj_follow_renames() */
 	_Atomic bool     displaced;              /**< its entry was last found under another name */
 
+	_Atomic enum dfs_orphan_kind orphan; /**< its entry is known to be on the list of orphans */
+
 	struct dfs_trail *trail;          /**< of a directory, a reference: dfs_record.h */
 	_Atomic bool      record_doubted; /**< of a directory: its record may be missing, so the next insert reads it */
 
@@ -100,9 +102,8 @@ struct dfs {
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
 	_Atomic unsigned    features;                     /**< bits of enum dfs_feature */
-	_Atomic uint64_t    holder_id;                    /**< of the holds of this mount; 0: it never took one */
-	bool (*lacks_hold)(void *arg, daos_obj_id_t oid); /**< see dfs_hold_guard(); may be NULL */
-	void               *lacks_hold_arg;
+	_Atomic uint64_t    full_until_ns;                /**< see dfs_orphans_note_full() */
+	struct dfs_reaper  *reaper;
 	struct dfs_ledger  *ledger;
 	struct wb_cache    *wb;   /**< NULL: each change goes to the engines at once */
 	dfs_obj_t           root; /**< entry "/" of the super object */
@@ -229,12 +230,15 @@ struct dfs_row {
 };
 /** As dfs_entry_change_tx(), but it counts as a change of the table. */
 int dfs_row_change(const struct dfs_row *row, daos_handle_t th, uint32_t fields, const struct dfs_entry *entry) MUST_CHECK;
+/** Writes @entry to row @to, with the extended attributes of dkey @key of @oh, if not NULL. @th must depend on that dkey. */
+int dfs_entry_copy(daos_handle_t oh, const char *key, const struct dfs_entry *entry, daos_handle_t th,
+		   const struct dfs_row *to) MUST_CHECK;
 /** What rows are about: the first letter of their keys. */
 enum dfs_row_kind {
 	DFS_ROW_ENTRY = 'e',      /**< by inode number */
 	DFS_ROW_LOCKS = 'l',      /**< the same */
 	DFS_ROW_PLACE = 'p',      /**< the same */
-	DFS_ROW_HOLDS = 'o',      /**< the same */
+	DFS_ROW_HOLDS = 'o',      /**< the same; only earlier releases write them */
 	DFS_ROW_HOLDER = 'h',     /**< by its ID */
 	DFS_ROW_CHARGE = 'q',     /**< by inode number */
 	DFS_ROW_FENCE = 'f',      /**< by the number of the copy: dfs_txn.h */
@@ -253,6 +257,7 @@ int  dfs_row_get(const struct dfs_row *row, daos_handle_t th, void *buf, size_t 
 int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, const void *buf, size_t bytes) MUST_CHECK;
 /** ENOENT */
 int  dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number) MUST_CHECK;
+/** The parts of the list of orphans count as tables. */
 bool dfs_oid_is_table(daos_obj_id_t oid);
 
 /* ---- where entries are: dfs_place.c ---- */
@@ -296,11 +301,11 @@ int dfs_name_find(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry
 enum dfs_use { DFS_USE_READ, DFS_USE_ATTRS, DFS_USE_XATTRS, DFS_USE_NAME };
 /** Works on the entry of @obj, dkey @key of @oh. ENOENT: it is not there */
 typedef int (*dfs_entry_fn_t)(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg);
-/** Run @fn where the entry of an open object is: under its name, in its table, or where a rename has put it. ENOENT */
+/** Run @fn where the entry of an open object is: under its present name, in its table, or on the list of orphans. ENOENT */
 int dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, void *arg) MUST_CHECK;
 /**
  * Transaction @th is about to remove or replace @entry, which is at @name of @oh. Call this before it changes the name.
- * @param ret_gone  found: it was the last name, and no other client holds the file
+ * @param ret_gone  found: it was the last name
  */
 int dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, const struct dfs_entry *entry,
 			struct dfs_gone *ret_gone) MUST_CHECK;
@@ -308,11 +313,6 @@ int dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const ch
 struct dfs_gone dfs_gone_of(const struct dfs_entry *entry);
 /** Transaction @th moves the name that has @entry. */
 int dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry) MUST_CHECK;
-
-/* ---- holds: dfs_hold.c ---- */
-
-/** Transaction @th takes the last name of @entry. Does another live client hold the file? If not, its holds are removed. */
-int dfs_holds_judge(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, bool *ret_held) MUST_CHECK;
 
 /* ---- extended attributes: dfs_xattr.c ---- */
 
@@ -363,8 +363,6 @@ int dfs_obj_access(dfs_t *dfs, dfs_obj_t *obj, int mask) MUST_CHECK;
 /* ---- directories: dfs_dir.c ---- */
 
 int dfs_dir_is_empty(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, bool *ret_empty) MUST_CHECK;
-/** dfs_gone_destroy(), now. */
-int dfs_gone_punch(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 
 /* ---- classes: dfs_class.c ---- */
 

@@ -8,6 +8,8 @@
  */
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
+#include "dfs/session/dfs_session.h"
 #include "dfs/writeback/wb_ops.h"
 
 #define FOLLOW_NR_MAX 100 /* renames that one call follows */
@@ -128,6 +130,21 @@ call_in_table(const struct entry_call *call)
 	return rc;
 }
 
+static int
+call_in_orphans(const struct entry_call *call, enum dfs_orphan_kind kind)
+{
+	struct dfs_row row;
+	int            rc = dfs_orphan_row_open(call->obj->dfs, kind, dfs_oid2ino(call->obj->oid), &row);
+
+	if (rc != 0)
+		return rc;
+	rc = call->fn(call->obj, row.oh, row.key, call->arg);
+	dfs_row_close(&row);
+	if (rc == 0 && kind == DFS_ORPHAN_REMOVED)
+		call->obj->orphan = kind;
+	return rc;
+}
+
 /**
  * Tries the places that renames have noted. The object can be renamed again between two requests, even back to a place that was
  * tried. So it counts as gone only if the note is missing, or has led nowhere twice in a row.
@@ -159,12 +176,17 @@ dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, 
 {
 	const struct entry_call call = {obj, use, fn, arg};
 	const struct dfs_place  place = dfs_obj_place(obj);
-	int                     rc = obj->in_table ? ENOENT : call_by_name(&call, &place);
+	enum dfs_orphan_kind    kind = obj->orphan;
+	int                     rc = kind == DFS_ORPHAN_NONE ? ENOENT : call_in_orphans(&call, kind);
 
+	if (rc == ENOENT && !obj->in_table)
+		rc = call_by_name(&call, &place);
 	if (rc == ENOENT)
 		rc = call_in_table(&call);
 	if (rc == ENOENT && !obj->by_name_only && (S_ISREG(obj->mode) || S_ISDIR(obj->mode)))
 		rc = call_after_renames(&call, &place);
+	if (rc == ENOENT && S_ISREG(obj->mode) && dfs_session_is_pinned(dfs, dfs_oid2ino(obj->oid)))
+		rc = call_in_orphans(&call, DFS_ORPHAN_REMOVED);
 	return rc;
 }
 
@@ -176,64 +198,27 @@ dfs_obj_had_hard_links(const dfs_obj_t *obj)
 
 /* ---- counting names ---- */
 
-/** The file of a row loses its last name. If another client holds the file, the row stays, and @entry gets DFS_SIZE_UNLINKED. */
+/** The entry in the table gets @by more names, and goes with its last. @param ret_gone  is needed only if @by is negative */
 static int
-row_unlink(dfs_t *dfs, daos_handle_t th, const struct dfs_row *row, struct dfs_entry *entry)
+count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_gone *ret_gone)
 {
-	bool held;
-	int  rc = dfs_holds_judge(dfs, th, entry, &held);
-
-	if (rc != 0 || !held)
-		return rc != 0 ? rc : dfs_entry_remove(row->oh, th, row->key);
-	entry->size |= DFS_SIZE_UNLINKED;
-	return dfs_row_change(row, th, DFS_FIELD(LINK_NR) | DFS_FIELD(SIZE) | DFS_FIELDS_CTIME, entry);
-}
-
-/** The entry in the table gets @by more names, and goes with its last. */
-static int
-count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_entry *ret_entry)
-{
-	struct dfs_row row;
-	int            rc = row_open(dfs, oid, &row);
+	struct dfs_entry entry;
+	struct dfs_row   row;
+	int              rc = row_open(dfs, oid, &row);
 
 	if (rc != 0)
 		return rc;
-	rc = row_fetch(&row, th, oid, false, ret_entry);
-	if (rc == 0 && by > 0 && ret_entry->link_nr >= DFS_LINK_NR_MAX)
+	rc = row_fetch(&row, th, oid, false, &entry);
+	if (rc == 0 && by > 0 && entry.link_nr >= DFS_LINK_NR_MAX)
 		rc = EMLINK;
 	if (rc == 0) {
-		ret_entry->link_nr += (uint32_t)by;
-		ret_entry->ctime = dfs_now();
-		if (ret_entry->link_nr == 0)
-			rc = row_unlink(dfs, th, &row, ret_entry);
+		entry.link_nr += (uint32_t)by;
+		entry.ctime = dfs_now();
+		if (entry.link_nr == 0)
+			rc = dfs_orphan_add(dfs, th, row.oh, row.key, &entry, ret_gone) ?: dfs_entry_remove(row.oh, th, row.key);
 		else
-			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELDS_CTIME, ret_entry);
+			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELDS_CTIME, &entry);
 	}
-	dfs_row_close(&row);
-	return rc;
-}
-
-/** A file with one name loses it. If another client holds the file, @entry gets DFS_SIZE_UNLINKED and moves to its table. */
-static int
-entry_unlink(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, struct dfs_entry *entry)
-{
-	struct dfs_entry_image *image = NULL;
-	struct dfs_row          row;
-	bool                    held;
-	int                     rc = dfs_holds_judge(dfs, th, entry, &held);
-
-	if (rc == 0 && held)
-		rc = row_open(dfs, entry->oid, &row);
-	if (rc != 0 || !held)
-		return rc;
-	entry->size |= DFS_SIZE_UNLINKED;
-	entry->ctime = dfs_now();
-	rc = dfs_image_load(oh, th, name, &image);
-	if (image != NULL) {
-		*dfs_image_entry(image) = *entry;
-		rc = dfs_image_insert(row.oh, th, row.key, image);
-	}
-	dfs_image_free(image);
 	dfs_row_close(&row);
 	return rc;
 }
@@ -241,31 +226,31 @@ entry_unlink(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, s
 struct dfs_gone
 dfs_gone_of(const struct dfs_entry *entry)
 {
-	bool is_placed = dfs_file_has_flag(entry, DFS_SIZE_PLACED);
-
-	return (struct dfs_gone){.oid = entry->oid, .mode = entry->mode, .found = true, .is_placed = is_placed};
+	return (struct dfs_gone){.oid = entry->oid,
+				 .mode = entry->mode,
+				 .found = true,
+				 .is_placed = dfs_file_has_flag(entry, DFS_SIZE_PLACED),
+				 .kind = S_ISREG(entry->mode) ? DFS_ORPHAN_REMOVED : DFS_ORPHAN_NONE};
 }
 
 int
 dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, const struct dfs_entry *entry,
 		    struct dfs_gone *ret_gone)
 {
-	struct dfs_entry left = *entry;
-	int              rc;
+	int rc;
 
-	rc = entry->is_pointer ? count_names(dfs, th, entry->oid, -1, &left) : entry_unlink(dfs, th, oh, name, &left);
-	*ret_gone = dfs_gone_of(&left);
-	ret_gone->found = rc == 0 && left.link_nr == 0 && !dfs_file_has_flag(&left, DFS_SIZE_UNLINKED);
-	return rc == ENOENT && entry->is_pointer ? 0 : rc; /* a pointer to nothing can be removed */
+	if (!entry->is_pointer)
+		return dfs_orphan_add(dfs, th, oh, name, entry, ret_gone);
+	*ret_gone = (struct dfs_gone){.oid = entry->oid};
+	rc = count_names(dfs, th, entry->oid, -1, ret_gone);
+	return rc == ENOENT ? 0 : rc; /* a pointer to nothing can be removed */
 }
 
 int
 dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry)
 {
-	struct dfs_entry changed;
-
 	if (entry->is_pointer)
-		return count_names(dfs, th, entry->oid, 0, &changed);
+		return count_names(dfs, th, entry->oid, 0, NULL);
 	entry->ctime = dfs_now();
 	return 0;
 }
@@ -277,7 +262,34 @@ struct linking {
 	daos_handle_t old_oh; /**< the directory where it was opened */
 	dfs_obj_t    *parent;
 	const char   *name;
+
+	struct dfs_delta reservation; /**< for a first name */
 };
+
+/** A file that has never had a name becomes an ordinary one. */
+static int
+move_from_orphans(struct linking *l, daos_handle_t th)
+{
+	dfs_t                  *dfs = l->obj->dfs;
+	struct dfs_entry_image *image;
+	struct dfs_row          row;
+	int                     rc = dfs_orphan_row_open(dfs, DFS_ORPHAN_UNNAMED, dfs_oid2ino(l->obj->oid), &row);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_image_load(row.oh, th, row.key, &image);
+	dfs_row_close(&row);
+	if (rc != 0)
+		return rc;
+	dfs_image_entry(image)->size &= ~(daos_size_t)DFS_SIZE_UNLINKED;
+	dfs_image_entry(image)->ctime = dfs_now();
+	dfs_delta_cancel(dfs, &l->reservation); /* of an earlier try */
+	rc = dfs_reserve_change(dfs, dfs_image_entry(image), l->parent, &l->reservation);
+	if (rc == 0)
+		rc = dfs_image_insert(l->parent->oh, th, l->name, image);
+	dfs_image_free(image);
+	return rc != 0 ? rc : dfs_unnamed_take(dfs, th, l->obj->oid, false);
+}
 
 /** For the second name. ENOENT: the entry is not under the first */
 static int
@@ -307,18 +319,20 @@ move_to_table(const struct linking *l, daos_handle_t th)
 static int
 link_tx(daos_handle_t th, void *arg)
 {
-	const struct linking *l = arg;
-	struct dfs_entry      entry;
-	int                   rc = dfs_entry_fetch_tx(l->parent->oh, th, l->name, false, &entry);
+	struct linking  *l = arg;
+	struct dfs_entry entry;
+	int              rc = dfs_entry_fetch_tx(l->parent->oh, th, l->name, false, &entry);
 
 	if (rc != ENOENT)
 		return rc == 0 ? EEXIST : rc;
 	rc = dfs_dir_require(l->parent, th, l->name);
 	if (rc != 0)
 		return rc;
+	if (l->obj->orphan == DFS_ORPHAN_UNNAMED)
+		return move_from_orphans(l, th);
 	rc = l->obj->in_table ? ENOENT : move_to_table(l, th);
 	if (rc == ENOENT)
-		rc = count_names(l->obj->dfs, th, l->obj->oid, 1, &entry);
+		rc = count_names(l->obj->dfs, th, l->obj->oid, 1, NULL);
 	return rc != 0 ? rc : dfs_pointer_write(l->parent->oh, th, l->name, l->obj->oid, NULL);
 }
 
@@ -337,6 +351,23 @@ link_run(struct linking *l)
 	return rc;
 }
 
+static int
+first_link_run(struct linking *l)
+{
+	dfs_t *dfs = l->obj->dfs;
+	int    rc = wb_bypass_begin(dfs, l->parent->oid, l->name, DFS_USE_NAME);
+
+	if (rc == 0)
+		rc = dfs_tx_run_in(l->parent, l->parent, link_tx, l);
+	wb_bypass_end(dfs, l->parent->oid, DFS_USE_NAME, rc);
+	if (rc == 0) {
+		dfs_obj_rename(l->obj, l->parent, l->name);
+		dfs_charge_moved(l->parent, l->name, l->obj->oid, &l->reservation);
+	}
+	dfs_delta_cancel(dfs, &l->reservation);
+	return rc;
+}
+
 int
 dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name)
 {
@@ -347,6 +378,8 @@ dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name)
 		rc = dfs_name_check(name);
 	if (rc == 0)
 		rc = S_ISDIR(obj->mode) ? EISDIR : dfs_write_check(dfs);
+	if (rc == 0 && obj->orphan == DFS_ORPHAN_UNNAMED)
+		return first_link_run(&l);
 	if (rc == 0)
 		rc = dfs_charge_link_check(obj, l.parent);
 	if (rc == 0)

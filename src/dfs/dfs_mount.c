@@ -6,6 +6,7 @@
  */
 #include "dfs/diff/diff_hint.h"
 #include <daos_history.h>
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <endian.h>
@@ -292,8 +293,9 @@ mount_create(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_
 	dfs->writable = (flags & O_ACCMODE) == O_RDWR;
 	pthread_mutex_init(&dfs->lock, NULL);
 	dfs->ledger = dfs_ledger_create();
+	dfs->reaper = dfs_reaper_create(dfs);
 	dfs->super_oid = roots->cr_oids[0];
-	rc = dfs->ledger == NULL ? ENOMEM : 0;
+	rc = dfs->ledger == NULL || dfs->reaper == NULL ? ENOMEM : 0;
 	if (rc == 0)
 		rc = daos_der2errno(
 			daos_obj_open(coh, dfs->super_oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO, &dfs->super_oh, NULL));
@@ -306,6 +308,7 @@ mount_create(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_
 		*ret_dfs = dfs;
 		return 0;
 	}
+	dfs_reaper_destroy(dfs->reaper);
 	if (daos_handle_is_valid(dfs->super_oh))
 		daos_obj_close(dfs->super_oh, NULL);
 	dfs_ledger_destroy(dfs->ledger);
@@ -377,6 +380,7 @@ dfs_umount(dfs_t *dfs)
 		D_ERROR("handles taken with dfs_pool_get() or dfs_cont_get() were not given back\n");
 		return EBUSY;
 	}
+	dfs_reaper_destroy(dfs->reaper);
 	rc = dfs_quota_sync(dfs);
 	if (rc != 0)
 		D_ERROR("quotas have missed the last changes of this mount: %s. Run `daos fs recount-quota`\n", strerror(rc));

@@ -77,8 +77,6 @@ dfs_obj_entry_tx(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char 
 
 	if (rc == 0 && (ret_entry->is_pointer || !dfs_same_oid(ret_entry->oid, obj->oid)))
 		rc = ENOENT;
-	if (rc == 0 && obj->by_name_only && dfs_file_has_flag(ret_entry, DFS_SIZE_UNLINKED))
-		rc = ENOENT;
 	if (rc == 0 && dfs_entry_has_acl(ret_entry))
 		dfs_obj_acl_seen(obj);
 	if (rc == 0 && dfs_entry_has_quota_mark(ret_entry))
@@ -89,22 +87,36 @@ dfs_obj_entry_tx(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char 
 struct change {
 	uint32_t                fields;
 	const struct dfs_entry *entry;
+	dfs_obj_t              *obj;
+	daos_handle_t           oh;
+	const char             *key;
 };
 
 static int
-change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+change_tx(daos_handle_t th, void *arg)
 {
 	const struct change *change = arg;
 	struct dfs_entry     old;
-	int                  rc = dfs_obj_entry(obj, oh, key, &old);
+	int                  rc = dfs_obj_entry_tx(change->obj, change->oh, th, change->key, &old);
 
-	return rc != 0 ? rc : dfs_entry_change(oh, key, change->fields, change->entry);
+	return rc != 0 ? rc : dfs_entry_change_tx(change->oh, th, change->key, change->fields, change->entry);
+}
+
+/** Without a transaction, the change would go to a file that takes the name after the entry was read. */
+static int
+change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	struct change *change = arg;
+
+	change->oh = oh;
+	change->key = key;
+	return dfs_tx_run(obj->dfs, change_tx, change);
 }
 
 int
 dfs_obj_change(dfs_t *dfs, dfs_obj_t *obj, uint32_t fields, const struct dfs_entry *entry)
 {
-	struct change change = {fields, entry};
+	struct change change = {fields, entry, obj};
 	int           rc = dfs_write_check(dfs);
 
 	return rc != 0 ? rc : dfs_with_entry(dfs, obj, DFS_USE_ATTRS, change_at, &change);
@@ -208,6 +220,7 @@ dfs_dup(dfs_t *dfs, dfs_obj_t *obj, int flags, dfs_obj_t **new_obj)
 	rc = dfs_obj_from_entry(dfs, obj->parent_oid, obj->name, flags, &entry, new_obj);
 	if (rc != 0)
 		return rc;
+	(*new_obj)->orphan = obj->orphan;
 	(*new_obj)->trail = dfs_trail_get(obj->trail);
 	atomic_init(&(*new_obj)->findable_ns, obj->findable_ns);
 	return 0;
@@ -250,6 +263,7 @@ dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name)
 	obj->parent_oid = parent->oid;
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
 	obj->displaced = false;
+	obj->orphan = DFS_ORPHAN_NONE;
 	if (obj->findable_ns == DFS_HINT_STORED) /* The hint has the old name. */
 		obj->findable_ns = 0;
 	pthread_mutex_unlock(&obj->dfs->lock);

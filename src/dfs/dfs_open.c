@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Opening and creating one name of a directory. */
 #include "dfs/quota/quota_charge.h"
+#include "dfs/orphans/orphan_list.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <sys/sysmacros.h>
@@ -187,6 +189,8 @@ insert(struct open_args *a, struct dfs_entry *entry)
 	rc = nr > 0 ? WB_NOT_CACHED : wb_insert(a->parent, a->name, entry);
 	if (rc == WB_NOT_CACHED)
 		rc = dfs_dir_insert(a->parent, a->name, entry, lists, nr);
+	if (rc == ENOSPC && dfs_reap_for_space(a->dfs))
+		rc = dfs_dir_insert(a->parent, a->name, entry, lists, nr);
 	free(acl);
 	return rc;
 }
@@ -369,6 +373,10 @@ dfs_open_unnamed_as(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, daos_oclass_id_t
 		rc = dfs_reserve_new(a.parent, &entry, &reservation);
 	if (rc == 0) /* no entry of a directory is called "/" */
 		rc = dfs_obj_from_entry(dfs, a.parent->oid, "/", O_RDWR, &entry, obj);
+	if (rc == 0 && (rc = dfs_unnamed_add(*obj, &entry)) != 0) {
+		(void)dfs_release(*obj);
+		*obj = NULL;
+	}
 	if (rc == 0)
 		dfs_charge_new(*obj, a.parent, &entry, &reservation);
 	dfs_delta_cancel(dfs, &reservation);
@@ -406,7 +414,7 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 	if (rc == 0)
 		rc = dfs_reserve_change(dfs, &entry, a.parent, &reservation);
 	if (rc == 0)
-		rc = dfs_dir_insert(a.parent, name, &entry, file->xattrs, file->xattr_nr);
+		rc = dfs_dir_insert_unnamed(a.parent, name, &entry, file);
 	if (rc == EEXIST && is_made_by_us(&a, &entry))
 		rc = 0;
 	if (rc == 0) {

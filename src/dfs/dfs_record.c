@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include "base/planted.h"
 #include "dfs/dfs_tree.h"
+#include "dfs/orphans/orphan_list.h"
 #include "dfs/writeback/wb_ops.h"
 #include "object/obj_client.h"
 #include "placement/placement.h"
@@ -217,17 +218,21 @@ struct inserting {
 	const struct dfs_xattr *xattrs;
 	uint32_t                xattr_nr;
 	enum dc_split_role      role;
+	bool                    is_unnamed; /* the file leaves the list of orphans */
+	uint32_t                try_nr;
 };
 
 static int
 insert_tx(daos_handle_t th, void *arg)
 {
-	const struct inserting *in = arg;
-	int                     rc = dfs_dir_require(in->dir, th, in->name);
+	struct inserting *in = arg;
+	int               rc = dfs_dir_require(in->dir, th, in->name);
 
 	if (in->role != DC_SPLIT_NO_ROLE)
 		dc_tx_set_split_role(client_current(), th, in->role);
-	return rc != 0 ? rc : dfs_entry_insert_with(in->dir->oh, th, in->name, in->entry, in->xattrs, in->xattr_nr);
+	if (rc == 0)
+		rc = dfs_entry_insert_with(in->dir->oh, th, in->name, in->entry, in->xattrs, in->xattr_nr);
+	return rc == 0 && in->is_unnamed ? dfs_unnamed_take(in->dir->dfs, th, in->entry->oid, in->try_nr++ > 0) : rc;
 }
 
 /** The leader of a crowded directory asks one client to split it. The insert does not depend on the success of that. */
@@ -258,6 +263,18 @@ dfs_dir_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry, 
 	if (rc == 0 && dfs_is_root(dir->dfs, dir->oid))
 		rc = dfs_entry_insert_with(dir->oh, DAOS_TX_NONE, name, entry, xattrs, xattr_nr);
 	else if (rc == 0)
+		rc = insert_run(&in);
+	wb_bypass_end(dir->dfs, dir->oid, DFS_USE_NAME, rc);
+	return rc;
+}
+
+int
+dfs_dir_insert_unnamed(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry, const struct dfs_unnamed *file)
+{
+	struct inserting in = {dir, name, entry, file->xattrs, file->xattr_nr, .is_unnamed = true};
+	int              rc = wb_bypass_begin(dir->dfs, dir->oid, name, DFS_USE_NAME);
+
+	if (rc == 0)
 		rc = insert_run(&in);
 	wb_bypass_end(dir->dfs, dir->oid, DFS_USE_NAME, rc);
 	return rc;

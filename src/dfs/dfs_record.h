@@ -26,6 +26,9 @@ dfs_dir_class_limit(daos_oclass_id_t cid)
  */
 int dfs_dir_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
 		   uint32_t xattr_nr) MUST_CHECK;
+/** The same for a file of dfs_open_unnamed(). Also ENOENT: the session has ended, and the file was freed */
+int dfs_dir_insert_unnamed(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry,
+			   const struct dfs_unnamed *file) MUST_CHECK;
 /**
  * Makes transaction @th, which adds @name to @dir, fail if @dir was removed. Pass @dir to the dfs_tx_run_in() that runs it.
  * Normally this sends no request, and the commit tests the record. If that test fails, the next try of the transaction

@@ -437,13 +437,13 @@ set_tx(daos_handle_t th, void *arg)
 	return rc != 0 ? rc : dfs_entry_change_tx(job->oh, th, job->key, fields, &job->entry);
 }
 
-/** Mode and owner change in a transaction. Without one they would go to a file that takes the name after the entry was read. */
+/** Attributes change in a transaction. Without one they would go to a file that takes the name after the entry was read. */
 static int
 set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 {
 	struct set_job job = {.set = arg, .obj = obj, .oh = oh, .key = key};
 	bool           gives = job.set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID);
-	int rc = gives || (job.set->flags & DFS_SET_ATTR_MODE) ? dfs_tx_run(obj->dfs, set_tx, &job) : set_tx(DAOS_TX_NONE, &job);
+	int            rc = job.set->flags & ~DFS_SET_ATTR_SIZE ? dfs_tx_run(obj->dfs, set_tx, &job) : set_tx(DAOS_TX_NONE, &job);
 
 	if (rc == 0 && gives)
 		dfs_charge_chown(obj, oh, key, &job.reservation);

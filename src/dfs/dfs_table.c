@@ -4,6 +4,7 @@
  * follow from the root's, and an object needs no creation: so every file system has them.
  */
 #include "dfs/dfs_internal.h"
+#include "dfs/orphans/orphan_list.h"
 
 #include <inttypes.h>
 
@@ -18,6 +19,10 @@ table_oid(const dfs_t *dfs, uint64_t number)
 bool
 dfs_obj_entry_oid(const dfs_obj_t *obj, daos_obj_id_t *ret_oid)
 {
+	if (obj->orphan != DFS_ORPHAN_NONE) {
+		*ret_oid = dfs_orphan_part_oid(obj->dfs, dfs_orphan_part(dfs_oid2ino(obj->oid)));
+		return true;
+	}
 	*ret_oid = obj->in_table ? table_oid(obj->dfs, dfs_oid2ino(obj->oid)) : dfs_obj_place(obj).dir;
 	return obj->in_table || !obj->displaced;
 }
@@ -40,7 +45,8 @@ dfs_row_close(struct dfs_row *row)
 bool
 dfs_oid_is_table(daos_obj_id_t oid)
 {
-	return oid.lo == 0 && (uint32_t)oid.hi - DFS_OID_HI_TABLE < DFS_TABLE_NR;
+	return oid.lo == 0 &&
+	       ((uint32_t)oid.hi - DFS_OID_HI_TABLE < DFS_TABLE_NR || (uint32_t)oid.hi - DFS_OID_HI_ORPHANS < DFS_ORPHAN_PART_NR);
 }
 
 struct row_io {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The engines detect conflicts for each dkey as long as a transaction touches one dkey of an object. A listing, or a second dkey,
+ * The engines detect conflicts for each dkey as long as a transaction touches two dkeys of an object. A listing, or a third dkey,
  * makes it conflict with every change of that object. The functions below therefore avoid both, except for dfs_txn_list().
  *
- * Quotas are charged, and large files are destroyed, after the commit. Each operation queues that work as a follow-up.
+ * Quotas are charged, and orphans go to the reaper, after the commit. Each operation queues that work as a follow-up.
  */
 #include "dfs/dfs_txn.h"
 
@@ -12,6 +12,7 @@
 #include "client/client_array.h"
 #include "dfs/dfs_acl.h"
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
 #include "object/obj_client.h"
 
@@ -27,6 +28,7 @@ struct follow_up {
 	char                name[DFS_MAX_NAME + 1];
 	struct dfs_entry    entry;
 	struct dfs_delta    reservation;
+	struct dfs_gone     gone;
 };
 
 struct dfs_txn {
@@ -82,8 +84,6 @@ charge_new_file(dfs_t *dfs, struct follow_up *f)
 static void
 follow_up_run(dfs_t *dfs, struct follow_up *f)
 {
-	struct dfs_gone gone = dfs_gone_of(&f->entry);
-
 	switch (f->kind) {
 	case CHARGE_NEW:
 		charge_new_file(dfs, f);
@@ -95,7 +95,7 @@ follow_up_run(dfs_t *dfs, struct follow_up *f)
 		dfs_charge_drop(dfs, f->entry.oid);
 		break;
 	case DESTROY:
-		if (dfs_gone_destroy(dfs, &gone) != 0)
+		if (dfs_gone_destroy(dfs, &f->gone) != 0)
 			D_WARN("the removed file \"%s\" still takes space: `daos fs check` frees it\n", f->name);
 		break;
 	}
@@ -113,6 +113,20 @@ txn_try(daos_handle_t th, void *arg)
 	return txn->fn(txn, txn->arg);
 }
 
+/** Has the last try added an orphan, and no new file? */
+static bool
+makes_room(const struct dfs_txn *txn)
+{
+	bool has_orphan = false;
+
+	for (uint32_t i = 0; i < txn->follow_up_nr; i++) {
+		if (txn->follow_ups[i].kind == CHARGE_NEW)
+			return false;
+		has_orphan |= txn->follow_ups[i].gone.kind != DFS_ORPHAN_NONE;
+	}
+	return has_orphan;
+}
+
 int
 dfs_txn_run(dfs_t *dfs, int (*fn)(struct dfs_txn *txn, void *arg), void *arg)
 {
@@ -126,6 +140,10 @@ dfs_txn_run(dfs_t *dfs, int (*fn)(struct dfs_txn *txn, void *arg), void *arg)
 	txn.arg = arg;
 	txn.follow_up_nr = txn.try_nr = 0;
 	rc = dfs_tx_run(dfs, txn_try, &txn);
+	if (rc == ENOSPC && makes_room(&txn)) {
+		dfs_orphans_note_full(dfs);
+		rc = dfs_tx_run(dfs, txn_try, &txn);
+	}
 	for (uint32_t i = 0; rc == 0 && i < txn.follow_up_nr; i++)
 		follow_up_run(dfs, &txn.follow_ups[i]);
 	follow_ups_cancel(&txn);
@@ -396,7 +414,6 @@ dfs_txn_remove(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item)
 {
 	struct dfs_entry content = name_content(item);
 	struct dfs_gone  gone = {0};
-	bool             in_txn = S_ISREG(item->entry.mode) && dfs_oid_is_compact(txn->dfs, item->entry.oid);
 	int              rc = S_ISDIR(item->entry.mode) ? EISDIR : dfs_write_check(txn->dfs);
 
 	dir = dir_or_root(txn->dfs, dir);
@@ -404,11 +421,9 @@ dfs_txn_remove(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item)
 		rc = dfs_name_dropped_at(txn->dfs, txn->th, dir->oh, item->obj->name, &content, &gone);
 	if (rc == 0)
 		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
-	if (rc != 0 || !gone.found)
-		return rc;
-	in_txn &= !gone.is_placed; /* its row goes with it */
-	(void)follow_up_add(txn, in_txn ? CHARGE_DROP : DESTROY, dir, item->obj->name, &item->entry);
-	return in_txn ? object_punch(txn, gone.oid) : 0;
+	if (rc == 0 && gone.found)
+		follow_up_add(txn, DESTROY, dir, item->obj->name, &item->entry)->gone = gone;
+	return rc;
 }
 
 /** Stores the @fields of @entry, whose name is @name in @dir, and @xattr unless that is NULL. */
@@ -461,13 +476,13 @@ image_of_item(dfs_obj_t *dir, const struct dfs_item *item, struct dfs_entry_imag
 	return rc == ENOENT || rc == E2BIG ? ERESTART : rc;
 }
 
-/** Lets a mount that holds the file find it at its new name. For other files the gateway saves that write. */
+/** Lets a mount that has the file open find it at its new name. */
 static int
-held_file_moved(struct dfs_txn *txn, struct dfs_entry *entry, const dfs_obj_t *to_dir, const char *to_name)
+file_moved(struct dfs_txn *txn, struct dfs_entry *entry, const dfs_obj_t *to_dir, const char *to_name)
 {
 	struct dfs_place place = dfs_place_of(to_dir->oid, to_name);
 
-	return dfs_file_has_flag(entry, DFS_SIZE_HELD) ? dfs_place_moved(txn->dfs, txn->th, entry, &place) : 0;
+	return dfs_place_moved(txn->dfs, txn->th, entry, &place);
 }
 
 int
@@ -490,37 +505,13 @@ dfs_txn_move(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, d
 	if (rc == 0)
 		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
 	if (rc == 0)
-		rc = held_file_moved(txn, dfs_image_entry(image), to_dir, to_name);
+		rc = file_moved(txn, dfs_image_entry(image), to_dir, to_name);
 	if (rc == 0)
 		rc = dfs_image_insert(to_dir->oh, txn->th, to_name, image);
 	if (rc == 0 && xattr != NULL)
 		rc = entry_update(txn, to_dir, to_name, xattr, 0, item->entry);
 	dfs_image_free(image);
 	return rc;
-}
-
-int
-dfs_txn_retire(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, dfs_obj_t *to_dir, const char *to_name)
-{
-	struct dfs_entry entry = item->entry;
-	int              rc = dfs_write_check(txn->dfs);
-
-	if (entry.link_nr > 1) /* the file stays for its other names */
-		return dfs_txn_remove(txn, dir, item);
-	dir = dir_or_root(txn->dfs, dir);
-	if (rc == 0)
-		rc = S_ISREG(entry.mode) ? dir_require(txn, to_dir, to_name) : EINVAL;
-	if (rc == 0)
-		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
-	if (rc != 0)
-		return rc;
-	(void)follow_up_add(txn, CHARGE_DROP, dir, item->obj->name, &entry);
-	if (entry.link_nr > 0)
-		return dfs_pointer_write(to_dir->oh, txn->th, to_name, entry.oid, NULL);
-	entry.mode = S_IFREG | 0600; /* it has lost its access control list */
-	entry.size &= ~(daos_size_t)DFS_SIZE_ACL;
-	rc = held_file_moved(txn, &entry, to_dir, to_name);
-	return rc != 0 ? rc : dfs_entry_insert_tx(to_dir->oh, txn->th, to_name, &entry);
 }
 
 int
@@ -569,7 +560,7 @@ dfs_txn_wrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, c
 	if (rc == 0)
 		rc = dfs_txn_mkdir(txn, dir, item->obj->name, 0755, dir_xattr, ret_dir);
 	if (rc == 0)
-		rc = held_file_moved(txn, dfs_image_entry(image), *ret_dir, inner_name);
+		rc = file_moved(txn, dfs_image_entry(image), *ret_dir, inner_name);
 	if (rc == 0)
 		rc = dfs_image_insert((*ret_dir)->oh, txn->th, inner_name, image);
 	dfs_image_free(image);
@@ -596,7 +587,7 @@ dfs_txn_unwrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item,
 	if (rc == 0)
 		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
 	if (rc == 0)
-		rc = held_file_moved(txn, dfs_image_entry(image), dir, item->obj->name);
+		rc = file_moved(txn, dfs_image_entry(image), dir, item->obj->name);
 	if (rc == 0)
 		rc = dfs_image_insert(dir->oh, txn->th, item->obj->name, image);
 	if (rc == 0) /* this also removes the directory's record */

@@ -61,14 +61,11 @@ int dfs_txn_wrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *ite
 		 const struct dfs_xattr *dir_xattr, dfs_obj_t **ret_dir) MUST_CHECK;
 /** The reverse: replaces the directory @item by its only entry, the file @inner. ENOTEMPTY: it has other entries */
 int dfs_txn_unwrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, const struct dfs_item *inner) MUST_CHECK;
-/** Removes the name of a file. After its last name, the file is destroyed. */
+/** Removes the name of a file. After its last name, the file is an orphan. */
 int dfs_txn_remove(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item) MUST_CHECK;
 /** Moves a file to a vacant name. @param xattr  NULL, or an attribute to set as well. ENOENT: @to_dir was removed */
 int dfs_txn_move(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, dfs_obj_t *to_dir, const char *to_name,
 		 const struct dfs_xattr *xattr) MUST_CHECK;
-/** The same for a file that only waits to be removed. It loses its extended attributes, and quotas no longer count it. */
-int dfs_txn_retire(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, dfs_obj_t *to_dir,
-		   const char *to_name) MUST_CHECK;
 /** Sets an extended attribute, or removes it if its value is NULL. */
 int dfs_txn_set_xattr(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, const struct dfs_xattr *xattr) MUST_CHECK;
 /** Sets the modification time of a file, after dfs_item_stat() or dfs_item_read_whole(). */

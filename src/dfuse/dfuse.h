@@ -10,8 +10,8 @@
  *   1. All users of an inode share one open object of libdfs, which is writable if the mount is. The inode counts its opens.
  *   2. libdfs finds the attributes of an inode by its name. That name changes only under the inode's write lock, and a caller
  *      that needs the name holds the read lock.
- *   3. A file that loses its last name while it is open here keeps its data until the last close, and no longer. Its attributes,
- *      except for its size, stay as they were.
+ *   3. An open file without a name is an orphan (dfs/orphans/README.md), and libdfs still finds its attributes. Anything else that
+ *      this mount removes is *gone*: the inode answers with its last attributes until the kernel forgets it.
  *   4. Pools and containers stay open until the mount ends.
  *
  * Items 2 and 4 are about order in time. tests/unit/dfuse/dfuse_mount_test.c covers them, in like_a_local_directory and
@@ -38,9 +38,7 @@
 #include "dfuse/dfuse_caching.h"
 #include "dfuse/dfuse_direct.h"
 #include "dfuse/dfuse_gate.h"
-#include "dfuse/dfuse_gone.h"
 #include "dfuse/dfuse_holder.h"
-#include "dfuse/dfuse_holds.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_prefetch.h"
@@ -71,7 +69,6 @@ struct dfuse_cont {
 	unsigned             slot; /* in the order they were opened; goes into inode numbers */
 	struct dfuse_caching caching;
 	struct dfuse_restart *restart; /* of the mount, once the container has a session */
-	struct dfuse_holds   holds;  /* not of a snapshot */
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
 
@@ -178,8 +175,7 @@ struct dfuse_inode {
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
 	bool                gone_set;
 	bool                     is_tmpfile;  /* it never had a name */
-	struct dfs_gone     gone;        /* no name any more */
-	struct dfuse_gone_xattrs gone_xattrs; /* those it had while it was open here, and those set since */
+	struct dfs_gone          gone;        /* found: it is open, and goes to the reaper at the last close */
 	uint64_t            close_ns;    /* of the last close, 0: never */
 	daos_epoch_t        set_at;      /* newest change of data when a time was last set */
 	struct timespec          read_ctime;  /* its time of change when reading last set the access time */
@@ -193,7 +189,6 @@ struct dfuse_inode {
 
 	_Atomic bool    lacks_caps;    /* security.capability was removed for a write since the file was last opened */
 
-	struct dfuse_hold hold;
 	_Atomic bool      was_root; /* it was the root of the mount until a rollback */
 
 	struct readlease_inode readlease;
@@ -335,18 +330,13 @@ dfuse_inode_error(int error)
 /** Returns @error of a call in @dir. ENOENT becomes ESTALE if another client has removed @dir. */
 MAY_YIELD int dfuse_dir_error(struct dfuse_inode *dir, int error) MUST_CHECK;
 
-/* ---- open files that lose their last name: dfuse_holds.c ---- */
-
-/** The number of opens has changed. The caller holds the inode's write lock. */
-void dfuse_hold_update(struct dfuse *d, struct dfuse_inode *inode);
-/** This mount is about to remove or replace @name. If that file is open, its inode gets a copy of its extended attributes. */
-MAY_YIELD void dfuse_holds_save_xattrs(struct dfuse *d, struct dfuse_inode *dir, const char *name);
-
 /* ---- leases: dfuse_leases.c ---- */
 
 int dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
 /** No more requests come: the workers end when all is sent. */
 MAY_YIELD void dfuse_leases_stop(struct dfuse *d);
+/** Calls @fn with the file system of each container that the mount can change. */
+MAY_YIELD void dfuse_conts_each(struct dfuse *d, void (*fn)(dfs_t *dfs));
 /** True if no container has a change in memory or in flight. */
 MAY_YIELD bool dfuse_leases_are_clean(struct dfuse *d);
 /** Stores all changes that were made so far. EIO: the engines do not answer */

@@ -11,15 +11,6 @@ dfuse_loses_sgid(const struct fuse_ctx *who, const struct stat *st)
 	return (st->st_mode & S_ISGID) && who->uid != 0 && who->gid != st->st_gid && !dfuse_groups_have(who->pid, st->st_gid);
 }
 
-static int
-set_gone(struct dfuse_inode *inode, const char *name, const void *acl, size_t bytes)
-{
-	if (dfs_acl_is_extended(bytes))
-		return dfuse_gone_setxattr(&inode->gone_xattrs, name, acl, bytes, 0);
-	(void)!dfuse_gone_removexattr(&inode->gone_xattrs, name);
-	return 0;
-}
-
 MAY_YIELD int
 dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const void *acl, size_t bytes)
 {
@@ -32,11 +23,10 @@ dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const
 	st = inode->st;
 	if (clears)
 		st.st_mode &= ~(mode_t)S_ISGID;
-	if (rc == 0 && clears && !inode->gone_set)
+	if (rc == 0 && clears)
 		rc = dfs_osetattr(inode->cont->dfs, inode->obj, &st, DFS_SET_ATTR_MODE);
 	if (rc == 0)
-		rc = inode->gone_set ? set_gone(inode, name, acl, bytes)
-				     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, acl, bytes, 0);
+		rc = dfs_xattr_set(inode->cont->dfs, inode->obj, name, acl, bytes, 0);
 	if (rc == 0) {
 		inode->st.st_mode = is_access ? dfs_acl_to_mode(acl, bytes, st.st_mode) : st.st_mode;
 		dfuse_inode_changed(inode);

@@ -4,6 +4,7 @@
 
 #include <daos_damage.h>
 #include "dfs/dfs_feature.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfuse/restart/restart.h"
 #include "dfs/session/dfs_session.h"
 
@@ -117,6 +118,12 @@ cont_free(struct dfuse_cont *cont)
 	free(cont);
 }
 
+static int
+reaper_spawn(void (*fn)(void *arg), void *arg)
+{
+	return ult_xs_self() == NULL || dfuse_has_ended() ? ESHUTDOWN : dfuse_aside(fn, arg);
+}
+
 /** The file system of a container that is open. */
 static int
 cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
@@ -133,7 +140,7 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	if (dfs_has_feature(cont->dfs, DFS_FEATURE_OBJECT_LOCK))
 		cont->read_only = true;
 	dfuse_quota_init(cont);
-	dfuse_holds_init(&cont->holds, cont->dfs);
+	dfs_reaper_start(cont->dfs, reaper_spawn);
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
 	rc = dfuse_leases_init(d, cont);
@@ -213,6 +220,16 @@ dfuse_cont_is_destroyed(const struct dfuse_cont *cont)
 	if (rc == 0)
 		(void)daos_cont_close(coh, NULL);
 	return rc == -DER_NONEXIST;
+}
+
+MAY_YIELD void
+dfuse_conts_each(struct dfuse *d, void (*fn)(dfs_t *dfs))
+{
+	ult_mutex_lock(&d->lock);
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
+		if (cont->dfs != NULL && !cont->read_only)
+			fn(cont->dfs);
+	ult_mutex_unlock(&d->lock);
 }
 
 /* ---- handles that mounts share ---- */

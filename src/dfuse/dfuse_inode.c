@@ -5,6 +5,7 @@
 #include <daos_uns.h>
 #include <fcntl.h>
 #include <unistd.h>
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfuse/dfuse_moment.h"
 #include "dfuse/dfuse_snap.h"
 #include "dfuse/dfuse_top.h"
@@ -81,7 +82,7 @@ inode_free(struct dfuse_inode *inode)
 
 	readlease_inode_fini(inode);
 	dfuse_behind_free(inode);
-	if (inode->gone_set && !dfuse_cont_is_stale(inode->cont)) {
+	if (inode->gone.found && !dfuse_cont_is_stale(inode->cont)) {
 		rc = dfs_gone_destroy(inode->cont->dfs, &inode->gone);
 		if (rc != 0)
 			D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));
@@ -90,7 +91,6 @@ inode_free(struct dfuse_inode *inode)
 	if (inode->obj != NULL)
 		(void)dfs_release(inode->obj);
 	dfuse_mark_clear(inode);
-	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
 	dfuse_moment_put(inode->cont);
 	free(inode);
 }
@@ -229,7 +229,6 @@ dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, con
 
 	if (atomic_exchange(&inode->lost_name, false))
 		inode->named_ns = plat_now_ns();
-	dfuse_hold_named(inode, name);
 	if (strcmp(dfs_obj_where(inode->obj, &was), name) == 0 && was.lo == dir->ie.oid.lo && was.hi == dir->ie.oid.hi)
 		return;
 	dfs_obj_rename(inode->obj, dir->obj, name);
@@ -507,7 +506,7 @@ dfuse_lookup_leased(struct dfuse *d, struct dfuse_inode *parent, const char *nam
 		return state == READLEASE_NAME_MISSING ? ENOENT : EAGAIN;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
-	is_known = !inode->gone_set && !inode->lost_name && attrs_are_fresh(inode);
+	is_known = !inode->gone_set && !inode->gone.found && !inode->lost_name && attrs_are_fresh(inode);
 	if (is_known)
 		dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
@@ -642,7 +641,7 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 		}
 		if (S_ISDIR(st.st_mode) && st.st_nlink >= DFUSE_NEW_DIR_LINKS) /* it was counted under the inode's lock */
 			inode->subdirs = (struct dfuse_subdirs){0};
-		if (st.st_nlink == 0)
+		if (st.st_nlink == 0 && !inode->gone.found)
 			inode->lost_name = true;
 		dfuse_inode_learn(inode, &st, ticket);
 		if (is_cut && inode->cached_nr == 0)
@@ -722,7 +721,7 @@ dfuse_inode_check_invariants(const struct dfuse_inode *inode)
 	D_ASSERT(inode->open_nr <= INT32_MAX); /* the count has not wrapped below zero */
 	D_ASSERT(inode->writer_nr <= inode->open_nr && inode->cached_nr <= inode->open_nr && inode->reader_nr <= inode->open_nr);
 	D_ASSERT(inode->wb_writer_nr <= inode->writer_nr && inode->wb_writer_nr <= inode->cached_nr);
-	D_ASSERT(!inode->gone.found || inode->open_nr > 0); /* invariant 3 */
+	D_ASSERT(!inode->gone.found || inode->open_nr > 0 || inode->is_tmpfile); /* invariant 3 */
 }
 
 /** Count one open more, or less, with the lock held. */
@@ -759,9 +758,10 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		rc = ESTALE;
 	else
 		count_open(inode, fh, 1);
-	dfuse_hold_update(d, inode);
-	if (rc == 0 && inode->gone_set)
-		inode->gone.found = !inode->may_have_name; /* again: what is written from now on goes when it is closed */
+	if (rc == 0 && inode->gone_set && !inode->gone.found && (fh & DFUSE_FH_WRITES)) { /* it may have been freed already */
+		inode->gone.found = !inode->may_have_name;
+		inode->gone.kind = DFS_ORPHAN_NONE;
+	}
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0) {
@@ -784,7 +784,6 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		dfs_quota_settle(inode->obj);
 	ult_rwlock_wrlock(&inode->lock);
 	count_open(inode, fh, -1);
-	dfuse_hold_update(d, inode);
 	if (inode->open_nr == 0) {
 		inode->close_ns = plat_now_ns();
 		if (inode->wrote && inode->cont != NULL) {
@@ -793,8 +792,9 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 			dfuse_inode_known(inode, &st); /* stays in inode->st */
 		}
 		inode->wrote = false;
-		if (inode->gone_set)
-			gone = inode->gone;
+		gone = inode->gone;
+		gone.bytes = (daos_size_t)inode->st.st_size;
+		inode->gone_set |= gone.found;
 		inode->gone.found = false; /* what is destroyed now */
 		restart_node_save(inode);
 	}
@@ -805,6 +805,8 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	rc = inode->cont == NULL || dfuse_cont_is_stale(inode->cont) ? 0 : dfs_gone_destroy(inode->cont->dfs, &gone);
 	if (rc != 0)
 		D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));
+	if (inode->cont != NULL && (fh & DFUSE_FH_WRITES))
+		dfs_reaper_search_soon(inode->cont->dfs);
 	d->open_nr--;
 	dfuse_inode_put(d, inode, 1);
 }
@@ -816,6 +818,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 	struct dfuse_inode  *inode;
 	bool                 is_kept = !gone->found;
 
+	gone->stays_charged = dfs_may_have_quotas(cont->dfs);
 	if (gone->found && cont->exported)
 		(void)!dfs_place_forget(cont->dfs, dfs_oid2ino(gone->oid)); /* else a check does */
 	if (e == NULL)
@@ -825,14 +828,16 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 	if (gone->found) {
 		if (cont->readlease != NULL && readlease_attrs_state(inode) == READLEASE_ATTRS_UNLEASED)
 			inode->pages_doubted = true; /* another client may have written to it */
-		inode->gone_set = true;
+		is_kept = inode->open_nr > 0 && gone->kind != DFS_ORPHAN_NONE;
+		inode->gone_set = !is_kept;
+		gone->bytes = (daos_size_t)inode->st.st_size;
 		inode->gone = *gone;
 		inode->gone.found = inode->open_nr > 0; /* then it is freed when it is closed */
 		gone->found = inode->open_nr == 0;
 		restart_node_save(inode);
-	} else {
-		inode->st_until_ns = 0; /* it has other names, and one less, or another client holds it */
-		dfuse_hold_hurry(inode);
+	}
+	if (is_kept) {
+		inode->st_until_ns = 0; /* it has one link less */
 		dfuse_inode_changed(inode);
 	}
 	ult_rwlock_unlock(&inode->lock);

@@ -19,6 +19,7 @@
  * test_programs_can_be_killed_while_an_engine_is_away in tests/system/test_shared.py covers requests that do not end.
  */
 #include "dc/dc_call.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
@@ -697,6 +698,8 @@ worker_main(void *arg)
 	}
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_add(&loop->signals);
+	if (w == loop->workers)
+		dfuse_conts_each(loop->d, restart_is_resuming(loop->d) ? dfs_reaper_search_soon : dfs_reaper_search_first);
 	worker_begin(w);
 	(void)ult_eventual_wait(&w->end);
 	w->ended = true;
@@ -708,6 +711,7 @@ worker_main(void *arg)
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_del(&loop->signals);
 	dfuse_leases_stop(loop->d);
+	dfuse_conts_each(loop->d, dfs_reaper_stop);
 	worker_drain(w);
 	dfuse_ring_close(w->ring);
 	client_xs_detach(loop->client);

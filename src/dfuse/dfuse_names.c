@@ -391,14 +391,18 @@ add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, co
 
 	dfuse_behind_flush(inode); /* a temporary file appears with its contents */
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
+	rc = inode->gone_set ? ENOENT : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
+	if (rc == 0 && inode->is_tmpfile) {
+		inode->gone.found = inode->is_tmpfile = false;
+		dfuse_export_note(inode);
+	}
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
 		inode->st.st_nlink++; /* the link is made all the same */
 	if (rc == 0)
 		dfuse_inode_changed(inode);
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
-	return inode->gone_set ? dfuse_dir_error(dir, rc) : dfuse_inode_error(rc);
+	return inode->gone_set || inode->gone.found ? dfuse_dir_error(dir, rc) : dfuse_inode_error(rc);
 }
 
 MAY_YIELD void
@@ -445,12 +449,10 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	dfuse_permits_init(&permits, d);
 	dfuse_permits_add(&permits, fuse_req_ctx(req), dir, name, false);
 	dfuse_lease_want(dir);
-	if (dir->cont != NULL && type != S_IFDIR)
-		dfuse_holds_save_xattrs(d, dir, name);
 	ult_rwlock_rdlock(&d->names_lock);
 	do
 		rc = dir->cont == NULL ? EROFS : dfs_unlink_permitted(dir->cont->dfs, dir->obj, name, type, permits.permits, &gone);
-	while (dfuse_holds_await(rc) || dfuse_permits_extend(&permits, rc));
+	while (dfuse_permits_extend(&permits, rc));
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
 	if (rc == 0)
@@ -534,11 +536,10 @@ move(struct dfuse *d, struct renaming *r)
 	daos_obj_id_t      oid;
 	int                rc;
 
-	dfuse_holds_save_xattrs(d, r->new_dir, r->new_name);
 	do
 		rc = dfs_rename_permitted(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags,
 					  r->permits.permits, &oid, &r->gone);
-	while (dfuse_holds_await(rc) || dfuse_permits_extend(&r->permits, rc));
+	while (dfuse_permits_extend(&r->permits, rc));
 	if (rc != 0)
 		return rc;
 	follow_rename(d, r->dir, r->new_dir, r->new_name, oid);

@@ -19,5 +19,3 @@ MAY_YIELD int dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const cha
 #define DFUSE_TMPFILE_NAME "/"
 /** With a reference. */
 MAY_YIELD int dfuse_tmpfile_make(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, struct dfuse_inode **ret_inode) MUST_CHECK;
-/** With the inode's lock held for writing. EEXIST | ENOENT it is a file that was removed */
-int dfuse_tmpfile_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name) MUST_CHECK;

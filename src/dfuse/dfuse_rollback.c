@@ -5,6 +5,7 @@
 #include <linux/fuse.h>
 #include "client/client_internal.h"
 #include "container/cont_client.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "dfuse/dfuse_snap.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
@@ -212,6 +213,7 @@ cont_retire(struct dfuse *d, struct dfuse_cont *cont)
 	D_WARN("container " DF_UUID " was closed for a rollback; programs must open their files again\n", DP_UUID(cont->uuid));
 	cont->rollback.state = DFUSE_CONT_DROPPING;
 	dfs_leases_stop(cont->dfs);
+	dfs_reaper_stop(cont->dfs);
 	readlease_retire(cont);
 	kernel_drop(cont, -1);
 	cont->rollback.state = DFUSE_CONT_STALE;

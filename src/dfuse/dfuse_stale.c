@@ -50,6 +50,8 @@ dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, 
 	/* With read leases the name was right when the call used it, so the call counts as made then. */
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_known(inode, ret_st);
+	if (inode->open_nr > 0) /* this may be fstat(2), by which programs learn that their lock file was removed */
+		ret_st->st_nlink = 0;
 	ult_rwlock_unlock(&inode->lock);
 	return 0;
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** O_TMPFILE: a file begins as one that has lost its name (dfuse.h, invariant 3). linkat() makes a plain file of it. */
+/** O_TMPFILE: a file begins as an orphan (dfuse.h, invariant 3). linkat() makes a plain file of it. */
 #include "dfuse/dfuse_names.h"
 
 #include "dfs/dfs_acl.h"
 #include "dfuse/restart/restart.h"
 
-/** Its mode and access list, from the directory's default list or the umask. */
+/** Its mode and access list come from the directory's default list, or from the umask. The caller holds the directory's lock. */
 static int
-inherit(fuse_req_t req, struct dfuse_inode *dir, mode_t *mode, struct dfuse_gone_xattrs *xattrs)
+open_unnamed(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, dfs_obj_t **ret_obj, struct stat *st)
 {
 	daos_size_t bytes;
 	void       *acl;
@@ -15,9 +15,14 @@ inherit(fuse_req_t req, struct dfuse_inode *dir, mode_t *mode, struct dfuse_gone
 
 	if (rc != 0)
 		return rc;
-	*mode = dfs_acl_new_mode(acl, bytes, *mode, fuse_req_ctx(req)->umask);
-	if (dfs_acl_is_extended(bytes))
-		rc = dfuse_gone_setxattr(xattrs, DFS_ACL_ACCESS, acl, bytes, 0);
+	mode = dfs_acl_new_mode(acl, bytes, mode, fuse_req_ctx(req)->umask);
+	rc = dfs_open_unnamed(dir->cont->dfs, dir->obj, mode, ret_obj, st);
+	if (rc == 0 && dfs_acl_is_extended(bytes)) {
+		dfs_acl_from_mode(acl, bytes, mode);
+		rc = dfs_xattr_set(dir->cont->dfs, *ret_obj, DFS_ACL_ACCESS, acl, bytes, 0);
+		if (rc != 0)
+			(void)dfs_release(*ret_obj);
+	}
 	free(acl);
 	return rc;
 }
@@ -25,48 +30,22 @@ inherit(fuse_req_t req, struct dfuse_inode *dir, mode_t *mode, struct dfuse_gone
 MAY_YIELD int
 dfuse_tmpfile_make(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, struct dfuse_inode **ret_inode)
 {
-	struct dfuse_gone_xattrs xattrs = {0};
-	struct dfuse_inode      *inode;
-	struct stat              st;
-	dfs_obj_t               *obj;
-	int                      rc;
+	struct dfuse_inode *inode;
+	struct stat         st;
+	dfs_obj_t          *obj;
+	int                 rc;
 
 	dfuse_new_owner(req, dir, &mode, &st);
 	ult_rwlock_rdlock(&dir->lock);
-	rc = inherit(req, dir, &mode, &xattrs);
+	rc = open_unnamed(req, dir, mode, &obj, &st);
 	ult_rwlock_unlock(&dir->lock);
 	if (rc == 0)
-		rc = dfs_open_unnamed(dir->cont->dfs, dir->obj, mode, &obj, &st);
-	if (rc == 0)
 		rc = dfuse_inode_get(dfuse_of(req), dir, NULL, obj, &st, 0, &inode);
-	if (rc != 0) {
-		dfuse_gone_xattrs_fini(&xattrs);
+	if (rc != 0)
 		return rc;
-	}
-	inode->gone_xattrs = xattrs;
-	inode->gone_set = inode->is_tmpfile = true;
-	inode->gone = (struct dfs_gone){.oid = inode->ie.oid, .mode = st.st_mode};
+	inode->is_tmpfile = true;
+	inode->gone = (struct dfs_gone){.oid = inode->ie.oid, .mode = st.st_mode, .found = true, .kind = DFS_ORPHAN_UNNAMED};
 	restart_node_save(inode);
 	*ret_inode = inode;
 	return 0;
-}
-
-int
-dfuse_tmpfile_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name)
-{
-	struct dfs_unnamed file = {.st = inode->st, .mtime_at = inode->set_at};
-	struct dfs_xattr  *xattrs;
-	int                rc;
-
-	if (!inode->is_tmpfile || inode->open_nr == 0) /* closed: its data is gone */
-		return ENOENT;
-	file.xattrs = xattrs = dfuse_gone_xattrs_all(&inode->gone_xattrs, &file.xattr_nr);
-	rc = xattrs == NULL ? ENOMEM : dfs_name_give(dir->cont->dfs, inode->obj, dir->obj, name, &file);
-	free(xattrs);
-	if (rc == 0) {
-		inode->gone_set = inode->is_tmpfile = false;
-		dfuse_gone_xattrs_fini(&inode->gone_xattrs);
-		dfuse_export_note(inode);
-	}
-	return rc;
 }

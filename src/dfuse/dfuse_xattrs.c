@@ -29,7 +29,7 @@ is_known_missing(const struct dfuse_inode *inode, const char *name)
 {
 	if (S_ISLNK(inode->st.st_mode) && !dfs_acl_is_name(name)) /* the entry of a symbolic link has no flags */
 		return false;
-	return dfs_xattr_is_flagged(name) && (inode->cont == NULL || (!inode->gone_set && !dfs_obj_may_have_acl(inode->obj)));
+	return dfs_xattr_is_flagged(name) && (inode->cont == NULL || inode->gone_set || !dfs_obj_may_have_acl(inode->obj));
 }
 
 /** The kernel asks without checking its attributes first, and caches a missing ACL until it is told to drop them. */
@@ -95,23 +95,6 @@ reply_link(fuse_req_t req, const struct dfuse_cont *cont, size_t room)
 	reply_value(req, text, strlen(text), room);
 }
 
-/** Of a file without a name. With the lock held. */
-static int
-get_gone(const struct dfuse_inode *inode, const char *name, void *value, daos_size_t *bytes)
-{
-	size_t      have;
-	const void *found = dfuse_gone_getxattr(&inode->gone_xattrs, name, &have);
-
-	if (found == NULL)
-		return ENODATA;
-	if (value != NULL)
-		memcpy(value, found, MIN_OF(have, *bytes));
-	if (value != NULL && have <= *bytes && strcmp(name, DFS_ACL_ACCESS) == 0)
-		dfs_acl_from_mode(value, have, inode->st.st_mode);
-	*bytes = have; /* more than there is room for: ERANGE */
-	return 0;
-}
-
 MAY_YIELD void
 dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
@@ -141,8 +124,7 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		}
 	}
 	ult_rwlock_rdlock(&inode->lock);
-	rc = inode->gone_set ? get_gone(inode, name, value, &bytes)
-			     : dfs_xattr_get(inode->cont->dfs, inode->obj, name, value, &bytes);
+	rc = inode->gone_set ? ENODATA : dfs_xattr_get(inode->cont->dfs, inode->obj, name, value, &bytes);
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
@@ -164,14 +146,10 @@ dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	if (inode->cont != NULL) /* the list does not say whose it is, so an open file must first be found */
 		(void)!dfuse_name_confirm(inode);
 	ult_rwlock_rdlock(&inode->lock);
-	if (inode->cont == NULL)
+	if (inode->cont == NULL || inode->gone_set)
 		bytes = 0;
-	else if (inode->gone_set)
-		bytes = dfuse_gone_listxattr(&inode->gone_xattrs, list, rc == 0 ? size : 0);
 	else if (rc == 0)
 		rc = dfs_xattr_list(inode->cont->dfs, inode->obj, list, &bytes);
-	if (rc == 0 && bytes == 0)
-		dfuse_hold_saw_no_xattrs(inode);
 	if (rc == 0 && list != NULL && hides_links(dfuse_of(req), inode))
 		bytes = link_unlist(list, bytes);
 	if (rc == ERANGE && size == 0) /* that was the question */
@@ -249,8 +227,7 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 		return;
 	}
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? dfuse_gone_setxattr(&inode->gone_xattrs, name, value, size, flags)
-			     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, value, size, flags);
+	rc = dfs_xattr_set(inode->cont->dfs, inode->obj, name, value, size, flags);
 	inode->lacks_caps = false;
 	if (rc == 0)
 		dfuse_inode_changed(inode);
@@ -268,13 +245,9 @@ dfuse_caps_remove(struct dfuse_inode *inode)
 	if (inode->lacks_caps || is_known_missing(inode, CAPS_XATTR))
 		return 0;
 	ult_rwlock_wrlock(&inode->lock);
-	if (inode->gone_set) {
-		rc = dfuse_gone_removexattr(&inode->gone_xattrs, CAPS_XATTR);
-	} else {
-		rc = dfs_xattr_get(inode->cont->dfs, inode->obj, CAPS_XATTR, NULL, &(daos_size_t){0});
-		if (rc == 0 || rc == ERANGE)
-			rc = dfs_xattr_remove(inode->cont->dfs, inode->obj, CAPS_XATTR);
-	}
+	rc = dfs_xattr_get(inode->cont->dfs, inode->obj, CAPS_XATTR, NULL, &(daos_size_t){0});
+	if (rc == 0 || rc == ERANGE)
+		rc = dfs_xattr_remove(inode->cont->dfs, inode->obj, CAPS_XATTR);
 	if (rc == ENODATA || rc == ENOENT)
 		rc = 0;
 	inode->lacks_caps = rc == 0;
@@ -291,8 +264,7 @@ dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 
 	if (inode->cont != NULL && !is_refused(name) && !is_known_missing(inode, name)) {
 		ult_rwlock_wrlock(&inode->lock);
-		rc = inode->gone_set ? dfuse_gone_removexattr(&inode->gone_xattrs, name)
-				     : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
+		rc = inode->gone_set ? ENODATA : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
 		if (rc == 0)
 			dfuse_inode_changed(inode);
 		ult_rwlock_unlock(&inode->lock);

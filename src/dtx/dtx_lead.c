@@ -106,13 +106,27 @@ dtx_lead_check_invariants(const struct dtx_lead *lead)
 		D_ASSERT(lead->asks[i].rpc != NULL || lead->asks[i].answered || lead->asks[i].version == 0);
 }
 
+void
+dtx_lead_narrow(struct dtx_lead *lead, const daos_key_t *const dkeys[2])
+{
+	for (uint32_t i = 0; i < ARRAY_NR(lead->att.pair); i++)
+		lead->att.pair[i] = pl_dkey_hash(lead->att.oid.id_pub, dkeys[i]) | 1;
+}
+
+static bool
+pair_spares(const struct dtx_attempt *att, uint64_t dkey_hash)
+{
+	return att->pair[0] != 0 && dkey_hash != 0 && att->pair[0] != dkey_hash && att->pair[1] != dkey_hash;
+}
+
 bool
 dtx_has_later_part(struct dtx_tgt *tgt, const struct dtx_attempt *att)
 {
 	struct dtx_attempt *other;
 
 	d_list_for_each(other, bucket_of(tgt, &att->oid), link)
-		if (other->epoch >= att->epoch && attempts_meet(other, att) && CONTAINER_OF(other, struct dtx_lead, att)->promised)
+		if (other->epoch >= att->epoch && attempts_meet(other, att) && !pair_spares(other, att->dkey_hash) &&
+		    CONTAINER_OF(other, struct dtx_lead, att)->promised)
 			return true;
 	return false;
 }

@@ -217,8 +217,11 @@ dtx_marks_pass_reads(struct dtx_tgt *tgt)
 void
 dtx_mark_changed(struct dtx_tgt *tgt, const struct dtx_attempt *att)
 {
-	if (tgt->marks != NULL)
-		mark(tgt->marks->changed, &att->oid, att->dkey_hash, att->epoch);
+	if (tgt->marks == NULL)
+		return;
+	mark(tgt->marks->changed, &att->oid, att->pair[0] ?: att->dkey_hash, att->epoch);
+	if (att->pair[1] != 0)
+		mark(tgt->marks->changed, &att->oid, att->pair[1], att->epoch);
 }
 
 daos_epoch_t

@@ -83,6 +83,7 @@ struct dtx_attempt {
 	uuid_t             cont;
 	daos_unit_oid_t    oid;       /**< id_shard: the group */
 	uint64_t           dkey_hash; /**< 0: it may touch any dkey */
+	uint64_t           pair[2];   /**< the hashes of dtx_lead_narrow(), or 0 */
 	daos_epoch_t       epoch;
 };
 
@@ -124,6 +125,8 @@ struct dtx_lead {
  */
 MAY_YIELD int dtx_lead_begin(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_id *id, daos_unit_oid_t oid,
 			     const daos_key_t *dkey, bool conditional) MUST_CHECK;
+/** The change touches only these two dkeys, as a rename does. It then restarts no transaction that has read other ones. */
+void dtx_lead_narrow(struct dtx_lead *lead, const daos_key_t *const dkeys[2]);
 /** Nobody else stores it: the change is committed as one that is stored once. */
 static inline bool
 dtx_lead_is_alone(const struct dtx_lead *lead)

@@ -183,6 +183,8 @@ lead_change(struct obj_call *call, const struct obj_body *body)
 	if (rc != 0)
 		return rc;
 	D_ASSERT(lead.att.epoch != 0);
+	if (body->pair[0] != NULL)
+		dtx_lead_narrow(&lead, body->pair);
 	/*
 	 * The request may have waited for a silent member, while its client gave up and sent its next write. It must not cover
 	 * that.

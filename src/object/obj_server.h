@@ -93,6 +93,7 @@ MAY_YIELD uint32_t obj_io_csum(struct vos_io *io, uint32_t iod_nr);
 /** How a request's change becomes part of a transaction. */
 struct obj_body {
 	const daos_key_t *dkey;        /**< all of it is in this one; NULL: not so */
+	const daos_key_t *pair[2];     /**< otherwise, all of it is in these two; NULL: not so */
 	bool              conditional; /**< it depends on what is there */
 	/** May it happen? Take the room for it. @flags: VOS_UPDATE_JUDGED or 0, besides the request's own. */
 	MAY_YIELD int (*judge)(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io);

@@ -88,22 +88,29 @@ assumes_unsplit(const struct obj_tx_ops *ops)
 }
 
 /**
- * Returns the dkey if all operations are in the same one, and NULL otherwise. Guards do not count, so transactions that share only
- * a guard do not wait for each other.
+ * Notes in @body if all operations are in one dkey, or in two. Guards do not count, so transactions that share only a guard do not
+ * wait for each other.
  */
-static const daos_key_t *
-one_dkey(const struct obj_tx_ops *ops)
+static void
+body_find_dkeys(struct obj_body *body, const struct obj_tx_ops *ops)
 {
-	const daos_key_t *dkey = NULL;
+	const daos_key_t *dkeys[2] = {NULL};
 
 	for (const struct obj_tx_op *op = ops->v; op < ops->v + ops->nr; op++) {
+		uint32_t i = 0;
+
 		if (obj_tx_op_is_guard(op))
 			continue;
-		if (op->dkey.iov_len == 0 || (dkey != NULL && !d_iov_equal(dkey, &op->dkey)))
-			return NULL;
-		dkey = &op->dkey;
+		while (i < ARRAY_NR(dkeys) && dkeys[i] != NULL && !d_iov_equal(dkeys[i], &op->dkey))
+			i++;
+		if (op->dkey.iov_len == 0 || i == ARRAY_NR(dkeys))
+			return;
+		dkeys[i] = &op->dkey;
 	}
-	return dkey;
+	if (dkeys[1] == NULL)
+		body->dkey = dkeys[0];
+	else
+		memcpy(body->pair, dkeys, sizeof(dkeys));
 }
 
 /** NONEXIST: the dkey of the guard is missing at the epoch of the transaction. */
@@ -371,7 +378,7 @@ do_tx(struct obj_call *call, const void *vin)
 	rc = obj_ec_tx_check(call, &mine.ops, in->cell_bytes);
 	if (rc != 0)
 		return rc;
-	body.dkey = one_dkey(&mine.ops);
+	body_find_dkeys(&body, &mine.ops);
 	call->assumes_unsplit = assumes_unsplit(&mine.ops);
 	call->part_nr = grp_nr - 1;
 	if (call->part_nr > 0) {
@@ -466,10 +473,13 @@ take_part(struct obj_call *call, struct dtx_lead *lead, const struct dtx_note *n
 		rc = -DER_PROTO;
 	if (rc == 0)
 		rc = obj_ec_tx_check(call, &in->ops, in->cell_bytes);
+	body_find_dkeys(&body, &in->ops);
 	if (rc == 0)
-		rc = dtx_part_begin(lead, call->hdl, &call->dti, obj_call_group(call), one_dkey(&in->ops), call->epoch);
+		rc = dtx_part_begin(lead, call->hdl, &call->dti, obj_call_group(call), body.dkey, call->epoch);
 	if (rc != 0)
 		return rc;
+	if (body.pair[0] != NULL)
+		dtx_lead_narrow(lead, body.pair);
 	call->member_in = in;
 	call->assumes_unsplit = assumes_unsplit(&in->ops);
 	d_iov_set(&call->note, (void *)note, sizeof(*note));

@@ -147,8 +147,7 @@ give_name(struct pydaos_file *file, const char *name, const struct dfs_unnamed *
 {
 	int rc = dfs_name_give(file->dfs, file->obj, file->parent, name, unnamed);
 
-	/* After another error, such as a timeout, the name may exist. Then the data must stay. */
-	if (rc != EEXIST && rc != ENOENT && rc != EDQUOT && rc != ENOSPC && rc != EINVAL)
+	if (rc == 0) /* After an error the name may exist too, but only an orphan is ever freed. */
 		file->state = FILE_NAMED;
 	return rc;
 }
@@ -243,7 +242,7 @@ pydaos_file_publish(struct pydaos_file *file, const struct pydaos_attrs *attrs)
 int
 pydaos_file_close(struct pydaos_file *file)
 {
-	struct dfs_gone gone = {.mode = S_IFREG, .found = true};
+	struct dfs_gone gone = {.mode = S_IFREG, .found = true, .kind = DFS_ORPHAN_UNNAMED};
 	int             rc = 0;
 
 	if (file->state == FILE_UNNAMED)

@@ -22,7 +22,7 @@ daos_s3 = executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_
   's3_sse.c', 's3_table_attr.c',
   's3_op_upload.c', 's3_parts.c', 's3_permit.c', 's3_recover.c', 's3_reply.c', 's3_route.c', 's3_store.c', 's3_upload.c',
   's3_user.c', 's3_version.c',
-  's3_commit.c', 's3_complete.c', 's3_dead.c', 's3_place.c', 's3_slot.c', 's3_upload_page.c',
+  's3_commit.c', 's3_complete.c', 's3_place.c', 's3_slot.c', 's3_upload_page.c',
   's3_arrival.c', 's3_connection.c', 's3_intact.c', 's3_jobs.c', 's3_folders.c', 's3_list_objects.c', 's3_read_cache.c', 's3_upload_id.c',
   s3_serving, include_directories: inc, install: true, dependencies: daos_s3_deps)
 configure_file(output: 'daos_s3.completion', configuration: {'PROGRAM': 'daos_s3'}, input: '../control/completion.in')

@@ -25,8 +25,8 @@
 #include "dfs/dfs_connect.h"
 #include "dfs/dfs_sorted.h"
 #include "dfs/dfs_feature.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "platform/platform.h"
-#include "s3/s3_dead.h"
 #include "s3/s3_folders.h"
 #include "dfs/session/dfs_session.h"
 #include "s3/s3_text.h"
@@ -50,10 +50,6 @@ s3_pool_open(struct s3_pool *p, const char *name, const char *sys, bool salvages
 	d_list_init(&p->buckets);
 	s3_jobs_init(&p->jobs);
 	rc = s3_connector_open(&p->connector, name, sys);
-	if (rc == 0 && s3_reaper_start(p) != 0) {
-		s3_connector_close(&p->connector);
-		rc = -DER_NOMEM;
-	}
 	if (rc != 0)
 		json_decref(p->known);
 	return rc;
@@ -85,7 +81,6 @@ s3_pool_close(struct s3_pool *p)
 	struct s3_bucket *b, *next;
 
 	s3_jobs_finish(&p->jobs);
-	s3_reaper_stop(p);
 	s3_jobs_fini(&p->jobs);
 	d_list_for_each_safe(b, next, &p->buckets, link) {
 		d_list_del(&b->link);
@@ -252,6 +247,7 @@ bucket_open(struct s3_bucket *b)
 		return rc;
 	dfs_allow_locked_writes(b->dfs);
 	dfs_sort_new_dirs(b->dfs);
+	dfs_reaper_start(b->dfs, s3_spawn);
 	b->config_ns = plat_now_ns();
 	rc = s3_config_read(b->coh, &b->config);
 	if (rc == 0)

@@ -62,7 +62,6 @@ struct s3_pool {
 	pthread_mutex_t     lock; /**< no request is sent under it */
 	d_list_t        buckets;
 	json_t         *known; /**< by UUID, what s3_pool_list() learnt of containers */
-	struct s3_reaper *reaper; /**< s3_dead.h */
 	bool                salvages; /**< buckets are read-only, with daos_cont_salvage() */
 };
 

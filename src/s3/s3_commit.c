@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dfs/orphans/orphan_reaper.h"
 #include "platform/platform.h"
 #include "s3/s3_arrival.h"
-#include "s3/s3_dead.h"
 #include "s3/s3_lock.h"
 #include "s3/s3_slot.h"
 
@@ -27,7 +27,7 @@
 struct attempt {
 	struct dfs_txn    *txn;
 	struct s3_slot     slot;
-	dfs_obj_t         *versions, *dead;
+	dfs_obj_t         *versions;
 	struct s3_object   older;     /**< an older version that the try removes or edits, or the file that it recovers */
 	struct s3_object   successor; /**< the older version that becomes current */
 	enum s3_versioning how;
@@ -47,7 +47,6 @@ struct commit {
 	dfs_obj_t        *from_dir;
 	const char       *from_name;
 
-	bool is_full;     /**< the pool or a quota has no room for a dead file */
 	bool is_too_wide; /**< the file of a condition has more groups than a transaction can have */
 	/* What some try has left to tidy. */
 	bool has_made_folders, has_vacated, has_used_versions;
@@ -226,11 +225,7 @@ discard_version(struct commit *m, dfs_obj_t *dir, const struct s3_object *obj)
 {
 	int rc = test_destruction(m, obj);
 
-	if (rc != 0)
-		return rc;
-	if (m->is_full || s3_object_is_small(obj) || s3_version_is_mark(obj))
-		return dfs_txn_remove(m->at.txn, dir, &obj->item);
-	return s3_dead_add(m->c->b, m->at.txn, dir, obj, &m->at.dead);
+	return rc != 0 ? rc : dfs_txn_remove(m->at.txn, dir, &obj->item);
 }
 
 /**
@@ -569,9 +564,7 @@ attempt_end(struct attempt *at)
 	s3_object_close(&at->successor);
 	if (at->versions != NULL)
 		(void)dfs_release(at->versions);
-	if (at->dead != NULL)
-		(void)dfs_release(at->dead);
-	at->versions = at->dead = NULL;
+	at->versions = NULL;
 }
 
 static int
@@ -622,8 +615,6 @@ tidy_after(struct commit *m, int rc)
 	}
 	if (m->has_used_versions && (rc != 0 || m->c->version != NULL || m->at.older.file != NULL))
 		s3_versions_prune(m->c->b, m->c->key);
-	if (m->at.dead != NULL)
-		s3_dead_schedule(m->c->b);
 }
 
 static int
@@ -641,11 +632,8 @@ commit_run(struct commit *m)
 		m->is_too_wide = true;
 		rc = run_until_decided(m);
 	}
-	if (rc == ENOSPC || rc == EDQUOT) {
-		(void)s3_dead_reap(m->c->b, S3_REAP_FOR_SPACE);
-		m->is_full = true;
+	if (rc == ENOSPC && dfs_reap_for_space(m->c->b->dfs))
 		rc = run_until_decided(m);
-	}
 	pthread_mutex_unlock(lock);
 	tidy_after(m, rc);
 	attempt_end(&m->at);

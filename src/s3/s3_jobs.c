@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "s3/s3_jobs.h"
 
+#include <errno.h>
 #include <daos_prop.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,4 +116,37 @@ s3_jobs_run(struct s3_jobs *jobs, s3_job_fn_t fn, void *arg, const char *bucket,
 		rc = pthread_cond_clockwait(&jobs->ended, &jobs->lock, CLOCK_MONOTONIC, &until);
 	pthread_mutex_unlock(&jobs->lock);
 	return started;
+}
+
+struct spawned {
+	void (*fn)(void *arg);
+	void *arg;
+};
+
+static void *
+spawned_main(void *arg)
+{
+	struct spawned task = *(struct spawned *)arg;
+
+	free(arg);
+	task.fn(task.arg);
+	return NULL;
+}
+
+int
+s3_spawn(void (*fn)(void *arg), void *arg)
+{
+	struct spawned *task = malloc(sizeof(*task));
+	pthread_t       thread;
+	int             rc;
+
+	if (task == NULL)
+		return ENOMEM;
+	*task = (struct spawned){fn, arg};
+	rc = pthread_create(&thread, NULL, spawned_main, task);
+	if (rc == 0)
+		pthread_detach(thread);
+	else
+		free(task);
+	return rc;
 }

@@ -29,3 +29,6 @@ void s3_jobs_fini(struct s3_jobs *jobs);
  * Returns false if it was not started: @fn still runs for that bucket, the gateway stops, or there is no thread.
  */
 bool s3_jobs_run(struct s3_jobs *jobs, s3_job_fn_t fn, void *arg, const char *bucket, unsigned wait_s);
+
+/** Runs a task of libdfs in a thread. The unmount of its bucket waits for it. Returns 0 or an errno. */
+int s3_spawn(void (*fn)(void *arg), void *arg);

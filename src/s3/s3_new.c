@@ -11,7 +11,6 @@
 #include "base/errno_map.h"
 #include "dfs/dfs_expect.h"
 #include "platform/platform.h"
-#include "s3/s3_dead.h"
 #include "s3/s3_table_attr.h"
 #include "s3/s3_text.h"
 
@@ -79,10 +78,8 @@ take_result(struct s3_new *n, struct s3_buf *buf, int64_t timeout)
 		rc = buf->ev.ev_error;
 	(void)daos_event_fini(&buf->ev);
 	buf->busy = false;
-	if (rc == ENOSPC && n->err == 0) { /* the write of an earlier buffer may have reaped already, so try again in any case */
-		(void)s3_dead_reap(n->b, S3_REAP_FOR_SPACE);
+	if (rc == ENOSPC && n->err == 0) /* a write without an event frees orphans if it needs their space */
 		rc = dfs_write(n->b->dfs, n->file, &buf->sgl, buf->off, NULL);
-	}
 	if (n->err == 0)
 		n->err = rc < 0 ? EIO : rc;
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/crc32c.h"
-#include "s3/s3_dead.h"
+#include "dfs/session/dfs_session.h"
 #include "s3/s3_slot.h"
 
 #define COMMIT_S    60   /* a commit is at most this far from the time that its gateway chose, unless a clock is wrong */
@@ -26,12 +26,6 @@ s3_object_is_as_stored(const struct s3_object *obj)
 {
 	return stored_number(obj, "size") == (uint64_t)obj->st.st_size &&
 	       (obj->has_stored_crc || stored_number(obj, "mtime") == s3_timespec_ns(obj->st.st_mtim));
-}
-
-bool
-s3_object_is_small(const struct s3_object *obj)
-{
-	return stored_number(obj, "size") <= S3_SMALL_BYTES && stored_number(obj, "mtime") == s3_timespec_ns(obj->item.entry.mtime);
 }
 
 /** The one that was stored, or for a file that was changed on a mount one that is no MD5, which its form shows. */
@@ -201,8 +195,12 @@ finish_file(struct s3_bucket *b, dfs_obj_t *dir, enum s3_intent intent, struct s
 		rc = check_name(b, dir, obj);
 	if (rc != 0 || intent != S3_FOR_CONTENT || obj->content != NULL)
 		return rc;
-	/* The file of a small object is destroyed as soon as it is replaced. */
-	return obj->st.st_size <= S3_SMALL_BYTES ? read_content(b, obj) : s3_pin_begin(b, obj->st.st_ino, &obj->pin);
+	if (obj->st.st_size <= S3_SMALL_BYTES)
+		return read_content(b, obj);
+	(void)!dfs_session_start(b->dfs, &(struct dfs_session_conf){0}); /* without one, only a removal breaks the download */
+	rc = dfs_session_pin(obj->file);
+	obj->is_pinned = rc == 0;
+	return rc == ENOENT ? ESTALE : rc;
 }
 
 int
@@ -282,7 +280,8 @@ s3_object_open(struct s3_bucket *b, const char *key, struct s3_object *ret_obj)
 void
 s3_object_close(struct s3_object *obj)
 {
-	s3_pin_end(obj->pin);
+	if (obj->is_pinned)
+		dfs_session_unpin(obj->file);
 	dfs_item_close(&obj->item);
 	json_decref(obj->meta);
 	free(obj->content);

@@ -38,7 +38,7 @@ struct s3_object {
 	bool            has_new_id;     /**< the member "version" differs from the stored one (s3_versions_load_name()) */
 	bool            has_stored_crc; /**< its bytes match the member "crc" */
 	char           *content;        /**< all bytes of a small object, or NULL */
-	struct s3_pin  *pin;            /**< keeps the bytes of a large one (s3_dead.h), or NULL */
+	bool            is_pinned;      /**< the session keeps the bytes of a large one */
 
 	char                *table_bytes; /**< NULL until s3_table_load() */
 	struct s3_part_table table;       /**< points into @table_bytes */
@@ -81,8 +81,6 @@ int s3_object_finish(struct s3_bucket *b, dfs_obj_t *dir, enum s3_intent intent,
 
 /** Or was it changed on a mount? */
 bool s3_object_is_as_stored(const struct s3_object *obj);
-/** Does the metadata of a loaded file say that the gateway has stored it as a small object? */
-bool s3_object_is_small(const struct s3_object *obj);
 /** Reads all @len bytes; every read of an object's bytes passes here. ESTALE: the file was removed or became shorter */
 int s3_object_read_stored(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len) MUST_CHECK;
 /** The same, but an encrypted object is decrypted. ENOKEY: s3_sse_unlock() has not been called for it */

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "dfs/dfs_expect.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "s3/s3_commit.h"
-#include "s3/s3_dead.h"
 #include "s3/s3_upload.h"
 
 #define XATTR_KEY "user.s3.key" /* the key that a PUT of an earlier release has displaced a file from */
@@ -87,6 +87,18 @@ s3_recover_versions(struct s3_bucket *b)
 	return recover_files(&(struct recovery){.b = b});
 }
 
+/** Earlier releases kept replaced objects there for their downloads. */
+static void
+remove_dead_files(struct s3_bucket *b)
+{
+	dfs_obj_t *hidden;
+
+	if (dfs_lookup_rel(b->dfs, NULL, S3_HIDDEN, O_RDWR | O_NOFOLLOW, &hidden, NULL, NULL) != 0)
+		return;
+	(void)dfs_remove(b->dfs, hidden, "dead", true, NULL);
+	(void)dfs_release(hidden);
+}
+
 void
 s3_recover_and_clean(struct s3_bucket *b, const json_t *config, time_t before)
 {
@@ -94,5 +106,6 @@ s3_recover_and_clean(struct s3_bucket *b, const json_t *config, time_t before)
 
 	(void)recover_files(&rec);
 	s3_upload_purge_ended(b);
-	(void)s3_dead_reap(b, S3_REAP_DUE);
+	remove_dead_files(b);
+	(void)!dfs_reap_all(b->dfs); /* the next pass tries again */
 }

@@ -5,8 +5,7 @@ A run consists of rounds, and each round has keys of its own. Every read must gi
 The history of each key must be linearizable (s3_history.py). A round ends by reading every version that was ever acknowledged, so
 the same check finds a version that is lost. Without a fault in the round, every request must get a proper answer.
 
-The oracle accepts no wrong result. It does not generate the situations of the known defects in Site.avoid, so that it can go on to
-find other faults (docs/reference/known-defects.md)."""
+The oracle accepts no wrong result."""
 import concurrent.futures, contextlib, errno, hashlib, http.client, itertools, os, random, re, signal, threading, time
 
 from cluster import wait_until
@@ -20,7 +19,6 @@ SIZES = [1000] * 11 + [20_000] * 2 + [70_000] * 2 + [1_100_000]
 KEYS = ['d/one', 'd/one', 'd/one', 'd/two', 'd/two', 'd']
 MOUNT_KEY = 'd/one'
 FAULTS = ('gateway', 'engine')
-BROKEN_DOWNLOAD, REMOVED_FILE = 'download-breaks', 'open-file-is-removed'
 
 
 class Violation(AssertionError):
@@ -42,35 +40,6 @@ def value_of(body):
     return value
 
 
-class Pause:
-    """Lets one thread work while no change is in flight."""
-    def __init__(self):
-        self.condition, self.change_nr, self.is_wanted = threading.Condition(), 0, False
-
-    @contextlib.contextmanager
-    def change(self):
-        with self.condition:
-            self.condition.wait_for(lambda: not self.is_wanted)
-            self.change_nr += 1
-        try:
-            yield
-        finally:
-            with self.condition:
-                self.change_nr -= 1
-                self.condition.notify_all()
-
-    @contextlib.contextmanager
-    def without_changes(self):
-        with self.condition:
-            self.is_wanted = True
-            self.condition.wait_for(lambda: self.change_nr == 0)
-            try:
-                yield
-            finally:
-                self.is_wanted = False
-                self.condition.notify_all()
-
-
 class Round:
     def __init__(self, site, number, has_versions, seed):
         self.site, self.has_versions, self.seed = site, has_versions, seed
@@ -80,7 +49,7 @@ class Round:
         self.etags = {key: [] for key in KEYS}  # (value, ETag) of each put that was begun
         self.ids = {key: [] for key in KEYS}  # (value, version ID) of each acknowledged put or delete marker
         self.expects_errors = False
-        self.has_mount, self.pause = bool(site.mount) and not has_versions, Pause()
+        self.has_mount = bool(site.mount) and not has_versions
         self.is_under_way = threading.Event()
 
     def record(self, key, op, call):
@@ -127,8 +96,7 @@ class Client:
         self.connection = None
 
     def run(self, key, kind, call, argument=None, condition=None):
-        with self.round.pause.change() if key == MOUNT_KEY and kind in ('put', 'delete') else contextlib.nullcontext():
-            self.round.record(key, Operation(kind, argument, condition, client=f'client {self.number}'), call)
+        self.round.record(key, Operation(kind, argument, condition, client=f'client {self.number}'), call)
 
     def condition_for(self, key, may_be_absent):
         """Returns a condition of the model, and its headers."""
@@ -157,8 +125,7 @@ class Client:
 
     def put(self, key):
         value, in_parts = next(self.round.values), self.random.random() < 0.1
-        is_short = self.round.has_mount and key == MOUNT_KEY and BROKEN_DOWNLOAD in self.round.site.avoid
-        body, meta = content_of(value, self.random.choice(SIZES[:-1] if is_short else SIZES) + value), {'x-amz-meta-value': value}
+        body, meta = content_of(value, self.random.choice(SIZES) + value), {'x-amz-meta-value': value}
         md5 = hashlib.md5(body)
         self.round.etags[key].append((value, f'"{hashlib.md5(md5.digest()).hexdigest()}-1"' if in_parts else f'"{md5.hexdigest()}"'))
         condition, headers = self.condition_for(key, True)
@@ -292,8 +259,7 @@ class MountClient:
             os.fsync(file.fileno())
         self.change('put', value, lambda folder: os.rename(temporary, self.path.name, dst_dir_fd=folder))
         temporary.unlink(missing_ok=True)
-        with self.round.pause.without_changes() if REMOVED_FILE in self.round.site.avoid else contextlib.nullcontext():
-            self.run('get', None, lambda: value_of(self.path.read_bytes()), (errno.ENOENT, errno.ENOTDIR))
+        self.run('get', None, lambda: value_of(self.path.read_bytes()), (errno.ENOENT, errno.ENOTDIR))
         if self.random.random() < 0.5:
             self.change('delete', None, lambda folder: os.unlink(self.path.name, dir_fd=folder))
 
@@ -307,7 +273,6 @@ class MountClient:
 
 class Site:
     """Two gateways of the pool "tank", with two buckets, and a mount of the one without versions."""
-    avoid = BROKEN_DOWNLOAD, REMOVED_FILE
 
     def __init__(self, c, name='oracle', program='daos_s3', env=None, like=None):
         """@like is a site whose buckets and user these gateways share. They have no mount then."""

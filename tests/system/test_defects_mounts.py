@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of mounts (docs/reference/known-defects.md)."""
-import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal, subprocess, threading
+import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal, threading
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, expect_right, wait_until
-from defects import TREE_DEFECTS, attempts, outcome, paused, run_tree_oracle, write_synced
+from defects import attempts, outcome, paused, run_tree_oracle, write_synced
 from test_health import NO_URING
 from test_mount_restart import Supervised, is_mounted, text_of
 
@@ -62,38 +62,14 @@ def children_of(pid):
 
 # ---- random calls ----
 
-@pytest.mark.parametrize('defect', [pytest.param(name, marks=pytest.mark.known_defect(name)) for name in TREE_DEFECTS])
-def test_the_tree_oracle_passes_without_avoiding(c, defect):
-    c.cont('tank', defect)
-    mounts = [c.mount('tank', defect, name=f'{defect}{i}') for i in range(2)]
+@pytest.mark.known_defect('library-loses-removed-file')
+def test_the_tree_oracle_passes_without_avoiding(c):
+    c.cont('tank', 'oracle')
+    mounts = [c.mount('tank', 'oracle', name=f'oracle{i}') for i in range(2)]
     for nr in attempts():
-        r = run_tree_oracle(c, 'sequential', nr + 1, 1, 400, defect, mounts, set(TREE_DEFECTS) - {defect})
+        r = run_tree_oracle(c, 'sequential', nr + 1, 1, 400, 'oracle', mounts, avoid=())
         expect_right('in the local directory' not in r.err, r.err[-500:])
         assert r.rc == 0, r
-
-
-# ---- files that another client removes ----
-
-@pytest.mark.known_defect('open-file-is-removed')
-@pytest.mark.parametrize('options', ['rw', 'ro'])
-def test_an_open_file_outlives_its_replacement(c, mount, name, options):
-    reader, old = mount('reader', '-o', options), b'o' * (2 << 20)
-    for _ in attempts():
-        write_synced(c.plain / name, old)
-        with unbuffered(reader / name, 'rb') as file:
-            write_synced(c.plain / f'{name}.new', b'new')
-            os.rename(c.plain / f'{name}.new', c.plain / name)
-            expect_right(outcome(file.read) == old, 'the open file has lost its bytes')
-
-
-@pytest.mark.known_defect('open-file-is-removed')
-def test_a_removed_lock_file_shows_no_link(c, name):
-    """Programs that remove their lock file test its link count once they have the lock."""
-    for _ in attempts():
-        write_synced(c.plain / name, b'')
-        with unbuffered(c.one / name) as file:
-            os.unlink(c.plain / name)
-            expect_right(outcome(lambda: os.fstat(file.fileno()).st_nlink) != 1, 'the removed file has a link')
 
 
 # ---- pages ----

@@ -6,7 +6,6 @@ import cluster
 from cluster import Cluster, expect_right, store
 from defects import attempts, outcome, write_synced
 from s3_http import Connection
-from s3_oracle import BROKEN_DOWNLOAD, Site, Violation
 from test_full_metadata import fill
 from test_s3 import Gateway
 from test_s3_serving import Receiver
@@ -122,33 +121,6 @@ def test_the_etag_of_an_object_with_a_customer_key_confirms_no_guess(ann):
                f'{header}-key-md5': base64.b64encode(hashlib.md5(key).digest()).decode()}
     reply = ann.must('PUT', '/salaries/key', b'50000', headers)
     expect_right(hashlib.md5(b'50000').hexdigest() not in reply.headers['ETag'], 'the ETag is the MD5 of the plaintext')
-
-
-@pytest.mark.known_defect('download-breaks')
-def test_a_download_outlives_the_removal_of_its_file(c, connect, ann):
-    """The object is larger than the buffers of the connection."""
-    ann.make_bucket('films')
-    with mounted(c, 'films') as mnt:
-        for _ in attempts():
-            ann.must('PUT', '/films/key', bytes(48 << 20))
-            (reader := connect(c.keys['ann'])).begin('GET', '/films/key')
-            response = reader.http.getresponse()
-            size = (mnt / 'key').stat().st_size
-            (mnt / 'key').unlink()
-            store(mnt)
-            received = outcome(sum, map(len, iter(lambda: response.read(1 << 20), b'')))
-            expect_right(received == size, 'the gateway has closed the connection')
-
-
-@pytest.mark.known_defect('open-file-is-removed')
-def test_the_s3_oracle_passes_while_its_mount_reads_during_changes(c):
-    site = Site(c)
-    site.avoid = [BROKEN_DOWNLOAD]
-    for nr in attempts():
-        try:
-            site.run_round(nr, has_versions=False)
-        except Violation as violation:
-            expect_right(False, str(violation))
 
 
 # ---- rights ----

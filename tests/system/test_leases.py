@@ -545,9 +545,8 @@ def test_a_file_whose_removal_is_lost_keeps_its_bytes():
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
         (other / 'open').write_text('open')
-        assert os.listxattr(one / 'open') == []  # otherwise the unlink of an open file asks the engine for them
         with contextlib.ExitStack() as stack:
-            def open_and_unlink():  # a file that has been open for seconds has a hold, and is not unlinked in memory
+            def open_and_unlink():
                 stack.enter_context(open(one / 'open'))
                 (one / 'open').unlink()
             assert stalled(c, one, open_and_unlink, lambda: (other / 'open').chmod(0o600)) == errno.EIO

@@ -308,7 +308,7 @@ READERS = {
 @pytest.mark.parametrize('mount, how, library', [
     *((mount, 'read', None) for mount in ('two', 'uncached', 'write_through')), *(('two', how, None) for how in ('copy', 'seek', 'mmap')),
     ('two', 'read', 'libioil.so'), ('uncached', 'read', 'libpil4dfs.so')])
-def test_a_replaced_file_is_stale_and_not_empty(c, top, mount, how, library):
+def test_a_replaced_file_keeps_its_bytes(c, top, mount, how, library):
     code = f'''import mmap, os, resource, sys
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 fd = os.open(sys.argv[1], os.O_RDONLY)
@@ -320,9 +320,8 @@ os.rename(sys.argv[2] + '.new', sys.argv[2])
 print(len(got), got.count(0))'''
     (top('uncached') / 'f').write_bytes(OLD)
     env = {'LD_PRELOAD': str(cluster.build.resolve() / 'src/intercept' / library), 'D_IL_EAGER': '1'} if library else {}
-    r = c.run(sys.executable, '-c', code, top(mount) / 'f', top('no_leases') / 'f', env=env)  # which frees the data at once
-    was_kept = r.rc == 0 and r.out == f'{4096 if how == "seek" else len(OLD)} 0\n'  # a slow reader gives its mount time for a hold
-    assert 'Stale file handle' in r.err or (how == 'mmap' and r.rc == -signal.SIGBUS) or was_kept, r
+    r = c.run(sys.executable, '-c', code, top(mount) / 'f', top('no_leases') / 'f', env=env)
+    assert r.rc == 0 and r.out == f'{4096 if how == "seek" else len(OLD)} 0\n', r
 
 
 @pytest.mark.parametrize('mount', ['two', 'uncached', 'write_through'])

@@ -199,25 +199,30 @@ def test_two_gateways_keep_each_others_settings(service, s3, b):
 
 # ---- readers ----
 
-def test_a_download_outlives_its_object(service, s3, b):
+@pytest.mark.parametrize('remover', ['gateway', 'mount'])
+def test_a_download_outlives_its_object(service, s3, b, remover):
     old = noise(40 * MIB)  # more than the sockets hold
-    for key in ('read', 'unread'):
-        s3.must('PUT', f'/{b}/{key}', old if key == 'read' else old[:MIB])
+    s3.must('PUT', f'/{b}/read', old)
     with service.connect(1) as reader, service.mounted(b) as mount:
         reader.begin('GET', f'/{b}/read')
-        download, inode, dead = reader.http.getresponse(), (mount / 'read').stat().st_ino, mount / '.daos_s3/dead'
+        download = reader.http.getresponse()
+        if remover == 'mount':
+            (mount / 'read').unlink()
         s3.must('PUT', f'/{b}/read', b'new')
-        s3.must('DELETE', f'/{b}/unread')
-        wait_until('the download has a pin', lambda: list(dead.glob(f'pin-{inode:016x}-*')))
-        for file in list(dead.glob('file-*')):  # their time is over
-            file.rename(dead / f'{file.name[:-16]}{0:016x}')
-        Gateway(service.c, '--lifecycle-interval', 1, name='web-reaper')
-        wait_until('only the pinned file is left', lambda: [file.name[:-17] for file in dead.glob('file-*')] == [f'file-{inode:016x}'])
-        service.c.stop('web-reaper')
+        service.c.daos('fs', 'check', 'tank', b, '--flags', 'remove', check=True)  # frees all orphans that are not open
         assert download.read() == old and s3.must('GET', f'/{b}/read').body == b'new'
 
 
-def test_dead_files_make_room_when_the_pool_is_full(service):
+def test_the_dead_files_of_earlier_releases_are_removed(service, b):
+    with service.mounted(b) as mount:
+        (dead := mount / '.daos_s3/dead').mkdir(parents=True)
+        (dead / f'file-{1:016x}-{0:016x}').write_text('old')
+        Gateway(service.c, '--lifecycle-interval', 1, name='web-reaper')
+        wait_until('they are gone', lambda: not dead.exists())
+        service.c.stop('web-reaper')
+
+
+def test_orphans_make_room_when_the_pool_is_full(service):
     c = service.c
     c.pool('small', '300MB')
     c.start('web-small', 'daos_s3', 'start', 'small', '--port', 0)

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Several mounts and libdfs share one tree. SEED, ROUNDS and CALLS make the random tests longer (make soak)."""
-import contextlib, ctypes, os, struct, sys, time
+import contextlib, ctypes, os, struct, sys
 import pytest
-import cluster
 from configurations import System
 from defects import run_tree_oracle
 
@@ -127,55 +126,43 @@ def test_a_name_that_was_replaced_is_not_missing(top, call):
 
 # ---- files without a name ----
 
-def wait_for_holds(paths, spares):
-    """A mount takes its holds after a delay, in the order of the opens. Removing the spare files shows when it has done so."""
-    while True:
-        time.sleep(1 + (15 - len(spares)) / 2)  # between polls, each of which uses up a file
-        paths.pop().unlink()
-        with contextlib.suppress(OSError):
-            spare = spares.pop()
-            os.fchmod(spare, 0o644)  # fails without a hold; a read may succeed, because the data is freed after unlink returns
-            if os.pread(spare, 3, 0) == b'old':
-                return
+def free_orphans(c):
+    c.daos('fs', 'check', 'tank', 'home', '--flags', 'remove', check=True)
 
 
-def test_an_open_file_outlives_its_removal_on_another_mount(top, opened):
-    paths = [top('no_leases') / str(i) for i in range(16)]
-    for path in paths:
-        path.write_bytes(b'old')
-    os.setxattr(paths[0], 'user.a', b'1')
-    fd = opened(top('uncached') / '0', os.O_RDWR)
-    wait_for_holds(paths, [opened(top('uncached') / path.name) for path in paths[1:]])
-    paths[1].write_bytes(b'new')
-    os.rename(paths[1], paths[0])
+@pytest.mark.parametrize('remover', ['one', 'no_leases'])
+def test_an_open_file_outlives_its_replacement_on_another_mount(c, top, opened, remover):
+    for name in ('old', 'new'):
+        (top('no_leases') / name).write_text(name)
+    os.setxattr(top('no_leases') / 'old', 'user.a', b'1')
+    fd = opened(top('uncached') / 'old', os.O_RDWR)
+    os.rename(top(remover) / 'new', top(remover) / 'old')
+    free_orphans(c)
     os.pwrite(fd, b'er', 3)
     os.fchmod(fd, 0o600)
     st = os.fstat(fd)
     assert (os.pread(fd, 9, 0), st.st_nlink, st.st_mode & 0o777, os.getxattr(fd, 'user.a')) == (b'older', 0, 0o600, b'1')
-    assert (top('uncached') / '0').read_bytes() == b'new'
+    assert (top('uncached') / 'old').read_bytes() == b'new'
 
 
-@pytest.mark.parametrize('how', ['unlink', 'rename'])
-def test_the_remover_keeps_its_open_file_when_another_holder_leaves(c, top, opened, how):
-    def handles():
-        return c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['num_handles']
-    paths = [top('no_leases') / str(i) for i in range(16)]
-    for path in paths:
-        path.write_bytes(b'old')
-    handles_before = handles()
-    other = c.mount('tank', 'home', '--disable-caching', name=f'other_{how}')
-    with contextlib.ExitStack() as stack:
-        held = [stack.enter_context(open(other / path.parent.name / path.name, 'rb')).fileno() for path in paths]
-        wait_for_holds(paths, held[1:])
-        fd = opened(paths[0], os.O_RDWR)
-        if how == 'unlink':
-            paths[0].unlink()
-        else:
-            paths[1].rename(paths[0])
-        os.pwrite(fd, b'er', 3)
-    c.umount(other)
-    cluster.wait_until('the other mount has dropped its holds and ended', lambda: handles() <= handles_before)
-    assert os.pread(fd, 9, 0) == b'older'
+def test_a_read_only_mount_keeps_a_removed_file_and_shows_no_link(c, top):
+    """Programs that remove their lock file test its link count once they have the lock."""
+    (top('no_leases') / 'f').write_bytes(old := b'o' * (2 << 20))
+    with c.mounted(reader=['--read-only']) as mounts, open(mounts['reader'] / top('one').name / 'f', 'rb') as file:
+        (top('one') / 'f').unlink()
+        assert os.fstat(file.fileno()).st_nlink == 0
+        free_orphans(c)
+        assert file.read() == old
+
+
+def test_the_remover_keeps_its_open_file_when_another_mount_closes_it(c, top, opened):
+    (top('no_leases') / 'f').write_bytes(b'old')
+    with open(top('uncached') / 'f'):
+        fd = opened(top('one') / 'f', os.O_RDWR | os.O_DIRECT)
+        (top('one') / 'f').unlink()
+        free_orphans(c)
+    free_orphans(c)
+    assert os.pread(fd, 9, 0) == b'old'
 
 
 @pytest.mark.parametrize('mount', ['one', 'no_leases'])

@@ -9,13 +9,14 @@ Alone: sequential calls by the first mount only.
 Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
 
 The oracle accepts no wrong result, and repeats no call. With --avoid, it does not generate the situation of that entry of
-docs/reference/known-defects.md, so that it can go on to find other faults.
+docs/reference/known-defects.md, so that it can go on to find other faults. The kernel refuses some calls after another
+client has moved a directory (docs/reference/limits.md), so the oracle avoids those.
 """
 import argparse, collections, concurrent.futures, ctypes, errno, functools, os, random, stat, sys, tempfile, threading
 from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 NAMES = 'abcde'
-REMOVED_FILE, MOVED_DIRECTORY = 'open-file-is-removed', 'moved-directory-refuses-calls'
+REMOVED_FILE = 'library-loses-removed-file'
 
 
 class Posix:
@@ -225,7 +226,7 @@ class Sequence:
         handles = [a for a in args if isinstance(a, Handle)]
         in_removed_dir = any(is_removed(h) for h in handles if h in self.dirs[client])
         self.history.append(f'{client.name}: {call} {[self.label_of(a) if a in handles else a for a in args]}')
-        if MOVED_DIRECTORY in self.avoid and isinstance(client, Posix) and self.may_meet_old_ancestors(client, call, args):
+        if len(self.clients) > 1 and isinstance(client, Posix) and self.may_meet_old_ancestors(client, call, args):
             self.refresh_ancestors(client)
         error, theirs = attempt(getattr(client, call), *(a.theirs if a in handles else a for a in args))
         local_error, local = attempt(getattr(self.local, call), *(a.local if a in handles else a for a in args))
@@ -253,12 +254,11 @@ class Sequence:
         if len(handles) > 4:
             self.close(client, handles, self.rng.choice(handles[keep_nr:]))
 
-    def forget_removed_files(self, remover):
-        """Only the mount that removes a file is sure to keep it, because other mounts take their holds after a delay."""
+    def close_removed_files_of_libdfs(self):
+        """It has no session, unlike a mount."""
         for client, files in self.files.items():
-            for file in [f for f in files if is_removed(f) and f.local not in self.were_removed]:
-                if client is not remover or isinstance(client, Libdfs):
-                    self.close(client, files, file)
+            for file in [f for f in files if is_removed(f) and isinstance(client, Libdfs)]:
+                self.close(client, files, file)
 
     def file_step(self, client, file):
         call, *args = self.rng.choice([
@@ -272,7 +272,6 @@ class Sequence:
         dirs, files = self.dirs[client], self.files[client]
         dir, new_dir, new_name = rng.choice(dirs), rng.choice(dirs), rng.choice(NAMES)
         old_name = rng.choice(self.local.list(dir.local) * 3 + [rng.choice(NAMES)])
-        self.were_removed = {f.local for held in self.files.values() for f in held if is_removed(f)}
         call = rng.choices(['mkdir', 'open_dir', 'create', 'open_file', 'rename', 'link', 'remove', 'list', 'file'],
                            [4, 5, 3, 2, 7, 1, 3, 1, 8])[0]
         if call == 'mkdir':
@@ -290,7 +289,7 @@ class Sequence:
         elif call == 'file' and files:
             self.file_step(client, rng.choice(files))
         if REMOVED_FILE in self.avoid:
-            self.forget_removed_files(client)
+            self.close_removed_files_of_libdfs()
 
     def run(self, call_nr):
         try:
@@ -333,11 +332,11 @@ def content_of(name):
     return name.encode() * 20
 
 
-def shuffle_tree(client, top, seed, call_nr, avoid, start):
+def shuffle_tree(client, top, seed, call_nr, start):
     """All names are unique and no file is removed, so each stored file must survive. Returns their names, and the successes."""
     def is_avoided(name, *parents):
         """The kernel would look a directory up below itself."""
-        return MOVED_DIRECTORY in avoid and isinstance(client, Posix) and any(
+        return isinstance(client, Posix) and any(
             name in cached_path(parent).replace(' (deleted)', '').split('/') for parent in parents)
     rng, stored, successes = random.Random(seed), set(), collections.Counter()
     dirs = [client.open_top(top)]
@@ -387,7 +386,7 @@ def files_below(client, dir):
 def concurrent_calls(clients, top, seed, call_nr, avoid):
     start = threading.Barrier(len(clients))
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
-        results = list(pool.map(lambda i: shuffle_tree(clients[i], top, seed * 10 + i, call_nr, avoid, start), range(len(clients))))
+        results = list(pool.map(lambda i: shuffle_tree(clients[i], top, seed * 10 + i, call_nr, start), range(len(clients))))
     libdfs = clients[-1]  # it caches nothing
     dir = libdfs.open_top(top)
     found = list(files_below(libdfs, dir))
@@ -418,6 +417,6 @@ def main(avoid, mode, seed, round_nr, call_nr, library, pool, container, *mounts
 
 if __name__ == '__main__':
     parser = argparse.ArgumentParser()
-    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE, MOVED_DIRECTORY])
+    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE])
     options, words = parser.parse_known_args()
     main(options.avoid, *words)

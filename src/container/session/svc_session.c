@@ -50,8 +50,10 @@ renewal_serve(struct svc_request *req)
 static struct cont_session_info
 session_describe(const struct svc_session *session)
 {
-	struct cont_session_info info = {.id = session->id, .open_nr = session->report.nr, .owner = session->df.owner};
+	struct cont_session_info info = {.id = session->id, .owner = session->df.owner};
 
+	for (uint32_t i = 0; i < session->report.nr; i++)
+		info.open_nr += (uint32_t)session->report.v[i] != UINT32_MAX; /* Such a number is no file: dfs_creator_of(). */
 	if (session->state == SVC_SESSION_FENCED)
 		info.status = CONT_STATUS_FENCED;
 	else if (session->state == SVC_SESSION_ABSENT || svc_session_is_silent(session))

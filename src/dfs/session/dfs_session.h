@@ -51,6 +51,8 @@ void dfs_session_end(dfs_t *dfs);
  */
 int  dfs_session_pin(dfs_obj_t *file) MUST_CHECK;
 void dfs_session_unpin(dfs_obj_t *file);
+/** Pins a number that no file has, until the session ends. */
+int dfs_session_pin_number(dfs_t *dfs, uint64_t number) MUST_CHECK;
 /** By this mount. */
 bool dfs_session_is_pinned(dfs_t *dfs, ino_t ino);
 /** Call this before a write to a pinned file. ESTALE: it was freed while the session was fenced */

@@ -8,6 +8,7 @@
 #include "dfs/session/session_internal.h"
 
 #include "base/planted.h"
+#include "dfs/orphans/orphan_reaper.h"
 
 _Static_assert(DFS_SESSION_ASK_NR_MAX == CONT_SESSION_ASK_NR_MAX, "one call is one request");
 
@@ -15,6 +16,7 @@ struct session_pin {
 	struct session_item item;
 	uint32_t            nr;
 	bool                is_confirmed; /**< The file cannot have been freed before the first pin. */
+	bool                was_asked;    /**< A reaper has had to leave it. */
 };
 
 static struct session_pin *
@@ -43,7 +45,7 @@ may_be_freed(struct dfs_session *session, const dfs_obj_t *file)
 {
 	const struct session_release *release = release_of(session, dfs_oid2ino(file->oid));
 
-	if (D_PLANTED(D_PLANTED_LATE_PIN))
+	if (D_PLANTED(D_PLANTED_LATE_PIN) || file->orphan == DFS_ORPHAN_UNNAMED)
 		return false;
 	return release->ino == dfs_oid2ino(file->oid) || release->others_at > file->named_at ||
 	       session->complete_from > file->named_at;
@@ -51,9 +53,9 @@ may_be_freed(struct dfs_session *session, const dfs_obj_t *file)
 
 /** EAGAIN: the pin is counted, but the caller must confirm the name */
 static int
-pin_count(struct dfs_session *session, const dfs_obj_t *file)
+pin_count(struct dfs_session *session, uint64_t ino, bool is_doubted)
 {
-	struct session_pin *pin = pin_find(session, dfs_oid2ino(file->oid));
+	struct session_pin *pin = pin_find(session, ino);
 
 	if (pin == NULL) {
 		if (session->pins.node_nr == CONT_SESSION_FILE_NR_MAX)
@@ -61,8 +63,8 @@ pin_count(struct dfs_session *session, const dfs_obj_t *file)
 		pin = calloc(1, sizeof(*pin));
 		if (pin == NULL)
 			return ENOMEM;
-		session_item_insert(&session->pins, &pin->item, dfs_oid2ino(file->oid));
-		pin->is_confirmed = !may_be_freed(session, file);
+		session_item_insert(&session->pins, &pin->item, ino);
+		pin->is_confirmed = !is_doubted;
 		session->pins_have_changed = true;
 	}
 	pin->nr++;
@@ -104,9 +106,23 @@ dfs_session_pin(dfs_obj_t *file)
 	if (session == NULL || session->state == SESSION_LOCAL)
 		return 0;
 	pthread_mutex_lock(&session->lock);
-	rc = pin_count(session, file);
+	rc = pin_count(session, dfs_oid2ino(file->oid), may_be_freed(session, file));
 	pthread_mutex_unlock(&session->lock);
 	return rc == EAGAIN ? pin_confirm(session, file) : rc;
+}
+
+int
+dfs_session_pin_number(dfs_t *dfs, uint64_t number)
+{
+	struct dfs_session *session = dfs->session;
+	int                 rc;
+
+	if (session == NULL)
+		return 0;
+	pthread_mutex_lock(&session->lock);
+	rc = pin_find(session, number) != NULL ? 0 : pin_count(session, number, false);
+	pthread_mutex_unlock(&session->lock);
+	return rc;
 }
 
 static int
@@ -122,7 +138,7 @@ dfs_session_unpin(dfs_obj_t *file)
 {
 	struct dfs_session *session = file->dfs->session;
 	struct session_pin *pin;
-	bool                was_last;
+	bool                was_last, was_asked = false;
 
 	if (session == NULL)
 		return;
@@ -130,12 +146,15 @@ dfs_session_unpin(dfs_obj_t *file)
 	pin = pin_find(session, dfs_oid2ino(file->oid));
 	was_last = pin != NULL && --pin->nr == 0;
 	if (was_last) {
+		was_asked = pin->was_asked;
 		pin_free(&pin->item.node, session);
 		session->pins_have_changed = true;
 	}
 	pthread_mutex_unlock(&session->lock);
 	if (was_last)
 		session_locks_close(session, dfs_oid2ino(file->oid));
+	if (was_asked)
+		dfs_reaper_closed(file);
 }
 
 bool
@@ -172,9 +191,12 @@ static bool
 answer_one(struct dfs_session *session, uint64_t ino)
 {
 	struct session_release *release = release_of(session, ino);
+	struct session_pin     *pin = pin_find(session, ino);
 
-	if (pin_find(session, ino) != NULL)
+	if (pin != NULL) {
+		pin->was_asked = true;
 		return true;
+	}
 	if (release->ino != ino)
 		release->others_at = release->at;
 	release->ino = ino;

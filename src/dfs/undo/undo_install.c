@@ -8,6 +8,7 @@
 
 #include "client/client_array.h"
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
 
 struct install {
@@ -15,6 +16,7 @@ struct install {
 	daos_obj_id_t           oid;
 	struct dfs_entry_image *image; /* the entry of a copy; NULL: the name becomes a further link to @oid */
 	struct dfs_gone         replaced;
+	struct dfs_gone         copy; /* found: it has data, and is on the list of orphans */
 };
 
 /* ---- the transaction ---- */
@@ -78,7 +80,7 @@ install_tx(daos_handle_t th, void *arg)
 	if (rc == ENOENT || (rc == 0 && !dfs_same_oid(dfs_image_entry(old)->oid, in->oid)))
 		rc = name_write(in, th, old);
 	dfs_image_free(old);
-	return rc;
+	return rc == 0 && in->copy.found ? dfs_unnamed_take(in->at->dir->dfs, th, in->oid, true) : rc;
 }
 
 int
@@ -193,23 +195,22 @@ static int
 copy_data(const struct daos_undo *undo, const struct undo_name *at, struct dfs_entry *entry)
 {
 	struct client_array_usage usage = {0};
-	struct dfs_gone           unfinished = dfs_gone_of(entry);
 	dfs_obj_t                *copy;
 	int                       rc = dfs_obj_from_entry(at->dir->dfs, at->dir->oid, "/", O_RDWR, entry, &copy);
 
 	if (rc != 0)
 		return rc;
-	rc = copy_pieces(undo, &at->past, copy);
+	rc = dfs_unnamed_add(copy, entry);
+	if (rc == 0)
+		rc = copy_pieces(undo, &at->past, copy);
 	if (rc == 0)
 		rc = daos_der2errno(client_array_get_usage(copy->oh, &usage, NULL));
 	entry->epoch = usage.newest;
 	(void)dfs_release(copy);
-	if (rc != 0)
-		(void)!dfs_gone_destroy(at->dir->dfs, &unfinished);
 	return rc;
 }
 
-/** If the transaction fails, it may have committed all the same. The copy is therefore left to `daos filesystem check`. */
+/** If the transaction fails, it may have committed all the same. The copy is freed only if it is still an orphan. */
 int
 undo_install_copy(struct daos_undo *undo, const struct undo_name *at, daos_obj_id_t *ret_oid)
 {
@@ -219,13 +220,17 @@ undo_install_copy(struct daos_undo *undo, const struct undo_name *at, daos_obj_i
 
 	if (rc == 0)
 		rc = make_entry(&in);
-	if (rc == 0 && S_ISREG(at->past.st.st_mode) && at->past.st.st_size > 0)
+	if (rc == 0 && S_ISREG(at->past.st.st_mode) && at->past.st.st_size > 0) {
+		in.copy = (struct dfs_gone){.oid = in.oid, .mode = S_IFREG, .found = true, .kind = DFS_ORPHAN_UNNAMED};
 		rc = copy_data(undo, at, dfs_image_entry(in.image));
+	}
 	if (rc == 0)
 		rc = dfs_tx_run_in(at->dir, at->dir, install_tx, &in);
 	if (rc == 0) {
 		rc = dfs_gone_destroy(at->dir->dfs, &in.replaced);
 		dfs_charge_moved(at->dir, at->name, in.oid, &reservation);
+	} else {
+		(void)!dfs_gone_destroy(at->dir->dfs, &in.copy);
 	}
 	dfs_delta_cancel(at->dir->dfs, &reservation);
 	dfs_image_free(in.image);

@@ -16,6 +16,7 @@
 #include "client/client_array.h"
 #include "container/cont_client.h"
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
 
 #define WRITE_NR      32u /* files whose data is in flight at the same time */
@@ -348,6 +349,29 @@ name_store(struct batch_tx *s, const struct wb_name *name)
 	return err == 0 && name->state == WB_NAME_PRESENT ? dfs_entry_insert_tx(s->oh, s->th, name->text, &name->entry) : err;
 }
 
+/** Puts the unlinked files on the list of orphans, except for closed ones of which nothing was ever stored. Returns a DER. */
+static MAY_YIELD int
+orphans_add(const struct batch_tx *s)
+{
+	struct wb_file *file;
+	int             err = 0;
+
+	d_list_for_each(file, &s->dir->batch_unlinked, link) {
+		const struct wb_name *old = wb_batch_old_name(s->dir, file->oid);
+		const char           *text = old != NULL && old->fate == WB_FATE_STORE ? old->text : NULL;
+		bool                  is_orphan;
+
+		wb_lock(s->wb);
+		is_orphan = S_ISREG(file->mode) && (file->named ? text != NULL : file->has_data || !file->closed);
+		file->has_data |= is_orphan;
+		wb_unlock(s->wb);
+		if (is_orphan && err == 0)
+			err = dfs_orphan_add(s->wb->dfs, s->th, s->oh, file->was_plain ? NULL : text, &file->last_entry,
+					     &file->gone);
+	}
+	return err == 0 ? 0 : read_der(err);
+}
+
 static MAY_YIELD int
 names_try(struct batch_tx *s)
 {
@@ -368,7 +392,7 @@ names_try(struct batch_tx *s)
 		if (rc == 0 && err == 0)
 			err = name_store(s, name);
 	if (rc == 0 && err == 0)
-		rc = dirs_retire(s);
+		rc = dirs_retire(s) ?: orphans_add(s);
 	if (rc == 0 && err != 0) {
 		rc = err == EEXIST ? -DER_EXIST : read_der(err);
 	} else if (rc == 0) {
@@ -394,6 +418,10 @@ names_store(struct batch_tx *s)
 	for (uint32_t nr = 0; rc == -DER_TX_RESTART && nr < TRY_NR_MAX; nr++) {
 		s->compares |= nr == TRUST_TRY_NR; /* the attributes of other names keep changing */
 		rc = names_try(s);
+		if (rc == -DER_NOSPACE && !d_list_empty(&s->dir->batch_unlinked)) {
+			dfs_orphans_note_full(s->wb->dfs);
+			rc = names_try(s);
+		}
 		if ((rc == -DER_EXIST || rc == -DER_NONEXIST) && nr + 1 < TRY_NR_MAX) {
 			s->compares = true;
 			rc = -DER_TX_RESTART;

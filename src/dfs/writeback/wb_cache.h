@@ -208,12 +208,15 @@ struct wb_file {
 	struct timespec      mtime;
 	_Atomic daos_epoch_t epoch;     /**< the epoch at which the data was stored */
 	bool                 has_data;  /**< the engines may hold data that must be destroyed */
-	bool                 is_placed; /**< a row of a table must be destroyed with the data: DFS_SIZE_PLACED */
 	bool                 named;     /**< a batch has stored a name for the file */
 	bool                 is_aside;  /**< that name is not the one that the program has chosen */
 	bool                 closed;    /**< no program has the file open any more */
 	struct wb_name      *name;      /**< NULL: the file has no cached name */
 	struct wb_dir       *as_dir;    /**< a reference, if the unlinked object is a cached directory */
+
+	struct dfs_entry last_entry; /**< of an unlinked regular file */
+	bool             was_plain;  /**< that entry has no extended attributes */
+	struct dfs_gone  gone;       /**< of an unlinked object, for the reaper */
 };
 
 /** State shared by all directories whose IDs hash to this slot, whether they are cached or not. */

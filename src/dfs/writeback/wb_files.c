@@ -182,7 +182,7 @@ wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone)
 	}
 	if (file != NULL && file->unlink == WB_UNLINK_PENDING)
 		file->closed = true;
-	else if (file == NULL || ((file->has_data || gone->is_placed) && file->unlink != WB_UNLINK_LOST))
+	else if (file == NULL || ((file->has_data || file->named) && file->unlink != WB_UNLINK_LOST))
 		rc = WB_NOT_CACHED;
 	if (file != NULL && file->unlink == WB_UNLINK_LOST && !d_list_empty(&file->link)) {
 		d_list_del(&file->link);

@@ -10,6 +10,7 @@
 #include "dfs/writeback/wb_cache.h"
 
 #include "client/client_array.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "object/obj_client.h"
 #include "object/obj_lease_step.h"
 #include "platform/platform.h"
@@ -87,12 +88,12 @@ deletes_are_due(const struct wb_cache *wb)
 static MAY_YIELD void
 pending_delete_run(struct wb_cache *wb, struct wb_file *file)
 {
-	struct dfs_gone gone = {.oid = file->oid, .mode = file->mode, .found = true, .is_placed = file->is_placed};
+	struct dfs_gone gone = file->gone;
 	int             rc;
 
 	d_list_del(&file->link);
 	wb_unlock(wb);
-	rc = dfs_gone_punch(wb->dfs, &gone);
+	rc = dfs_reaper_add(wb->dfs, &gone);
 	if (rc != 0)
 		D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));
 	wb_lock(wb);

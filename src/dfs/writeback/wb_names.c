@@ -3,6 +3,7 @@
 #include "dfs/writeback/wb_cache.h"
 
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
 
 #define WEIGHT_BYTES 256u /* this many bytes of a symbolic link's text weigh as much as one change */
@@ -125,6 +126,12 @@ wb_entry_get(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain)
 	name = name_of(wb, obj);
 	rc = name == NULL ? WB_NOT_CACHED : entry_copy(name, false, ret_entry);
 	*ret_plain = name != NULL && name->plain;
+	if (obj->wb_file != NULL && obj->wb_file->unlink == WB_UNLINK_PENDING && !obj->wb_file->named) { /* a temporary file */
+		*ret_entry = obj->wb_file->last_entry;
+		ret_entry->size |= DFS_SIZE_UNLINKED;
+		*ret_plain = true;
+		rc = 0;
+	}
 	wb_unlock(wb);
 	return rc;
 }
@@ -369,7 +376,7 @@ wb_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *entry)
 	if (wb == NULL || (value == NULL && entry->value != NULL))
 		return rc;
 	wb_lock(wb);
-	rc = leased_dir_confirm(wb, parent);
+	rc = dfs_creator_pin(parent->dfs, entry->oid) ?: leased_dir_confirm(wb, parent);
 	name = rc != 0 ? NULL : name_begin_change(wb, parent, text);
 	if (rc == 0)
 		rc = WB_NOT_CACHED;
@@ -408,8 +415,9 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 	name_touch(wb, parent, name, 0);
 	name->dir->weight += name->child != NULL ? 2 : 0; /* so that a batch stays below OBJ_TX_GRP_NR_MAX */
 	file->name = NULL;
-	file->is_placed = dfs_file_has_flag(&name->entry, DFS_SIZE_PLACED);
-	file->has_data |= file->is_placed;
+	file->named |= name->file == NULL;
+	file->last_entry = name->entry;
+	file->was_plain = name->plain;
 	file->unlink = WB_UNLINK_PENDING;
 	file->closed = false;
 	file->as_dir = name->child;
@@ -424,13 +432,13 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 	}
 	name->file = NULL;
 	name->child = NULL;
-	*ret_gone = dfs_gone_of(&name->entry);
+	*ret_gone = file->gone = dfs_gone_of(&name->entry);
 	wb_name_set(name, WB_NAME_MISSING);
 	return true;
 }
 
 /**
- * True if the cache can remove @name. Hard links and holds are counted on the engines, so it cannot remove such files. It
+ * True if the cache can remove @name. Hard links are counted on the engines, so it cannot remove such files. It
  * knows only of a created directory that it is empty; the batch verifies that again.
  */
 static bool
@@ -439,8 +447,6 @@ name_can_unlink(const struct wb_name *name, mode_t type)
 	const struct wb_dir *child = name->child;
 
 	if (name->state != WB_NAME_PRESENT || name->entry.is_pointer || S_ISDIR(name->entry.mode) != (type == S_IFDIR))
-		return false;
-	if (dfs_file_has_flag(&name->entry, DFS_SIZE_HELD))
 		return false;
 	return type != S_IFDIR ||
 	       (child != NULL && child->complete && child->present_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);

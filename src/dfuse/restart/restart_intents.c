@@ -106,22 +106,14 @@ static MAY_YIELD int
 xattr_find(struct dfuse_inode *inode, const char *name, const void *want, size_t bytes, bool *ret_found)
 {
 	char       *buf = malloc(DFS_MAX_XATTR_LEN);
-	const void *value = buf;
-	size_t      gone_bytes = 0;
 	daos_size_t have = DFS_MAX_XATTR_LEN;
 	int         rc;
 
 	if (buf == NULL)
 		return ENOMEM;
 	ult_rwlock_rdlock(&inode->lock);
-	if (inode->gone_set) {
-		value = dfuse_gone_getxattr(&inode->gone_xattrs, name, &gone_bytes);
-		have = gone_bytes;
-		rc = value == NULL ? ENODATA : 0;
-	} else {
-		rc = dfs_xattr_get(inode->cont->dfs, inode->obj, name, buf, &have);
-	}
-	*ret_found = rc == 0 && (want == NULL || (have == bytes && memcmp(value, want, bytes) == 0));
+	rc = inode->gone_set ? ENODATA : dfs_xattr_get(inode->cont->dfs, inode->obj, name, buf, &have);
+	*ret_found = rc == 0 && (want == NULL || (have == bytes && memcmp(buf, want, bytes) == 0));
 	ult_rwlock_unlock(&inode->lock);
 	free(buf);
 	return rc == ENODATA ? 0 : rc;
@@ -207,7 +199,6 @@ inode_follow_name(struct dfuse *d, struct dfuse_inode *dir, const struct saved_p
 		return;
 	ult_rwlock_wrlock(&inode->lock);
 	inode->gone_set = inode->is_tmpfile = inode->gone.found = false;
-	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
 	dfuse_inode_rename(inode, dir, place->name);
 	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
@@ -223,7 +214,7 @@ inode_lose_name(struct dfuse *d, struct dfuse_inode *dir, daos_obj_id_t oid)
 	if (inode == NULL)
 		return;
 	ult_rwlock_wrlock(&inode->lock);
-	if (!inode->gone_set && (S_ISDIR(inode->st.st_mode) || inode->st.st_nlink <= 1)) {
+	if (!inode->gone_set && (S_ISDIR(inode->st.st_mode) || (inode->st.st_nlink <= 1 && inode->open_nr == 0))) {
 		inode->gone_set = inode->may_have_name = true;
 		restart_node_save(inode);
 	}

@@ -201,7 +201,7 @@ xattrs_take(struct dfuse_inode *inode, const char *at, uint32_t nr)
 		uint32_t    bytes;
 
 		memcpy(&bytes, at, sizeof(bytes));
-		rc = dfuse_gone_setxattr(&inode->gone_xattrs, name, value, bytes, 0);
+		rc = dfs_xattr_set(inode->cont->dfs, inode->obj, name, value, bytes, 0);
 		at = value + bytes;
 	}
 	return rc;
@@ -228,7 +228,7 @@ file_reopen(struct dfuse *d, const struct saved_node *saved, const struct saved_
 	(*ret_inode)->kernel_size = saved->kernel_size;
 	(*ret_inode)->seen_at = (*ret_inode)->pages_at = saved->pages_at;
 	(*ret_inode)->set_at = saved->set_at;
-	return xattrs_take(*ret_inode, link + strlen(link) + 1, name->xattr_nr);
+	return 0;
 }
 
 static MAY_YIELD int
@@ -289,6 +289,25 @@ node_restore(struct dfuse *d, struct restart_record *record)
 	return 0;
 }
 
+/** Earlier releases kept the attributes of an open file without a name in their saved state. */
+static int
+orphan_adopt(struct dfuse_inode *inode)
+{
+	const struct saved_name *name = (void *)inode->name_record->data;
+	const char              *link = name->text + strlen(name->text) + 1;
+	enum dfs_orphan_kind     kind = inode->is_tmpfile ? DFS_ORPHAN_UNNAMED : DFS_ORPHAN_REMOVED;
+	int                      rc = dfs_orphan_adopt(inode->obj, &inode->st, kind);
+
+	if (rc == 0)
+		rc = xattrs_take(inode, link + strlen(link) + 1, name->xattr_nr);
+	if (rc != 0)
+		return rc == ENOSPC ? 0 : rc;
+	inode->gone.kind = kind;
+	inode->gone_set = false;
+	restart_node_save(inode);
+	return 0;
+}
+
 /** The handles are counted by now. Only a file that is open and certainly has no name is destroyed at its last close. */
 static int
 node_mark_gone(struct dfuse *d, struct restart_record *record)
@@ -296,14 +315,17 @@ node_mark_gone(struct dfuse *d, struct restart_record *record)
 	const struct saved_node *saved = (void *)record->data;
 	struct dfuse_inode      *inode = record->live;
 
-	if (inode == NULL || !(saved->flags & SAVED_GONE))
+	if (inode == NULL || !(saved->flags & (SAVED_GONE | SAVED_TMPFILE)))
 		return 0;
-	inode->gone_set = true;
+	inode->gone_set = saved->flags & SAVED_GONE;
 	inode->is_tmpfile = saved->flags & SAVED_TMPFILE;
 	inode->may_have_name = saved->flags & SAVED_MAY_HAVE_NAME;
 	inode->gone = (struct dfs_gone){.oid = inode->ie.oid, .mode = inode->st.st_mode, .is_placed = true /* perhaps */};
 	inode->gone.found = inode->open_nr > 0 && !inode->may_have_name;
-	return 0;
+	if (inode->gone_set)
+		return inode->gone.found && S_ISREG(inode->st.st_mode) ? orphan_adopt(inode) : 0;
+	inode->gone.kind = DFS_ORPHAN_UNNAMED;
+	return dfs_unnamed_resume(inode->obj);
 }
 
 static int

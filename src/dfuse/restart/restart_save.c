@@ -154,28 +154,6 @@ restart_inode_find(struct dfuse *d, uint64_t node)
 	return e == NULL ? NULL : CONTAINER_OF(e, struct dfuse_inode, ie);
 }
 
-/** Writes the attributes to @at, unless that is NULL. Returns their size. Each is its size in 4 bytes, name, NUL and value. */
-static size_t
-xattrs_put(const struct dfuse_gone_xattrs *xattrs, char *at, uint32_t *ret_nr)
-{
-	const struct dfuse_gone_xattr *cursor = NULL;
-	struct dfs_xattr               xattr;
-	size_t                         used = 0;
-
-	for (*ret_nr = 0; dfuse_gone_xattr_next(xattrs, &cursor, &xattr); ++*ret_nr) {
-		uint32_t bytes = (uint32_t)xattr.bytes;
-		size_t   name_bytes = strlen(xattr.name) + 1;
-
-		if (at != NULL) {
-			memcpy(at + used, &bytes, sizeof(bytes));
-			memcpy(at + used + sizeof(bytes), xattr.name, name_bytes);
-			memcpy(at + used + sizeof(bytes) + name_bytes, xattr.value, bytes);
-		}
-		used += sizeof(bytes) + name_bytes + bytes;
-	}
-	return used;
-}
-
 static void
 name_save(struct dfuse_inode *inode)
 {
@@ -184,17 +162,15 @@ name_save(struct dfuse_inode *inode)
 	daos_obj_id_t          parent;
 	const char            *link = dfs_obj_link_text(inode->obj);
 	char                   name[DFS_MAX_NAME + 1];
-	uint32_t               xattr_nr;
-	size_t                 xattr_bytes = xattrs_put(&inode->gone_xattrs, NULL, &xattr_nr);
 
 	snprintf(name, sizeof(name), "%s", dfs_obj_where(inode->obj, &parent));
-	if (saved != NULL && saved->xattr_nr == 0 && xattr_nr == 0 && dfs_oid2ino(saved->parent) == dfs_oid2ino(parent) &&
-	    strcmp(saved->text, name) == 0)
+	if (saved != NULL && dfs_oid2ino(saved->parent) == dfs_oid2ino(parent) && strcmp(saved->text, name) == 0)
 		return;
-	record = restart_record_make(inode->restart, inode->node, sizeof(*saved) + strlen(name) + strlen(link) + 2 + xattr_bytes);
+	record = restart_record_make(inode->restart, inode->node, sizeof(*saved) + strlen(name) + strlen(link) + 2);
 	saved = (void *)record->data;
 	saved->parent = parent;
-	(void)xattrs_put(&inode->gone_xattrs, stpcpy(stpcpy(saved->text, name) + 1, link) + 1, &saved->xattr_nr);
+	saved->xattr_nr = 0;
+	strcpy(stpcpy(saved->text, name) + 1, link);
 	restart_record_publish(record, SAVED_NAME);
 	inode->name_record = record;
 	restart_record_free(&inode->restart->state, old);

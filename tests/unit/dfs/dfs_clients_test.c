@@ -3,8 +3,8 @@
 #include "dfs_mounted.h"
 
 #include "dc/dc.h"
-#include "dfs/dfs_hold.h"
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 
@@ -215,15 +215,14 @@ rename_as_rival(void)
 	return rc;
 }
 
-/** Renames in one directory restart each other. Among twenty processes, one of them can lose a hundred times in a row. */
 static void
-a_rename_outlasts_its_rivals(void **state)
+renames_of_other_names_restart_nothing(void **state)
 {
 	held_make(OC_S1, false);
 	rival_nr = 110;
 	calls = (typeof(calls)){.before_commit = rename_as_rival};
 	assert_int_equal(dfs_move(m.fs, top, "file", top, "renamed", NULL), 0);
-	assert_int_equal(rival_nr, 0);
+	assert_int_equal(rival_nr, 109);
 	assert_int_equal(calls.other_rc, 0);
 	held_drop();
 }
@@ -392,6 +391,7 @@ open_objects_follow_renames(void **state)
 
 	assert_true(place_is_noted(file));
 	mounted_remove("/top/spare");
+	assert_int_equal(dfs_reap_all(m.fs), 0);
 	assert_false(place_is_noted(file));
 	assert_int_equal(dfs_ostat(m.fs, file, &st), ENOENT);
 	assert_int_equal(dfs_release(file), 0);
@@ -399,150 +399,31 @@ open_objects_follow_renames(void **state)
 	held_drop();
 }
 
-/* ---- files that lose their last name while another client has them open ---- */
-
-static daos_size_t
-stored_bytes(dfs_obj_t *file)
+static int
+replace_file(void)
 {
-	daos_size_t bytes;
-
-	assert_int_equal(dfs_get_size(m.fs, file, &bytes), 0);
-	return bytes;
-}
-
-static bool
-row_exists(enum dfs_row_kind kind, dfs_obj_t *file)
-{
-	return dfs_row_remove(m.fs, kind, dfs_oid2ino(file->oid)) != ENOENT;
-}
-
-static dfs_obj_t *
-file_make_and_hold(const struct dfs_holder *holder)
-{
-	dfs_obj_t *file;
-
-	mounted_make("/f", S_IFREG | 0600, NULL);
-	mounted_write("/f", "data");
-	file = mounted_open("/f", O_RDWR);
-	assert_int_equal(dfs_setxattr(m.fs, file, "user.a", "1", 1, 0), 0);
-	assert_int_equal(dfs_hold_take(file, holder->id), 0);
-	return file;
+	mounted_make("/top/next", S_IFREG | 0600, NULL);
+	return dfs_move(m.fs, top, "next", top, "file", NULL);
 }
 
 static void
-file_check_destroyed(dfs_obj_t *file)
+times_do_not_go_to_a_successor(void **state)
 {
-	assert_int_equal(stored_bytes(file), 0);
-	assert_false(row_exists(DFS_ROW_HOLDS, file) || row_exists(DFS_ROW_ENTRY, file) || row_exists(DFS_ROW_PLACE, file));
-	assert_int_equal(dfs_release(file), 0);
-}
+	held_make(OC_S1, false);
+	for (uint32_t nr = 0; nr < 2 * 10; nr++) {
+		dfs_obj_t  *file = mounted_open("/top/file", O_RDWR);
+		struct stat st = {.st_atim.tv_sec = 1, .st_mtim.tv_sec = 1};
+		int         rc;
 
-enum name_loss { LOSS_BY_UNLINK, LOSS_BY_REPLACING, LOSS_AFTER_RENAME, LOSS_OF_TWO_LINKS };
-
-static void
-name_lose(dfs_t *other, dfs_obj_t *file, enum name_loss how)
-{
-	if (how == LOSS_BY_REPLACING) {
-		mounted_make("/g", S_IFREG | 0600, NULL);
-		assert_int_equal(dfs_move(other, NULL, "g", NULL, "f", NULL), 0);
-	} else if (how == LOSS_AFTER_RENAME) {
-		assert_int_equal(dfs_move(other, NULL, "f", NULL, "g", NULL), 0);
-	} else if (how == LOSS_OF_TWO_LINKS) {
-		assert_int_equal(dfs_hard_link(m.fs, file, NULL, "g"), 0);
-		mounted_remove("/g");
+		calls = (typeof(calls)){.at = 1 + nr / 2, .other = replace_file};
+		rc = nr % 2 == 0 ? dfs_osetattr(m.fs, file, &st, DFS_SET_ATTR_MTIME) : dfs_accessed(m.fs, file, st.st_atim);
+		calls.at = 0;
+		assert_true((rc == 0 || rc == ENOENT) && calls.other_rc == 0);
+		assert_int_equal(dfs_stat(m.fs, top, "file", &st), 0);
+		assert_int_equal(st.st_atime == 1 || st.st_mtime == 1, st.st_ino == dfs_oid2ino(file->oid));
+		assert_int_equal(dfs_release(file), 0);
 	}
-	mounted_remove(how == LOSS_AFTER_RENAME ? "/g" : "/f");
-}
-
-static void
-a_held_file_outlives_its_names(void **state)
-{
-	struct dfs_holder first, second;
-	dfs_t            *other;
-
-	assert_int_equal(dfs_sys2base(m.sys, &other), 0);
-	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &first), 0);
-	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &second), 0);
-	for (enum name_loss how = LOSS_BY_UNLINK; how <= LOSS_OF_TWO_LINKS; how++) {
-		dfs_obj_t  *file = file_make_and_hold(&first);
-		char        value[4];
-		daos_size_t bytes = sizeof(value);
-		struct stat st;
-
-		name_lose(other, file, how);
-		assert_int_equal(dfs_hold_take(file, second.id), 0);
-		assert_int_equal(dfs_hold_drop(file, first.id), 0);
-		assert_int_equal(dfs_ostat(m.fs, file, &st), 0);
-		assert_true(st.st_nlink == 0 && st.st_size == 4);
-		assert_int_equal(dfs_getxattr(m.fs, file, "user.a", value, &bytes), 0);
-		assert_int_equal(dfs_hard_link(m.fs, file, NULL, "back"), ENOENT);
-		assert_int_equal(dfs_hold_drop(file, second.id), 0);
-		file_check_destroyed(file);
-	}
-	assert_int_equal(dfs_holder_end(m.fs, &first), 0);
-	assert_int_equal(dfs_holder_end(m.fs, &second), 0);
-}
-
-static void
-dropped_own_and_dead_holds_keep_nothing(void **state)
-{
-	struct dfs_holder holder;
-	dfs_obj_t        *file;
-
-	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &holder), 0);
-	file = file_make_and_hold(&holder);
-	assert_int_equal(dfs_hold_drop(file, holder.id), 0);
-	mounted_remove("/f");
-	file_check_destroyed(file);
-
-	file = file_make_and_hold(&holder);
-	assert_int_equal(dfs_remove(m.fs, NULL, "f", false, NULL), 0);
-	assert_int_equal(dfs_hold_drop(file, holder.id), 0);
-	file_check_destroyed(file);
-
-	file = file_make_and_hold(&holder);
-	assert_int_equal(dfs_holder_confirm(m.fs, holder.id, holder.engine_ns + 2 * holder.life_ns), ENOENT);
-	assert_int_equal(dfs_holder_end(m.fs, &holder), 0);
-	mounted_remove("/f");
-	file_check_destroyed(file);
-}
-
-static bool
-lacks_hold(void *lacks, daos_obj_id_t oid)
-{
-	return *(bool *)lacks;
-}
-
-static void
-a_remover_takes_its_own_hold_first(void **state)
-{
-	static bool       lacks = true;
-	struct dfs_holder theirs, own;
-	dfs_obj_t        *file, *own_file;
-	dfs_t            *remover;
-
-	assert_int_equal(dfs_sys2base(m.sys, &remover), 0);
-	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &theirs), 0);
-	assert_int_equal(dfs_holder_begin(remover, 3600 * NSEC_PER_SEC, &own), 0);
-	file = file_make_and_hold(&theirs);
-	mounted_make("/g", S_IFREG | 0600, NULL);
-	assert_int_equal(dfs_lookup_rel(remover, NULL, "f", O_RDWR, &own_file, NULL, NULL), 0);
-	dfs_hold_guard(remover, lacks_hold, &lacks);
-	assert_int_equal(dfs_remove(remover, NULL, "f", false, NULL), ETXTBSY);
-	assert_int_equal(dfs_move(remover, NULL, "g", NULL, "f", NULL), ETXTBSY);
-	assert_int_equal(dfs_remove(remover, NULL, "g", false, NULL), 0); /* nobody holds it */
-
-	assert_int_equal(dfs_hold_take(own_file, own.id), 0);
-	lacks = false;
-	assert_int_equal(dfs_remove(remover, NULL, "f", false, NULL), 0);
-	assert_int_equal(dfs_hold_drop(file, theirs.id), 0);
-	assert_int_equal(stored_bytes(file), 4);
-	assert_int_equal(dfs_hold_drop(own_file, own.id), 0);
-	file_check_destroyed(file);
-	dfs_hold_guard(remover, NULL, NULL);
-	assert_int_equal(dfs_release(own_file), 0);
-	assert_int_equal(dfs_holder_end(m.fs, &theirs), 0);
-	assert_int_equal(dfs_holder_end(remover, &own), 0);
+	held_drop();
 }
 
 /* ---- positions in listings ---- */
@@ -598,15 +479,13 @@ main(void)
 		cmocka_unit_test(no_name_gets_into_a_removed_directory),
 		cmocka_unit_test(no_first_name_gets_into_a_removed_wide_directory),
 		cmocka_unit_test(the_widest_directory_fits_a_transaction),
-		cmocka_unit_test(a_rename_outlasts_its_rivals),
+		cmocka_unit_test(renames_of_other_names_restart_nothing),
 		cmocka_unit_test(an_insert_is_one_request),
 		cmocka_unit_test(listings_do_not_show_the_record),
 		cmocka_unit_test(no_directory_gets_below_itself),
 		cmocka_unit_test(of_two_moves_that_meet_one_fails),
 		cmocka_unit_test(open_objects_follow_renames),
-		cmocka_unit_test(a_held_file_outlives_its_names),
-		cmocka_unit_test(dropped_own_and_dead_holds_keep_nothing),
-		cmocka_unit_test(a_remover_takes_its_own_hold_first),
+		cmocka_unit_test(times_do_not_go_to_a_successor),
 		cmocka_unit_test(a_listing_begins_at_any_position),
 	};
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include "dfs/dfs_internal.h"
 #include "dfs/dfs_listing.h"
+#include "dfs/orphans/orphan_reaper.h"
 #include "object/obj_rpc.h"
 
 #define ENGINE_NR 3u
@@ -502,6 +503,7 @@ calls_compare(unsigned round_nr, bool checks_holes)
 		OK(dfs_release(files[0]));
 		OK(dfs_release(files[1]));
 		OK(dfs_remove(world.fs[1], NULL, "file", false, &head));
+		assert_int_equal(dfs_reap_all(world.fs[1]), 0);
 		assert_false(object_has_data(head) || object_has_data(client_array_tail_of(head)));
 	}
 }

@@ -380,7 +380,7 @@ lost_files_get_a_name(void **state)
 	fill(sys, "/lost", "but not gone");
 	fill(sys, "/kept", "");
 	lose("lost");
-	assert_int_equal(dfs_cont_check(poh, "cont", DFS_CHECK_RELINK, "found"), EBUSY);
+	assert_int_equal(dfs_cont_check(poh, "cont", DFS_CHECK_PRINT, NULL), 0);
 	assert_int_equal(dfs_sys_umount(sys), 0);
 	assert_int_equal(daos_cont_close(coh, NULL), 0);
 	assert_int_equal(dfs_cont_check(poh, "cont", DFS_CHECK_RELINK | DFS_CHECK_REMOVE, NULL), EINVAL);

@@ -46,6 +46,10 @@ if is_variable('testcluster_dep')
     executable('dfs_clients_test', 'dfs_clients_test.c', 'dfs_mounted.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dc_task_create'),
     suite: 'dfs', protocol: 'exitcode', timeout: 300)
+  test('dfs/orphans',
+    executable('dfs_orphans_test', 'dfs_orphans_test.c', 'dfs_mounted.c', include_directories: inc,
+      dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dfs_session_find_open'),
+    suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/faults',
     executable('dfs_faults_test', 'dfs_faults_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 600)

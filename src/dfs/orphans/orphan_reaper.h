@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The reaper of a mount frees the orphans that no session has open. README.md says when. Errors are errno. */
+#pragma once
+
+#include "dfs/dfs_ext.h"
+
+struct dfs_reaper;
+
+/** NULL: no memory */
+struct dfs_reaper *dfs_reaper_create(dfs_t *dfs);
+/** Frees what this mount has removed last. Orphans that are open elsewhere stay on the list. NULL is allowed. */
+void dfs_reaper_destroy(struct dfs_reaper *reaper);
+
+/** From now on, a task frees orphans in the background. It exists only while there is work. */
+void dfs_reaper_start(dfs_t *dfs, dfs_spawn_t spawn);
+/** Makes that task end soon. */
+void dfs_reaper_stop(dfs_t *dfs);
+/** The mount is in use. The task searches the list for what other clients have left, unless it has done so lately. */
+void dfs_reaper_search_soon(dfs_t *dfs);
+/** The same for a new mount. This waits for a search of the usual length, so that it does not slow the first calls. */
+void dfs_reaper_search_first(dfs_t *dfs);
+
+/** Hands over what has lost its last name in a committed transaction. Anything but a regular file is freed at once. */
+int dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
+/** This mount has closed a file that a reaper had asked about. */
+void dfs_reaper_closed(dfs_obj_t *file);
+
+/** Searches the list, and frees all orphans that are not open. EAGAIN: a client is silent */
+int dfs_reap_all(dfs_t *dfs) MUST_CHECK;
+/** A call has failed with ENOSPC. True: space was freed, so the call may succeed now. */
+bool dfs_reap_for_space(dfs_t *dfs);

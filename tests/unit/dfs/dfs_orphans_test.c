@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Files without a name stay while a session has them open, and are freed afterwards. */
+#include "dfs_mounted.h"
+
+#include "dfs/orphans/orphan_list.h"
+#include "dfs/orphans/orphan_reaper.h"
+#include "dfs/session/dfs_session.h"
+#include "platform/platform.h"
+
+#define OK(call) assert_int_equal(call, 0)
+
+static uint32_t ask_nr;
+static bool     is_silent;       /* some client does not respond */
+static void (*before_ask)(void); /* runs once */
+
+typeof(dfs_session_find_open) __wrap_dfs_session_find_open, __real_dfs_session_find_open;
+
+int
+__wrap_dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool *ret_is_open)
+{
+	void (*fn)(void) = before_ask;
+
+	ask_nr++;
+	before_ask = NULL;
+	if (fn != NULL)
+		fn();
+	return is_silent ? EAGAIN : __real_dfs_session_find_open(dfs, inos, nr, ret_is_open);
+}
+
+static dfs_t     *user; /* a mount with a session */
+static dfs_obj_t *file; /* open there */
+
+static void
+user_start(void)
+{
+	daos_handle_t coh;
+
+	OK(daos_cont_open(m.poh, "cont", DAOS_COO_RW, &coh, NULL, NULL));
+	OK(dfs_mount(m.poh, coh, O_RDWR, &user));
+	OK(dfs_session_start(user, &(struct dfs_session_conf){0}));
+}
+
+static void
+user_stop(void)
+{
+	daos_handle_t coh = user->coh;
+
+	OK(dfs_release(file));
+	OK(dfs_umount(user));
+	OK(daos_cont_close(coh, NULL));
+}
+
+static daos_size_t
+stored_bytes(daos_obj_id_t oid)
+{
+	daos_size_t bytes;
+
+	OK(dfs_get_size_by_oid(m.fs, oid, 0, &bytes));
+	return bytes;
+}
+
+static int
+count_one(void *nr, const struct dfs_gone *orphan)
+{
+	++*(uint32_t *)nr;
+	return 0;
+}
+
+static uint32_t
+orphan_nr_after_search(void)
+{
+	uint32_t nr = 0;
+
+	OK(dfs_reap_all(m.fs));
+	for (uint32_t part = 0; part < DFS_ORPHAN_PART_NR; part++)
+		OK(dfs_orphans_each(m.fs, part, DAOS_EQ_WAIT, count_one, &nr));
+	return nr;
+}
+
+static daos_obj_id_t
+file_make(const char *name, daos_size_t bytes)
+{
+	daos_obj_id_t oid;
+	dfs_obj_t    *obj;
+
+	OK(dfs_open(m.fs, NULL, name, S_IFREG | 0600, O_CREAT | O_RDWR, 0, 0, NULL, &obj));
+	OK(dfs_extend(m.fs, obj, bytes));
+	oid = obj->oid;
+	OK(dfs_release(obj));
+	return oid;
+}
+
+/* ---- removed files ---- */
+
+enum name_loss { LOSS_BY_UNLINK, LOSS_BY_REPLACING, LOSS_AFTER_RENAME, LOSS_OF_TWO_LINKS };
+
+static void
+name_lose(enum name_loss how)
+{
+	if (how == LOSS_BY_REPLACING) {
+		file_make("g", 1);
+		OK(dfs_move(m.fs, NULL, "g", NULL, "f", NULL));
+	} else if (how == LOSS_AFTER_RENAME) {
+		OK(dfs_move(m.fs, NULL, "f", NULL, "g", NULL));
+	} else if (how == LOSS_OF_TWO_LINKS) {
+		OK(dfs_hard_link(user, file, NULL, "g"));
+		mounted_remove("/g");
+	}
+	OK(dfs_remove(m.fs, NULL, how == LOSS_AFTER_RENAME ? "g" : "f", false, NULL));
+}
+
+static void
+an_open_file_outlives_its_names(void **state)
+{
+	for (enum name_loss how = LOSS_BY_UNLINK; how <= LOSS_OF_TWO_LINKS; how++) {
+		daos_obj_id_t oid = file_make("f", 4);
+		struct stat   st = {.st_mode = 0640};
+		char          value[4];
+
+		user_start();
+		OK(dfs_lookup_rel(user, NULL, "f", O_RDWR, &file, NULL, NULL));
+		OK(dfs_session_pin(file));
+		OK(dfs_setxattr(user, file, "user.a", "1", 1, 0));
+		name_lose(how);
+		assert_int_equal(orphan_nr_after_search(), 1);
+		OK(dfs_osetattr(user, file, &st, DFS_SET_ATTR_MODE));
+		OK(dfs_ostat(user, file, &st));
+		assert_true(st.st_nlink == 0 && st.st_size == 4 && st.st_mode == (S_IFREG | 0640));
+		OK(dfs_getxattr(user, file, "user.a", value, &(daos_size_t){sizeof(value)}));
+		assert_int_equal(dfs_hard_link(user, file, NULL, "back"), ENOENT);
+		dfs_session_unpin(file);
+		user_stop();
+		assert_int_equal(stored_bytes(oid), 0); /* the last user has freed it */
+		assert_int_equal(dfs_row_remove(m.fs, DFS_ROW_PLACE, dfs_oid2ino(oid)), ENOENT);
+		assert_int_equal(orphan_nr_after_search(), 0);
+	}
+}
+
+static void
+small_files_share_a_request_and_a_large_one_does_not_wait(void **state)
+{
+	daos_obj_id_t large = file_make("large", 1u << 30);
+	uint64_t      begin_ns = plat_now_ns();
+
+	ask_nr = 0;
+	for (uint32_t i = 0; i < 100; i++) {
+		file_make("f", 1);
+		OK(dfs_remove(m.fs, NULL, "f", false, NULL));
+	}
+	assert_in_range(ask_nr, 0, 6 + (plat_now_ns() - begin_ns) / NSEC_PER_SEC);
+	OK(dfs_remove(m.fs, NULL, "large", false, NULL));
+	assert_int_equal(stored_bytes(large), 0);
+}
+
+static void
+a_search_frees_what_a_crash_has_left_once_all_clients_respond(void **state)
+{
+	daos_obj_id_t oid = file_make("f", 4);
+
+	OK(dfs_unlink(m.fs, NULL, "f", 0, &(struct dfs_gone){0}));
+	is_silent = true;
+	assert_int_equal(dfs_reap_all(m.fs), EAGAIN);
+	is_silent = false;
+	assert_int_equal(stored_bytes(oid), 4);
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_int_equal(stored_bytes(oid), 0);
+}
+
+/** The queue of a reaper is that wrong after a rollback. */
+static void
+only_a_file_on_the_list_is_freed(void **state)
+{
+	struct dfs_gone named = dfs_gone_of(&(struct dfs_entry){.mode = S_IFREG, .oid = file_make("named", 4)});
+	daos_obj_id_t   removed = file_make("f", 4);
+
+	is_silent = true; /* so that both are in one round */
+	OK(dfs_gone_destroy(m.fs, &named));
+	OK(dfs_remove(m.fs, NULL, "f", false, NULL));
+	is_silent = false;
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_true(stored_bytes(named.oid) == 4 && stored_bytes(removed) == 0);
+}
+
+/* ---- files that get their name later ---- */
+
+static daos_obj_id_t
+user_start_unnamed(void)
+{
+	user_start();
+	OK(dfs_open_unnamed(user, NULL, 0600, &file, &(struct stat){0}));
+	OK(dfs_extend(user, file, 4));
+	return file->oid;
+}
+
+static void
+a_new_file_stays_until_its_creator_ends(void **state)
+{
+	daos_obj_id_t oid = user_start_unnamed();
+
+	assert_int_equal(orphan_nr_after_search(), 1);
+	user_stop();
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_int_equal(stored_bytes(oid), 0);
+}
+
+static void
+give_name_and_stop(void)
+{
+	OK(dfs_name_give(user, file, NULL, "late", &(struct dfs_unnamed){0}));
+	user_stop();
+}
+
+static void
+a_new_file_is_either_named_or_freed(void **state)
+{
+	daos_obj_id_t oid = user_start_unnamed();
+
+	before_ask = give_name_and_stop;
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_true(before_ask == NULL && stored_bytes(oid) == 4);
+
+	oid = user_start_unnamed();
+	OK(dfs_orphans_claim(m.fs, &(struct dfs_gone){.oid = oid, .kind = DFS_ORPHAN_UNNAMED}, 1)); /* that reaper then crashes */
+	assert_int_equal(dfs_name_give(user, file, NULL, "too late", &(struct dfs_unnamed){0}), ENOENT);
+	assert_int_equal(dfs_hard_link(user, file, NULL, "too late"), ENOENT);
+	user_stop();
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_int_equal(stored_bytes(oid), 0);
+}
+
+/* ---- a check beside mounts ---- */
+
+static struct dfs_entry unsent = {.mode = S_IFREG | 0600};
+
+static void
+send_name_and_stop(void)
+{
+	OK(dfs_entry_insert(user->root.oh, "sent", &unsent));
+	user_stop();
+}
+
+static void
+a_check_removes_only_what_nobody_uses(void **state)
+{
+	daos_obj_id_t lost = file_make("lost", 4), open = file_make("open", 4), unnamed = user_start_unnamed();
+	dfs_obj_t    *obj;
+
+	OK(dfs_oid_new(user, &user->root, S_IFREG, 0, &unsent.oid)); /* as the write-back cache stores data before its name */
+	OK(dfs_obj_from_entry(user, user->root.oid, "sent", O_RDWR, &unsent, &obj));
+	OK(dfs_extend(user, obj, 4));
+	OK(dfs_release(obj));
+	OK(dfs_lookup_rel(user, NULL, "open", O_RDWR, &obj, NULL, NULL));
+	OK(dfs_session_pin(obj));
+	OK(dfs_entry_remove(m.fs->root.oh, DAOS_TX_NONE, "lost"));
+	OK(dfs_entry_remove(m.fs->root.oh, DAOS_TX_NONE, "open"));
+	OK(dfs_cont_check(m.poh, "cont", DFS_CHECK_REMOVE, NULL));
+	assert_true(stored_bytes(lost) == 0 && stored_bytes(open) == 4 && stored_bytes(unnamed) == 4 &&
+		    stored_bytes(unsent.oid) == 4);
+
+	dfs_session_unpin(obj);
+	OK(dfs_release(obj));
+	OK(dfs_hard_link(user, file, NULL, "first name"));
+	before_ask = send_name_and_stop; /* after the first snapshot */
+	OK(dfs_cont_check(m.poh, "cont", DFS_CHECK_REMOVE, NULL));
+	assert_true(before_ask == NULL && stored_bytes(open) == 0 && stored_bytes(unnamed) == 4 && stored_bytes(unsent.oid) == 4);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_open_file_outlives_its_names),
+		cmocka_unit_test(small_files_share_a_request_and_a_large_one_does_not_wait),
+		cmocka_unit_test(a_search_frees_what_a_crash_has_left_once_all_clients_respond),
+		cmocka_unit_test(only_a_file_on_the_list_is_freed),
+		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
+		cmocka_unit_test(a_new_file_is_either_named_or_freed),
+		cmocka_unit_test(a_check_removes_only_what_nobody_uses),
+	};
+
+	return cmocka_run_group_tests_name("dfs/orphans", tests, mounted_start, mounted_stop);
+}
