@@ -68,7 +68,7 @@ typedef int (*daos_change_cb_t)(const struct daos_change *change, void *arg);
  * Calls @cb for everything that differs between the states at @from and at @to. Each is a snapshot or a moment of the history, and
  * @from is the earlier one. Whatever is not reported is equal in both states. Changes come in no order, they may overlap, and one
  * may cover data that is equal. The work grows with the changes, and not with the container.
- * While ranks are excluded, changes of objects with less redundancy than the container's rd_fac can be missing.
+ * If the container has had objects with less redundancy than its rd_fac, their redundancy decides how many ranks may have failed.
  * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | EP_OLD a state is not kept | DATA_LOSS data may be lost |
  * RF data is only on excluded ranks | NOTSUPPORTED an engine runs an earlier release
  */

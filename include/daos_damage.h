@@ -48,6 +48,27 @@ int daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg)
  */
 int daos_cont_salvage(daos_handle_t coh);
 
+/**
+ * Find the worst state that any object of the container can be in. Unlike DAOS_PROP_CO_STATUS, this covers objects with less
+ * redundancy than rd_fac. Errors: NO_HDL | INVAL | NOMEM | UNINIT
+ */
+int daos_cont_query_damage(daos_handle_t coh, enum daos_damage *damage);
+
+/**
+ * After `dmg pool accept-loss`, reads of what a lost group lacks fail with DER_DATA_LOSS or EIO. This ends these errors for
+ * the present and later states: lost keys are absent, and lost ranges are holes. With @only_old_copies, it only makes hidden
+ * old copies readable. The user needs the right to write, and a pool handle that is not read-only.
+ * Errors: NO_PERM | NO_HDL | NOTSUPPORTED the pool service is of an earlier release | UNINIT
+ */
+int daos_cont_accept_loss(daos_handle_t coh, bool only_old_copies);
+
+/**
+ * Call @cb for each remaining object with a group whose loss the pool has accepted, and the container has not. An object may be
+ * reported more than once. *@may_lack_objects: there is such a loss, so other objects may be gone without a trace.
+ * Errors: those of daos_cont_list_objects()
+ */
+int daos_cont_list_lost(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg, bool *may_lack_objects);
+
 enum dfs_damage_part {
 	DFS_DAMAGE_SUPERBLOCK, /**< the file system cannot be mounted */
 	DFS_DAMAGE_DIRECTORY,  /**< some or all of its names are missing */
@@ -77,7 +98,7 @@ typedef int (*dfs_damage_cb_t)(const struct dfs_damage *damage, void *arg);
 /**
  * Walk the tree of a POSIX container, and call @cb for each affected part. The walk sends no request to an affected redundancy
  * group, so it does not wait for excluded ranks. It reads the intact part of a damaged directory, and needs no superblock.
- * After a loss was accepted, it reports each affected file until that is overwritten, and each directory until it changes.
+ * After a loss was accepted, it reports each affected file and directory until that is replaced, or daos_cont_accept_loss().
  * Files whose names are missing are not reported; daos_cont_list_objects() finds their objects.
  * Returns 0 or an errno. EINVAL: the container has no file system | EMSGSIZE: the walk has ended, but files with corrupt blocks
  * may be missing, as with DER_TRUNC of daos_cont_list_unreadable()
@@ -88,14 +109,15 @@ int dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, v
  * Find a file of the snapshot @epoch that cannot be read because of an accepted loss. A copy of its objects would have zeros.
  * @param examined  [in, out] 0 at first. A success sets it to the epoch of the newest loss that exceeded the container's
  *                  redundancy, if there is one. The tree is walked only for a newer loss.
- * Returns 0 if there is none, or no file system. ENODATA: @path has the first one, cut to @path_bytes | another errno
+ * Returns 0 if there is none. ENODATA: @path has the first one, cut to @path_bytes. It is empty in a container without
+ * files, which needs daos_cont_accept_loss() | another errno
  */
 int dfs_find_lost_file(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uint64_t *examined, char *path, size_t path_bytes);
 
 enum daos_health {
 	DAOS_HEALTH_HEALTHY,
 	DAOS_HEALTH_UNCLEAN, /**< DAOS_PROP_CO_STATUS says so */
-	DAOS_HEALTH_DAMAGED, /**< the present state has lost blocks, or files that an accepted loss has left unreadable */
+	DAOS_HEALTH_DAMAGED, /**< the present state has lost blocks, or data that an accepted loss has left unreadable */
 	DAOS_HEALTH_UNKNOWN, /**< a target does not reply soon, or too much would have to be read, or may not be read */
 };
 #define DAOS_HEALTH_QUICK 2000u

@@ -134,6 +134,8 @@ void values_forget_doubts(void);
 void values_give_up(struct value *value);
 /** The same only for the snapshots that exist now. */
 void values_give_up_past(const struct value *value);
+/** For hosts_client_run(): the container's owner accepts what the administrator has accepted. */
+int values_accept_loss(daos_handle_t poh, void *arg);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
 /** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */

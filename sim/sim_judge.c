@@ -301,6 +301,14 @@ check_loss_is_accepted(void)
 	return rc == 0 ? NULL : complain(NULL, "the loss cannot be accepted: " DF_RC, DP_RC(rc));
 }
 
+static const char *
+check_owner_accepts(void)
+{
+	int rc = hosts_client_run(values_accept_loss, NULL);
+
+	return rc == 0 ? NULL : complain(NULL, "the container cannot accept the loss: " DF_RC, DP_RC(rc));
+}
+
 /**
  * The administrator accepts the loss, and gives up the dead hosts. Values that could be read must keep their versions. So must
  * those that a running target still has, unless an older image of a disk makes it unclear which member is the newest.
@@ -324,6 +332,7 @@ loss_accept(void)
 	}
 	sim_log("the administrator accepts the loss of %u values", nr);
 	insist_on(check_loss_is_accepted);
+	insist_on(check_owner_accepts);
 }
 
 /* ---- for the director ---- */

@@ -8,6 +8,7 @@
  */
 #include "sim_disaster.h"
 
+#include <daos_damage.h>
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,7 @@ struct window {
 
 struct snapshot {
 	daos_epoch_t  epoch; /**< 0: this entry is unused */
+	bool          precedes_loss; /**< so it gives errors for the absent values of lost groups */
 	struct window windows[VALUE_NR];
 };
 
@@ -122,6 +124,21 @@ values_give_up_past(const struct value *value)
 		work.snapshots[i].windows[value - values].floor = 0;
 		work.snapshots[i].windows[value - values].given_up = true;
 	}
+}
+
+int
+values_accept_loss(daos_handle_t poh, void *arg)
+{
+	daos_handle_t coh;
+	int           rc = daos_cont_open(poh, "values", DAOS_COO_RO | DAOS_COO_FORCE, &coh, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = daos_cont_accept_loss(coh, false);
+	(void)daos_cont_close(coh, NULL);
+	for (uint32_t i = 0; i < SNAP_NR; i++)
+		work.snapshots[i].precedes_loss = true;
+	return rc;
 }
 
 bool
@@ -309,6 +326,10 @@ value_read(struct worker *worker, struct value *value, const struct snapshot *sn
 		free(buf);
 		return 0;
 	}
+	if (rc == -DER_DATA_LOSS && snapshot != NULL && snapshot->precedes_loss && window_has_punch(value, window)) {
+		size = 0;
+		rc = 0;
+	}
 	if (snapshot == NULL || snapshot->epoch == epoch) { /* else the snapshot was destroyed meanwhile */
 		call_check(value, what, (uint32_t)buf[0], rc);
 		if (rc == 0)
@@ -329,6 +350,7 @@ snapshot_replace(struct worker *worker)
 	int              rc;
 
 	snapshot->epoch = 0;
+	snapshot->precedes_loss = false;
 	if (epoch != 0)
 		(void)daos_cont_destroy_snap(worker->coh, (daos_epoch_range_t){epoch, epoch}, NULL);
 	for (uint32_t i = 0; i < VALUE_NR; i++)

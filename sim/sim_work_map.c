@@ -335,7 +335,9 @@ obj_call(struct sim_worker *w, daos_handle_t oh, uint32_t *value, bool write)
 	/* The object has no replica. While the pool map has a history, it tells that the object was on a disk that is lost. */
 	if (rc == -DER_DATA_LOSS && sim.engines[(tgt - tgts) / sim.opts.tgt_nr].lost_nr > 0)
 		expected = -DER_DATA_LOSS;
-	(void)sim_call_end(w, rc, sim.verifying ? 0 : expected);
+	if (sim.verifying)
+		expected = 0;
+	(void)sim_call_end(w, rc, rc == -DER_DATA_LOSS && !write ? rc : expected); /* obj_read() judges a read. */
 	return rc;
 }
 
@@ -357,8 +359,14 @@ obj_read(struct sim_worker *w, struct map_obj *o, daos_handle_t oh)
 	uint32_t value = 0;
 	int      rc = obj_call(w, oh, &value, false);
 
-	if (rc == 0 && value == 0 && is_lost(o))
-		*o = (struct map_obj){.life = o->life + 1};
+	if (rc == -DER_DATA_LOSS) { /* A group that was lost cannot confirm that a value is absent. */
+		bool lost = is_lost(o), on_lost_disk = sim.engines[(obj_target(w, oh) - tgts) / sim.opts.tgt_nr].lost_nr > 0;
+
+		SIM_CHECK(lost || (o->lost_nr > 0 && may_show(o, 0)) || (on_lost_disk && !sim.verifying),
+			  "worker %u: an object counts as lost, but no disk was lost since its write", w->id);
+		if (lost)
+			*o = (struct map_obj){.life = o->life + 1};
+	}
 	SIM_CHECK(rc != 0 || may_show(o, value), "worker %u: an object has value %x, the last written is %x", w->id, value,
 		  o->value);
 }

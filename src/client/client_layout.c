@@ -7,6 +7,7 @@
 
 #include "container/cont_client.h"
 #include "placement/pl_class.h"
+#include "placement/pool_history.h"
 #include "dc/dc_call.h"
 
 static struct daos_obj_layout *
@@ -140,8 +141,59 @@ client_cont_losses(daos_handle_t coh)
 	losses.accepted = cont->dc_pool->dp_losses;
 	losses.salvages = cont->dc_salvages;
 	losses.map_version = dc_pool_map_version(cont->dc_pool);
+	losses.epoch = cont->dc_snap ?: DAOS_EPOCH_MAX;
+	losses.rollback_nr = cont->dc_rollback_nr;
 	dc_cont_put(cont);
 	return losses;
+}
+
+int
+client_cont_losses_ask(daos_handle_t coh, enum cont_losses_action action, struct cont_losses *losses)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	int             rc;
+
+	if (cont == NULL)
+		return cl == NULL ? -DER_UNINIT : -DER_NO_HDL;
+	rc = dc_cont_losses(cont, action, losses);
+	dc_cont_put(cont);
+	return rc;
+}
+
+void
+client_cont_checks_files(daos_handle_t coh)
+{
+	struct dc_cont *cont = dc_hdl2cont(client_current(), coh);
+
+	if (cont == NULL)
+		return;
+	cont->dc_checks_files = true;
+	dc_cont_put(cont);
+}
+
+int
+daos_cont_accept_loss(daos_handle_t coh, bool only_old_copies)
+{
+	struct cont_losses losses = {0};
+	int                rc = client_cont_losses_ask(coh, only_old_copies ? CONT_LOSSES_SHOW_OLD : CONT_LOSSES_ACCEPT, &losses);
+
+	free(losses.v);
+	return rc == -DER_UNREG ? -DER_NOTSUPPORTED : rc;
+}
+
+int
+daos_cont_query_damage(daos_handle_t coh, enum daos_damage *damage)
+{
+	struct cont_losses losses = {0};
+	int                rc = damage == NULL ? -DER_INVAL : client_cont_losses_ask(coh, CONT_LOSSES_QUERY, &losses);
+
+	if (rc == 0)
+		*damage = losses.verdict == POOL_DATA_SERVED ? DAOS_DAMAGE_NONE
+			  : losses.verdict == POOL_DATA_LOST ? DAOS_DAMAGE_LOST
+							     : DAOS_DAMAGE_WAITING;
+	free(losses.v);
+	return rc;
 }
 
 int

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <daos_damage.h>
+#include "container/cont_losses.h"
 #include "placement/pl_first.h"
 #include "placement/placement.h"
 
@@ -18,5 +19,11 @@ struct client_losses {
 	const struct accepted_loss *accepted; /**< pool/pool_losses.h; valid while the container is open */
 	bool                        salvages; /**< daos_cont_salvage() was called */
 	uint32_t                    map_version;
+	daos_epoch_t                epoch; /**< at which the handle reads */
+	uint64_t                    rollback_nr;
 };
 struct client_losses client_cont_losses(daos_handle_t coh);
+/** dc_cont_losses(). Errors: also NO_HDL */
+int client_cont_losses_ask(daos_handle_t coh, enum cont_losses_action action, struct cont_losses *losses) MUST_CHECK;
+/** The caller examines files for lost data itself, so the engines may show it the holes of lost groups. */
+void client_cont_checks_files(daos_handle_t coh);

@@ -30,6 +30,8 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_internal.h"
+#include "pool/pool_losses.h"
+#include "vos/vos_lifetime.h"
 #include "platform/platform.h"
 #include "ult/ult_wait.h"
 
@@ -170,8 +172,10 @@ collect(struct cont_tgt *tgt)
 MAY_YIELD static int
 aggregate_and_collect(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 {
-	int rc = vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+	int rc;
 
+	vos_cont_keep_epochs(cc->cc_vos, pool_losses_hide_before(tgt->pool->spc_pool->sp_losses));
+	rc = vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
 	while (rc == -DER_NOSPACE && vos_gc(tgt->pool->spc_vos, 0) > 0) {
 		collect(tgt);
 		if (vos_gc(tgt->pool->spc_vos, 0) != 0 || should_stop(cc))

@@ -38,6 +38,7 @@ struct dc_cont {
 	daos_epoch_t         dc_snap;   /**< 0, or what all reads through this handle see: it changes nothing */
 	bool                 dc_shared; /**< another process opened it: closing ends only this handle */
 	_Atomic bool         dc_salvages; /**< daos_cont_salvage() */
+	_Atomic bool         dc_checks_files; /**< libdfs tells the holes of files from lost data */
 	_Atomic uint32_t dc_obj_nr; /**< open objects, kept by the object client; for messages */
 
 	_Atomic uint64_t dc_kept_state_ns; /**< The time of the newest snapshot or moment that a write has learned of, or 0. */

@@ -110,6 +110,7 @@ dc_cont_at_snap(struct client *cl, daos_handle_t coh, daos_epoch_t epoch, daos_h
 		cont->dc_shared = true; /* the engines know one handle */
 		cont->dc_snap = epoch;
 		cont->dc_salvages = of->dc_salvages;
+		cont->dc_checks_files = of->dc_checks_files;
 		cont->dc_capas = of->dc_capas;
 		cont->dc_props = of->dc_props;
 		cont->dc_refusal_watch = of->dc_refusal_watch;

@@ -17,6 +17,8 @@
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
  *              timeline  struct cont_timeline, if the container has had a history or a rollback
  *              reopen  one byte, if the last eviction was that of a rollback (cont_svc_rollback.c)
+ *              losses  struct cont_loss for the first losses of the pool (cont_svc_losses.c)
+ *              weakest struct weakness_df, if it has had an object with less redundancy than rd_fac (cont_svc_losses.c)
  *              pins    the moments that handles are reading (cont_svc_pin.c)
  *              readers the snapshot that each reader of a follower's copy uses (cont_svc_copy.c)
  */
@@ -63,3 +65,5 @@ cont_hdl_generation(uint64_t flags)
 #define CONT_SUB_SESSIONS "sessions"
 #define CONT_KEY_SEAL   "seal"
 #define CONT_KEY_TIMELINE "timeline"
+#define CONT_KEY_LOSSES   "losses"
+#define CONT_KEY_WEAKEST  "weakest"

@@ -66,6 +66,8 @@ MAY_YIELD int cont_hdls_find_unrevised(struct rdb_tx *tx, struct cont_hdls *ret_
 MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 /** ds_pool_cont_ops.redun_facs */
 MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
+/** ds_pool_cont_ops.weakest */
+MAY_YIELD int cont_weakest_of_all(struct rdb_tx *tx, uint32_t *ret_weakest) MUST_CHECK;
 /** Records that the container's metadata has changed now (ci_md_mtime). */
 MAY_YIELD int cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont) MUST_CHECK;
 /** Stores that the losses which were accepted up to @map_version have left no unreadable file in the container. */
@@ -160,6 +162,12 @@ MAY_YIELD int cont_limits_changed(struct pool_svc *svc, const unsigned char *con
 MAY_YIELD int cont_op_limit_ask(struct pool_svc *svc, crt_rpc_t *rpc);
 /** Here NULL means all. */
 void cont_budgets_drop(struct cont_svc *cs, const unsigned char *cont);
+
+/* cont_svc_losses.c */
+MAY_YIELD int cont_op_losses(struct pool_svc *svc, crt_rpc_t *rpc);
+MAY_YIELD int cont_weakest_get(struct rdb_tx *tx, const uuid_t cont, uint32_t *ret_weakest) MUST_CHECK;
+/** Before object numbers are allocated, or a rollback: stores the records as they are for a reader at the epoch @state. */
+MAY_YIELD int cont_losses_store(struct pool_op *op, const uuid_t cont, daos_epoch_t state) MUST_CHECK;
 
 /* cont_svc_list.c */
 MAY_YIELD int cont_op_list(struct pool_svc *svc, crt_rpc_t *rpc);
@@ -356,12 +364,14 @@ struct cont_tgt {
 	uint64_t              lag_ns;    /**< what is younger isn't aggregated */
 	uint32_t              late_nr;   /**< the change_nr of all handles that have left `hdls` */
 	struct cont_reclaim   reclaim;
+	struct pl_groups     *lost_groups[8]; /**< caches, by the index of a loss */
 };
 
 /** What a target has to know to open a handle. */
 struct cont_hdl_value {
 	uuid_t             cont, hdl, pool_hdl;
 	uint64_t           flags, capas, user;
+	uint32_t           weakest;
 	struct cont_snaps  snaps;
 	struct cont_limits limits, pool_limits;
 };

@@ -54,6 +54,7 @@ struct iv_hdl {
 	struct d_hash_node node;
 	uuid_t             uuid, pool_hdl;
 	uint64_t           flags, capas, user;
+	uint32_t           weakest;
 	uint64_t           asked; /**< this engine's HLC when it sent the fetch */
 	struct iv_cont    *cont;
 };
@@ -203,6 +204,7 @@ iv_hdl_keep(struct cont_iv *iv, const struct fetch *fetch, uint64_t asked)
 	if (old != NULL)
 		iv_hdl_drop(iv, old);
 	*hdl = (struct iv_hdl){.flags = out->flags, .capas = out->capas, .user = out->user, .asked = asked, .cont = cont};
+	hdl->weakest = out->weakest;
 	uuid_copy(hdl->uuid, fetch->hdl);
 	uuid_copy(hdl->pool_hdl, out->pool_hdl.b);
 	rc = d_hash_insert(&iv->hdls, &hdl->node, hdl->uuid, sizeof(uuid_t));
@@ -397,7 +399,7 @@ ask_root(struct cont_iv *iv, const struct cont_hdl_find_in *in, uint32_t timeout
 	iv->root = (*ret_reply)->cr_ep.ep_rank;
 	out = (*ret_reply)->cr_output;
 	if (out->map.iov_len > 0)
-		rc = ds_pool_learn(iv->pool, &out->map, out->svc_ranks);
+		rc = ds_pool_learn(iv->pool, &out->map, &out->losses, out->svc_ranks);
 	return rc != 0 ? rc : ds_pool_learn_props(iv->pool, &out->pool_props);
 }
 
@@ -544,6 +546,7 @@ lookup_in(struct cont_iv *iv, const struct lookup *lookup)
 	*lookup->value = (struct cont_hdl_value){.flags = hdl->flags,
 						 .capas = hdl->capas,
 						 .user = hdl->user,
+						 .weakest = hdl->weakest,
 						 .limits = hdl->cont->limits,
 						 .pool_limits = hdl->cont->pool_limits};
 	uuid_copy(lookup->value->cont, lookup->cont);
@@ -647,7 +650,7 @@ cont_tgt_fetch_handler(crt_rpc_t *rpc)
 	}
 	if (rc == 0) {
 		*out = *(struct cont_hdl_find_out *)fetch->reply->cr_output;
-		out->map = out->pool_props = (d_iov_t){0};
+		out->map = out->losses = out->pool_props = (d_iov_t){0};
 		out->svc_ranks = NULL;
 	}
 	out->rc = rc;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "container/cont_rpc.h"
+#include <stdlib.h>
+#include "container/cont_losses.h"
 
 int
 crt_proc_cont_info(struct crt_proc *p, daos_cont_info_t *info)
@@ -67,6 +69,7 @@ POOL_SVC_RPC_DEFINE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 POOL_SVC_RPC_DEFINE(cont_close, CONT_CLOSE_IN, CONT_CLOSE_OUT)
 POOL_SVC_RPC_DEFINE(cont_query, CONT_QUERY_IN, CONT_QUERY_OUT)
 POOL_SVC_RPC_DEFINE(cont_prop_set, CONT_PROP_SET_IN, CONT_PROP_SET_OUT)
+POOL_SVC_RPC_DEFINE(cont_losses, CONT_LOSSES_IN, CONT_LOSSES_OUT)
 POOL_SVC_RPC_DEFINE(cont_list, CONT_LIST_IN, CONT_LIST_OUT)
 POOL_SVC_RPC_DEFINE(cont_attr_op, CONT_ATTR_IN, CONT_ATTR_OUT)
 POOL_SVC_RPC_DEFINE(cont_alloc_oids, CONT_ALLOC_OIDS_IN, CONT_ALLOC_OIDS_OUT)
@@ -107,4 +110,22 @@ cont_snap_name_is_valid(const char *name)
 		if (name[i] == '/' || (unsigned char)name[i] < ' ')
 			return false;
 	return true;
+}
+
+int
+cont_losses_take(struct cont_losses *losses, const struct cont_losses_out *out)
+{
+	size_t bytes = out->losses.nr * sizeof(uint64_t);
+	void  *copy;
+
+	if (out->losses.nr % CONT_LOSS_WORDS != 0)
+		return -DER_PROTO;
+	copy = malloc(bytes + sizeof(struct cont_loss));
+	if (copy == NULL)
+		return -DER_NOMEM;
+	if (bytes > 0)
+		memcpy(copy, out->losses.v, bytes);
+	free(losses->v);
+	*losses = (struct cont_losses){copy, out->losses.nr / CONT_LOSS_WORDS, out->weakest, out->verdict, out->weak_since};
+	return 0;
 }

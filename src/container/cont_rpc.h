@@ -53,7 +53,8 @@
 	SVC(CREATE_END, create_end, cont_create_end) \
 	SVC(CALENDAR, calendar, cont_history) \
 	ENG(TGT_PURGED, tgt_purged, cont_tgt_purged) \
-	SVC(SESSION, session, cont_session)
+	SVC(SESSION, session, cont_session) \
+	SVC(LOSSES, losses, cont_losses)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -195,6 +196,11 @@ CRT_RPC_DECLARE(cont_session, CONT_SESSION_IN, CONT_SESSION_OUT)
 #define CONT_MOMENT_PIN_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_moment_pin, CONT_MOMENT_PIN_IN, CONT_MOMENT_PIN_OUT)
 
+/** See cont_losses.h. An engine needs no handle. @losses: struct cont_loss */
+#define CONT_LOSSES_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, action) F(uint32_t, weakest)
+#define CONT_LOSSES_OUT(F) POOL_OUT_HEAD(F) F(u64s, losses) F(uint32_t, weakest) F(uint32_t, verdict) F(uint64_t, weak_since)
+CRT_RPC_DECLARE(cont_losses, CONT_LOSSES_IN, CONT_LOSSES_OUT)
+
 #define CONT_HISTORY_UNLOCK_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F)
 #define CONT_HISTORY_UNLOCK_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_history_unlock, CONT_HISTORY_UNLOCK_IN, CONT_HISTORY_UNLOCK_OUT)
@@ -218,7 +224,8 @@ CRT_RPC_DECLARE(cont_tgt_purged, CONT_TGT_PURGED_IN, CONT_TGT_PURGED_OUT)
 	POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version) F(ranks, askers) F(bool, wants_props) F(bool, knows_timeline)
 #define CONT_HDL_FIND_OUT(F)                                                                       \
 	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) \
-	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props) F(u64s, timeline)
+	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props) F(u64s, timeline) \
+	F(iov, losses) F(uint32_t, weakest)
 CRT_RPC_DECLARE(cont_hdl_find, CONT_HDL_FIND_IN, CONT_HDL_FIND_OUT)
 
 #define CONT_SET_OWNER_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(string, user) F(string, group)

@@ -2,6 +2,7 @@
 /** The container as the object module sees it: an open handle on the calling target xstream. */
 #pragma once
 
+#include "container/cont_losses.h"
 #include "pool/pool_server.h"
 #include "security/sec_capas.h"
 
@@ -16,7 +17,19 @@ struct ds_cont_hdl {
 	struct vos_cont      *sch_vos;
 	uint32_t              sch_ref;
 	bool                  sch_closed; /**< it was closed or evicted while requests still refer to it */
+
+	struct cont_losses sch_losses;      /**< as last fetched */
+	bool               sch_note_failed; /**< A read could not tell the service of a weak object. */
 };
+/** What a reader must not believe in a group that was lost. */
+struct ds_cont_doubt {
+	bool         holes;
+	daos_epoch_t old_before; /**< values from before this epoch */
+};
+/** May doubt too much until ds_cont_losses_fetch(). @of_holes: the caller needs that member. Errors: those of pl_obj_layout() */
+int ds_cont_doubt(struct ds_cont_hdl *hdl, daos_unit_oid_t oid, daos_epoch_t epoch, bool of_holes, struct ds_cont_doubt *ret_doubt) MUST_CHECK;
+/** Updates sch_losses. The service first stores @weakest, if that is lower. Errors: AGAIN no reply | NO_HDL | NOMEM */
+MAY_YIELD int ds_cont_losses_fetch(struct ds_cont_hdl *hdl, uint32_t weakest) MUST_CHECK;
 /**
  * Finds the handle. If the target has not used it yet, the engine may have to fetch it from the pool service (cont_iv.c).
  * Errors: NO_HDL the service doesn't know it either, or the pool isn't here | SHUTDOWN | others of the RPC (retry).

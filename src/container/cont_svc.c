@@ -676,7 +676,7 @@ hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	out->flags = df.flags;
 	out->capas = df.capas;
 	uuid_copy(out->pool_hdl.b, df.pool_hdl);
-	rc = cont_limits_get(tx, in->cont.b, &out->limits);
+	rc = cont_limits_get(tx, in->cont.b, &out->limits) ?: cont_weakest_get(tx, in->cont.b, &out->weakest);
 	if (rc == 0)
 		rc = cont_limits_get(tx, NULL, &out->pool_limits);
 	if (rc == 0 && in->wants_props)
@@ -710,6 +710,8 @@ cont_op_hdl_find(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = uuid_is_null(in->cont_hdl.b) ? snaps_find_tx(svc, tx, rpc) : hdl_find_tx(svc, tx, rpc);
+	if (rc == 0 && in->map_version < pool_map_version(svc->ps_map))
+		rc = pool_losses_reply(tx, rpc, &out->losses);
 	rc = pool_tx_end(svc, tx, false, rc);
 	if (rc != 0)
 		return rc;
@@ -732,7 +734,7 @@ alloc_oids_tx(struct pool_op *op)
 		return -DER_OVERFLOW;
 	pool_op_reply(op, &df.oid_next, sizeof(df.oid_next));
 	df.oid_next += in->num;
-	return cont_put(op->tx, in->cont.b, &df);
+	return cont_losses_store(op, in->cont.b, DAOS_EPOCH_MAX) ?: cont_put(op->tx, in->cont.b, &df);
 }
 
 MAY_YIELD int
@@ -871,6 +873,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.redun_facs = cont_redun_facs,
 	.date_delay_s = cont_calendar_delay_s,
 	.time_confirm = cont_calendar_confirm,
+	.weakest = cont_weakest_of_all,
 	.recover = cont_recover,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,

@@ -261,6 +261,22 @@ cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest)
 	return rc;
 }
 
+MAY_YIELD int
+cont_weakest_of_all(struct rdb_tx *tx, uint32_t *ret_weakest)
+{
+	struct rdb_path  path = pool_path(CONT_KVS_CONTS);
+	struct cont_hdls conts = {0};
+	int              rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
+
+	*ret_weakest = UINT32_MAX;
+	for (uint32_t i = 0, weakest = 0; i < conts.nr && rc == 0; i++) {
+		rc = cont_weakest_get(tx, conts.v[i], &weakest);
+		*ret_weakest = MIN_OF(*ret_weakest, weakest);
+	}
+	free(conts.v);
+	return rc;
+}
+
 /** More object ids than a lost leader can have handed out without its other replicas hearing of it. */
 #define SKIPPED_OID_NR (1ull << 40)
 

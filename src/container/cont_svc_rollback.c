@@ -136,7 +136,7 @@ decide_tx(struct pool_op *op, void *ret_snaps)
 	snaps->timeline.nr = CONT_TIMELINE_HEAD_NR + 2 * nr;
 	rc = cont_timeline_put(op->tx, in->cont.b, snaps);
 	if (rc == 0) /* Lost files that were deleted can return. */
-		rc = cont_intact_since_put(op->tx, in->cont.b, 0);
+		rc = cont_intact_since_put(op->tx, in->cont.b, 0) ?: cont_losses_store(op, in->cont.b, in->epoch);
 	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
 }
 

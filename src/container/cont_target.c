@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/uuid.h"
 #include "container/cont_internal.h"
+#include "placement/pl_groups.h"
 #include "vos/vos_changes.h"
 
 #define MEMBER_TRY_NR    4 /**< fetches for a change without a handle, if other messages keep overtaking them */
@@ -257,6 +258,7 @@ ds_cont_hdl_put(struct ds_cont_hdl *pub)
 		return;
 	cont_child_put(hdl->child);
 	ds_pool_child_put(pub->sch_pool);
+	free(pub->sch_losses.v);
 	free(hdl);
 }
 
@@ -288,6 +290,7 @@ hdl_open(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 	d_uuid_copy(hdl->pool_hdl, value->pool_hdl);
 	hdl->pub.sch_flags = value->flags;
 	hdl->pub.sch_sec_capas = value->capas;
+	hdl->pub.sch_losses.weakest = value->weakest;
 	hdl->user = value->user;
 	hdl->pub.sch_vos = cc->cc_vos;
 	hdl->pub.sch_ref = 1;
@@ -728,6 +731,8 @@ cont_child_gone(struct ds_pool_child *child)
 	D_ASSERT(tgt->stopping && d_list_empty(&tgt->conts));
 	D_ASSERT(tgt->reclaim.waiters == 0);
 	cont_tgt_drop_limits(tgt, NULL);
+	for (size_t i = 0; i < ARRAY_NR(tgt->lost_groups); i++)
+		pl_groups_free(tgt->lost_groups[i]);
 	d_hash_fini(&tgt->hdls);
 	free(tgt);
 	child->spc_cont_data = NULL;

@@ -4,7 +4,7 @@ cont_rpc_lib = static_library('daos_cont_rpc', 'cont_rpc.c', 'cont_lockset.c', i
 cont_rpc_dep = declare_dependency(link_with: cont_rpc_lib, dependencies: [cart_dep, pool_rpc_dep])
 container_client_deps = [cont_rpc_dep, pool_client_dep, dc_dep, sealer_dep]
 container_client_lib = static_library('daos_container_client', 'cont_client.c', 'cont_client_key.c', 'cont_client_list.c', 'cont_client_ops.c', 'cont_client_seal.c', 'cont_client_share.c', 'cont_client_tx.c',
-  'cont_client_calendar.c', 'cont_client_eviction.c', 'cont_client_history.c', 'cont_client_session.c',
+  'cont_client_calendar.c', 'cont_client_eviction.c', 'cont_client_history.c', 'cont_client_losses.c', 'cont_client_session.c',
   include_directories: inc, pic: true, dependencies: container_client_deps)
 container_client_dep = declare_dependency(link_with: container_client_lib, dependencies: container_client_deps)
 if not has_server
@@ -13,7 +13,7 @@ endif
 
 container_lib = static_library('daos_container', 'cont_agg.c', 'cont_drpc.c', 'cont_drpc_tgts.c', 'cont_hdl_filter.c', 'cont_iv.c',
   'cont_rules.c', 'cont_server.c', 'cont_svc.c', 'cont_svc_copy.c',
-  'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_holders.c',
+  'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_losses.c', 'cont_tgt_losses.c', 'cont_svc_holders.c',
   'cont_svc_label.c', 'cont_svc_limit.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_seal.c', 'cont_svc_snap.c',
   'cont_svc_access.c', 'cont_svc_creation.c', 'cont_svc_pin.c', 'cont_svc_history.c', 'cont_svc_prune.c', 'cont_svc_rollback.c', 'cont_tgt_history.c', 'cont_timeline.c',
   'cont_svc_calendar.c', 'cont_svc_tgts.c', 'cont_target.c', 'cont_tgt_limit.c', 'cont_tgt_rpc.c',

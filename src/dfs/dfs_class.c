@@ -7,6 +7,7 @@
 #include "dfs/dfs_internal.h"
 
 #include <strings.h>
+#include "client/client_layout.h"
 #include "client/client_array.h"
 #include "dfs/dfs_record.h"
 #include "object/obj_client.h"
@@ -160,9 +161,14 @@ dfs_attr_choose(daos_handle_t coh, bool has_chunk_size, dfs_attr_t *attr)
 static bool
 oid_number_take(dfs_t *dfs, daos_obj_id_t *ret_oid)
 {
+	const struct accepted_loss *loss = client_cont_losses(dfs->coh).accepted;
 	bool left;
 
 	pthread_mutex_lock(&dfs->lock);
+	if (UNLIKELY(dfs->oid_loss != loss)) { /* The number of a file tells whether it existed at a loss. */
+		dfs->oid_loss = loss;
+		dfs->oid_lo = 0;
+	}
 	left = dfs->oid_lo != 0 && dfs->oid_hi != UINT32_MAX;
 	if (left)
 		*ret_oid = (daos_obj_id_t){.lo = dfs->oid_lo, .hi = dfs->oid_hi++};

@@ -179,6 +179,7 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 		rc = dfs_charge_write(obj, end);
 	if (rc != 0)
 		return rc;
+	dfs_loss_before_write(obj);
 	if (ev != NULL && dfs_hint_is_due(obj) && end > 0)
 		dfs_hint_store(obj);
 	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
@@ -286,7 +287,8 @@ dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 		return rc;
 	if (size == 0 && !client_array_is_head(obj->oid) && obj->findable_ns == DFS_HINT_STORED) /* This punches the hint, too. */
 		obj->findable_ns = 0;
-	return dfs_hint_after(obj, dfs_charge_resize(obj, size, array_size_set));
+	dfs_loss_before_write(obj);
+	return dfs_hint_after(obj, dfs_charge_resize(obj, size, array_size_set) ?: dfs_loss_punched(obj, size, UINT64_MAX));
 }
 
 static int
@@ -302,7 +304,7 @@ punch_chunks(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 
 /** Each chunk that is punched is a request, whether it exists or not: holes in a long range are skipped. */
 static int
-punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
+punch_data(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 {
 	daos_size_t step = MIN_OF(obj->chunk_size, DFS_MAX_FSIZE / PUNCH_CHUNK_NR) * PUNCH_CHUNK_NR;
 	daos_off_t  end = offset + len;
@@ -317,6 +319,13 @@ punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 		offset += len;
 	}
 	return rc != 0 ? rc : punch_chunks(obj, offset, end - offset);
+}
+
+static int
+punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
+{
+	dfs_loss_before_write(obj);
+	return punch_data(obj, offset, len) ?: dfs_loss_punched(obj, offset, offset + len);
 }
 
 int
@@ -393,7 +402,10 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 		dfs_file_note_write(obj, *ret_off, bytes);
 	if (rc != WB_NOT_CACHED)
 		return rc;
-	rc = dfs_may_have_quotas(dfs) ? dfs_get_size(dfs, obj, &size) : 0;
+	dfs_loss_before_write(obj);
+	rc = dfs_loss_check_end(obj);
+	if (rc == 0 && dfs_may_have_quotas(dfs))
+		rc = dfs_get_size(dfs, obj, &size);
 	if (rc == 0)
 		rc = dfs_charge_write(obj, size + bytes);
 	if (rc != 0)
@@ -436,6 +448,8 @@ dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size)
 		rc = EFBIG;
 	if (rc == 0)
 		rc = wb_obj_uncache(obj);
+	if (rc == 0)
+		dfs_loss_before_write(obj);
 	return rc != 0 ? rc : dfs_hint_after(obj, dfs_charge_resize(obj, size, client_array_extend));
 }
 

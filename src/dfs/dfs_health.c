@@ -16,24 +16,86 @@ struct facts {
 	bool                  has_files;
 	daos_epoch_t          lost_at;    /**< of the newest accepted loss that exceeded the container's redundancy, or 0 */
 	bool                  is_suspect; /**< it existed then, and nobody has confirmed its health since */
+	bool                  is_open;    /**< the container has not accepted such a loss */
 };
+
+/** Returns the container's record of @loss, or NULL if that has not touched the container. */
+static const struct cont_loss *
+record_if_hit(const struct cont_losses *own, const struct accepted_loss *loss)
+{
+	const struct cont_loss *record = cont_losses_find(own, loss->epoch);
+
+	if (record == NULL || record->accepted_at == CONT_LOSS_EARLIER)
+		return NULL;
+	return pool_map_verdict(loss->map, own->weakest) != POOL_DATA_SERVED ? record : NULL;
+}
 
 /** The client must have a new pool map, which comes with the losses. */
 static int
-facts_query(daos_handle_t coh, struct facts *ret_facts)
+facts_query(daos_handle_t coh, daos_epoch_t epoch, struct facts *ret_facts)
 {
-	struct daos_prop_entry entries[] = {
-		{.dpe_type = DAOS_PROP_CO_STATUS}, {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE}, {.dpe_type = DAOS_PROP_CO_REDUN_FAC}};
+	struct daos_prop_entry      entries[] = {{.dpe_type = DAOS_PROP_CO_STATUS}, {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE}};
 	const struct accepted_loss *loss = client_cont_losses(coh).accepted;
+	struct cont_losses          own = {0};
 	int rc = daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = ARRAY_NR(entries), .dpp_entries = entries}, NULL);
 
-	while (loss != NULL && pool_map_verdict(loss->map, (uint32_t)entries[2].dpe_val) == POOL_DATA_SERVED)
-		loss = loss->older;
+	*ret_facts = (struct facts){.has_files = entries[1].dpe_val == DAOS_PROP_CO_LAYOUT_POSIX};
 	daos_prop_val_2_co_status(entries[0].dpe_val, &ret_facts->status);
-	ret_facts->has_files = entries[1].dpe_val == DAOS_PROP_CO_LAYOUT_POSIX;
-	ret_facts->lost_at = loss != NULL ? loss->epoch : 0;
-	ret_facts->is_suspect = loss != NULL && ret_facts->status.dcs_pm_ver <= pool_map_version(loss->map);
+	if (rc == 0 && loss != NULL)
+		rc = client_cont_losses_ask(coh, CONT_LOSSES_QUERY, &own);
+	for (; loss != NULL; loss = loss->older) {
+		const struct cont_loss *record = record_if_hit(&own, loss);
+
+		if (record == NULL)
+			continue;
+		ret_facts->lost_at = MAX_OF(ret_facts->lost_at, loss->epoch);
+		ret_facts->is_suspect |= ret_facts->status.dcs_pm_ver <= pool_map_version(loss->map);
+		ret_facts->is_open |= cont_loss_is_open(record, epoch);
+	}
+	free(own.v);
 	return daos_der2errno(rc);
+}
+
+struct lost_objects {
+	const struct accepted_loss *loss;
+	daos_obj_id_cb_t            cb;
+	void                       *arg;
+};
+
+static int
+report_if_lost(daos_obj_id_t oid, void *arg)
+{
+	const struct lost_objects *list = arg;
+	struct pl_layout          *layout = NULL;
+	int                        rc = daos_errno2der(dfs_loss_layout(list->loss, oid, &layout));
+
+	if (layout != NULL)
+		rc = list->cb(oid, list->arg);
+	free(layout);
+	return rc;
+}
+
+int
+daos_cont_list_lost(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg, bool *may_lack_objects)
+{
+	struct client_losses of_pool = client_cont_losses(coh);
+	struct cont_losses   own = {0};
+	int                  rc;
+
+	if (cb == NULL || may_lack_objects == NULL)
+		return -DER_INVAL;
+	*may_lack_objects = false;
+	rc = client_cont_losses_ask(coh, CONT_LOSSES_QUERY, &own);
+	for (const struct accepted_loss *loss = of_pool.accepted; loss != NULL && rc == 0; loss = loss->older) {
+		const struct cont_loss *record = record_if_hit(&own, loss);
+
+		if (record == NULL || !cont_loss_is_open(record, of_pool.epoch))
+			continue;
+		*may_lack_objects = true;
+		rc = daos_cont_list_objects(coh, DAOS_TX_NONE, report_if_lost, &(struct lost_objects){loss, cb, arg});
+	}
+	free(own.v);
+	return rc;
 }
 
 /** @arg is the buffer for the path, and may be empty. */
@@ -59,7 +121,13 @@ dfs_find_lost_file(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uin
 		return EINVAL;
 	rc = daos_der2errno(daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL));
 	if (rc == 0 && client_cont_losses(coh).accepted != NULL)
-		rc = facts_query(coh, &facts);
+		rc = facts_query(coh, epoch, &facts);
+	if (rc == 0 && !facts.has_files && facts.is_open) {
+		snprintf(path, path_bytes, "%s", "");
+		return ENODATA;
+	}
+	if (rc == 0)
+		client_cont_checks_files(coh);
 	if (rc == 0 && !facts.has_files)
 		*examined = facts.lost_at;
 	if (rc != 0 || facts.lost_at <= *examined)
@@ -108,10 +176,12 @@ daos_cont_examine(daos_handle_t poh, daos_handle_t coh, uint64_t name_nr_max)
 	struct facts facts;
 	int          rc;
 
-	if (daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL) != 0 || facts_query(coh, &facts) != 0)
+	if (daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL) != 0 || facts_query(coh, DAOS_EPOCH_MAX, &facts) != 0)
 		return DAOS_HEALTH_UNKNOWN;
 	if (facts.status.dcs_status != DAOS_PROP_CO_HEALTHY)
 		return DAOS_HEALTH_UNCLEAN;
+	if (!facts.has_files && facts.is_open)
+		return DAOS_HEALTH_DAMAGED;
 	rc = client_list_unreadable(coh, TARGET_WAIT_NS, stop_at_object, NULL);
 	if (rc == 0 && facts.is_suspect && facts.has_files)
 		rc = dfs_damage_walk(poh, coh, name_nr_max, stop_at_lost_file, &(d_iov_t){0});

@@ -29,6 +29,7 @@
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "client/client_internal.h"
+#include "container/cont_losses.h"
 #include "dfs/dfs_ext.h"
 #include "dfs/dfs_format.h"
 #include "dfs/dfs_progressive.h"
@@ -81,6 +82,7 @@ struct dfs_obj {
 	_Atomic bool is_large;   /**< of a directory: it had too many names when its subdirectories were last counted */
 
 	_Atomic uint32_t end_checked_at; /**< the version of the pool map under which dfs_loss_check_end() has last succeeded */
+	_Atomic uint32_t end_noted_at;   /**< the same for dfs_loss_before_write() */
 
 	_Atomic enum dfs_unsettled unsettled;
 	_Atomic uint64_t           charged_bytes, charged_ns; /**< of a file under quotas: as last seen, and when */
@@ -112,6 +114,9 @@ struct dfs {
 	daos_epoch_t        snap;    /**< 0, or the snapshot that is seen; @coh is the mount's own then */
 	uint64_t            pin;     /**< 0, or the pin that keeps the moment @snap */
 	pthread_mutex_t     lock;    /**< of what follows, and of the places of open objects: dfs_obj_place() */
+	struct cont_losses          losses;  /**< as last fetched by dfs_loss.c */
+	uint64_t                    losses_rollback_nr;
+	const struct accepted_loss *oid_loss; /**< the newest one before oid_lo was reserved */
 	uint64_t            oid_lo; /**< numbers of new objects: 0 none reserved yet */
 	uint32_t            oid_hi;
 	struct dfs_filling *fillings; /**< of dfs_progressive.c; NULL until it is needed */

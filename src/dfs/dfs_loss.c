@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * After an accepted loss, a lost group continues empty or with older data. Nobody knows which keys it had, so no mark can be stored
- * in their place. The pool remembers the groups and the epoch instead (pool/pool_losses.h). Data from before that epoch is *old*.
+ * The files that existed at a loss (docs/internals/losses.md). Data from before the loss is *old*. A range is *known* if it
+ * has been removed since, or lay behind an intact end. Each file stores its known ranges.
  *
- *  - A hole in a lost group is lost data if old data follows it.
- *  - The end of a file is lost if its next chunk would begin there, in a lost group, and the file was not modified since.
- *
- * Overwriting a file therefore ends its errors, and new files have none.
+ * A byte is lost if it belongs into a lost group, has no data, and is not known. The end of a file is lost if the byte there is.
  */
 #include "dfs/dfs_loss.h"
 
 #include <endian.h>
+#include <inttypes.h>
 #include "client/client_array.h"
 #include "client/client_layout.h"
 #include "dfs/dfs_internal.h"
@@ -18,14 +16,21 @@
 #include "pool/pool_losses.h"
 
 #define EXTENT_NR   64u
-#define FOLLOWER_NR 4u /**< chunks behind a hole that are searched for old data, beside the last chunk */
 #define READ_BYTES  (1ull << 20)
-#define MTIME_OFF   (sizeof(uint32_t) + DFS_OID_BYTES) /**< in an inode */
+
+/** Each is the name of an akey under the dkey of array attributes, so that writers need not agree. */
+struct known_range {
+	uint64_t epoch; /**< of the loss */
+	uint64_t lo, hi;
+};
 
 /** One file or directory, and one loss. The second object is the tail, or else the first one again. */
 struct victim {
 	dfs_obj_t        *obj;
 	daos_epoch_t      epoch;
+	bool                is_open, hides_old; /**< as in struct cont_loss */
+	struct known_range *known;              /**< [known_nr] sorted */
+	size_t              known_nr;
 	daos_obj_id_t     oids[2];
 	struct pl_layout *layouts[2]; /**< NULL: no group of the object was lost */
 	daos_size_t       size;
@@ -38,24 +43,32 @@ struct victim {
 
 enum chunk_loss { CHUNK_INTACT, CHUNK_LOST_CELLS, CHUNK_LOST_KEYS };
 
+static uint32_t
+chunk_group(const struct victim *v, uint64_t chunk)
+{
+	uint64_t key = htole64(chunk + 1);
+
+	return pl_dkey_group(pl_dkey_hash(v->oids[chunk > 0], &(d_iov_t){&key, sizeof(key), sizeof(key)}),
+			     v->layouts[chunk > 0]->grp_nr);
+}
+
 static enum chunk_loss
 chunk_loss(const struct victim *v, uint64_t chunk)
 {
 	const struct pl_layout *layout = v->layouts[chunk > 0];
-	uint64_t                key = htole64(chunk + 1);
 	uint32_t                grp;
 
 	if (layout == NULL)
 		return CHUNK_INTACT;
-	grp = pl_dkey_group(pl_dkey_hash(v->oids[chunk > 0], &(d_iov_t){&key, sizeof(key), sizeof(key)}), layout->grp_nr);
+	grp = chunk_group(v, chunk);
 	if (pl_group_state(layout, grp) != PL_GROUP_LOST)
 		return CHUNK_INTACT;
 	return pl_group_leader(layout, grp) == NULL ? CHUNK_LOST_KEYS : CHUNK_LOST_CELLS;
 }
 
-/** Is any of the records from @lo to before @hi old? */
+/** Is any of the records from @lo on old? */
 static int
-records_are_old(const struct victim *v, daos_handle_t oh, daos_key_t keys[2], uint64_t lo, uint64_t hi, bool *ret_is_old)
+records_are_old(const struct victim *v, daos_handle_t oh, daos_key_t keys[2], uint64_t lo, bool *ret_is_old)
 {
 	daos_anchor_t anchor = {0};
 	int           rc = 0;
@@ -68,8 +81,7 @@ records_are_old(const struct victim *v, daos_handle_t oh, daos_key_t keys[2], ui
 
 		rc = daos_obj_list_recx(oh, DAOS_TX_NONE, &keys[0], &keys[1], &rsize, &nr, extents, epochs, &anchor, true, NULL);
 		for (uint32_t i = 0; rc == 0 && i < nr; i++)
-			*ret_is_old |=
-				epochs[i].epr_lo < v->epoch && extents[i].rx_idx < hi && extents[i].rx_idx + extents[i].rx_nr > lo;
+			*ret_is_old |= epochs[i].epr_lo < v->epoch && extents[i].rx_idx + extents[i].rx_nr > lo;
 	}
 	return daos_der2errno(rc);
 }
@@ -86,39 +98,77 @@ chunk_is_old(const struct victim *v, uint64_t off, bool *ret_is_old)
 	if (rc != 0)
 		return rc;
 	client_array_akey(&keys[1]);
-	rc = records_are_old(v, oh, keys, off % v->obj->chunk_size, UINT64_MAX, ret_is_old);
+	rc = records_are_old(v, oh, keys, off % v->obj->chunk_size, ret_is_old);
 	(void)daos_obj_close(oh, NULL);
 	return rc;
 }
 
-struct mtime_age {
-	const struct victim *victim;
-	bool                 is_old;
-};
+/* ---- known ranges ---- */
 
 static int
-mtime_age_find(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+known_cmp(const void *a, const void *b)
 {
-	struct mtime_age *age = arg;
-	struct dfs_entry  entry;
-	daos_key_t        keys[2];
-	int               rc = dfs_obj_entry(obj, oh, key, &entry);
+	const struct known_range *x = a, *y = b;
 
-	d_iov_set(&keys[0], (void *)key, strlen(key));
-	d_iov_set(&keys[1], (void *)DFS_INODE_AKEY, strlen(DFS_INODE_AKEY));
-	return rc != 0 ? rc : records_are_old(age->victim, oh, keys, MTIME_OFF, MTIME_OFF + 1, &age->is_old);
+	return (x->lo > y->lo) - (x->lo < y->lo);
 }
 
-/** Notes @loss unless the object was created or modified later. Epochs decide that, because programs can set any time. */
 static int
-note_if_unmodified(struct victim *v, enum dfs_loss loss)
+known_read_some(struct victim *v, daos_handle_t oh, daos_anchor_t *anchor)
 {
-	struct mtime_age age = {v};
-	int              rc = v->newest >= v->epoch ? 0 : dfs_with_entry(v->obj->dfs, v->obj, DFS_USE_READ, mtime_age_find, &age);
+	struct known_range *more = reallocarray(v->known, v->known_nr + EXTENT_NR, sizeof(*more));
+	uint64_t            dkey = ARRAY_DKEY_ATTR;
+	char                keys[EXTENT_NR * sizeof(*more)], *at = keys;
+	d_sg_list_t         sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){keys, sizeof(keys), 0}};
+	daos_key_desc_t     kds[EXTENT_NR];
+	uint32_t            nr = EXTENT_NR;
+	int                 rc;
 
-	if (rc == 0 && age.is_old)
-		v->found = MAX_OF(v->found, loss);
-	return rc == ENOENT ? 0 : rc;
+	if (more == NULL)
+		return ENOMEM;
+	v->known = more;
+	rc = daos_obj_list_akey(oh, DAOS_TX_NONE, &(d_iov_t){&dkey, sizeof(dkey), sizeof(dkey)}, &nr, kds, &sgl, anchor, NULL);
+	for (uint32_t i = 0; rc == 0 && i < nr; at += kds[i++].kd_key_len) {
+		if (kds[i].kd_key_len != sizeof(*more))
+			continue;
+		memcpy(&more[v->known_nr], at, sizeof(*more));
+		v->known_nr += more[v->known_nr].epoch == v->epoch;
+	}
+	return daos_der2errno(rc);
+}
+
+static int
+known_read(struct victim *v)
+{
+	struct client_array *array = client_array_get(client_current(), v->obj->oh);
+	daos_anchor_t        anchor = {0};
+	int                  rc = array == NULL ? EBADF : 0;
+
+	while (rc == 0 && !daos_anchor_is_eof(&anchor))
+		rc = known_read_some(v, array->oh, &anchor);
+	client_array_put(array);
+	if (v->known_nr > 0)
+		qsort(v->known, v->known_nr, sizeof(*v->known), known_cmp);
+	return rc;
+}
+
+/** The array's own handle must see this write, because a modification time that is set later refers to its newest change. */
+static int
+known_store(const struct victim *v, uint64_t lo, uint64_t hi)
+{
+	struct client_array *array = client_array_get(client_current(), v->obj->oh);
+	struct known_range   range = {v->epoch, lo, hi};
+	uint64_t             dkey = ARRAY_DKEY_ATTR;
+	d_sg_list_t          sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){&dkey, 1, 1}};
+	daos_iod_t           iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = 1, .iod_nr = 1};
+	int                  rc;
+
+	if (array == NULL)
+		return EBADF;
+	d_iov_set(&iod.iod_name, &range, sizeof(range));
+	rc = daos_obj_update(array->oh, DAOS_TX_NONE, 0, &(d_iov_t){&dkey, sizeof(dkey), sizeof(dkey)}, 1, &iod, &sgl, NULL);
+	client_array_put(array);
+	return daos_der2errno(rc);
 }
 
 /* ---- files ---- */
@@ -138,37 +188,6 @@ static uint64_t
 chunk_start(const struct victim *v, uint64_t off)
 {
 	return off - off % v->obj->chunk_size;
-}
-
-static int
-end_examine(struct victim *v)
-{
-	bool may_go_on = true;
-	int  rc = 0;
-
-	if (v->size % v->obj->chunk_size != 0 || chunk_loss(v, v->size / v->obj->chunk_size) != CHUNK_LOST_KEYS)
-		return 0;
-	if (v->size > 0 && client_array_is_head(v->obj->oid)) { /* Without the spread mark, the tail was never written. */
-		struct client_array *array = client_array_get(client_current(), v->obj->oh);
-
-		rc = array == NULL ? EBADF : daos_der2errno(array_mark_find(array, &may_go_on));
-		client_array_put(array);
-	}
-	return rc == 0 && may_go_on ? note_if_unmodified(v, DFS_LOSS_UNREADABLE) : rc;
-}
-
-/** @off is the first data behind a hole in a lost group. */
-static int
-hole_examine(struct victim *v, uint64_t off)
-{
-	bool is_old = false;
-	int  rc = chunk_is_old(v, MAX_OF(off, chunk_start(v, v->size - 1)), &is_old);
-
-	for (uint32_t i = 0; i < FOLLOWER_NR && rc == 0 && !is_old && off < chunk_start(v, v->size - 1); i++)
-		rc = chunk_is_old(v, off, &is_old) ?: seek(v, chunk_start(v, off) + v->obj->chunk_size, true, &off);
-	if (is_old)
-		v->found = DFS_LOSS_UNREADABLE;
-	return rc;
 }
 
 static bool
@@ -192,16 +211,61 @@ spans_lost_keys(const struct victim *v, uint64_t lo, uint64_t hi)
 	return false;
 }
 
+/** Would a hole from @lo to before @hi stand for lost data? */
+static bool
+hole_is_lost(const struct victim *v, uint64_t lo, uint64_t hi)
+{
+	for (size_t i = 0; i < v->known_nr; i++) {
+		if (spans_lost_keys(v, lo, MIN_OF(hi, v->known[i].lo)))
+			return true;
+		lo = MAX_OF(lo, v->known[i].hi);
+	}
+	return spans_lost_keys(v, lo, hi);
+}
+
+/** Does the last byte come from an old copy that may be read? */
+static int
+ends_in_old_copy(const struct victim *v, bool *ret_does)
+{
+	*ret_does = v->size > 0 && !v->hides_old && spans_lost_keys(v, v->size - 1, v->size);
+	return *ret_does && v->newest >= v->epoch ? chunk_is_old(v, v->size - 1, ret_does) : 0;
+}
+
+static int
+end_examine(struct victim *v)
+{
+	uint64_t chunk = v->size / v->obj->chunk_size;
+	bool     is_old, may_go_on = true;
+	int      rc;
+
+	if (!hole_is_lost(v, v->size, v->size + 1))
+		return 0;
+	rc = ends_in_old_copy(v, &is_old);
+	if (rc != 0)
+		return rc;
+	if (v->size != v->obj->chunk_size || !client_array_is_head(v->obj->oid)) {
+		may_go_on = !is_old || chunk_group(v, (v->size - 1) / v->obj->chunk_size) != chunk_group(v, chunk);
+	} else if (is_old || !has_lost_keys(v->layouts[0])) { /* Without the spread mark, the tail was never written. */
+		struct client_array *array = client_array_get(client_current(), v->obj->oh);
+
+		rc = array == NULL ? EBADF : daos_der2errno(array_mark_find(array, &may_go_on));
+		client_array_put(array);
+	}
+	if (rc == 0 && may_go_on)
+		v->found = DFS_LOSS_UNREADABLE;
+	return rc;
+}
+
 static int
 holes_examine(struct victim *v)
 {
 	uint64_t data = MIN_OF(v->range.rg_idx, v->size), end = data + MIN_OF(v->range.rg_len, v->size - data), hole;
 	int      rc = 0;
 
-	while (rc == 0 && v->found != DFS_LOSS_UNREADABLE && spans_lost_keys(v, data, end)) {
+	while (rc == 0 && v->found != DFS_LOSS_UNREADABLE && hole_is_lost(v, data, end)) {
 		rc = seek(v, data, false, &hole) ?: seek(v, hole, true, &data);
-		if (rc == 0 && data < v->size && spans_lost_keys(v, hole, MIN_OF(data, end)))
-			rc = hole_examine(v, data);
+		if (rc == 0 && data < v->size && hole_is_lost(v, hole, MIN_OF(data, end)))
+			v->found = DFS_LOSS_UNREADABLE;
 	}
 	return rc;
 }
@@ -233,15 +297,15 @@ static int
 file_examine(struct victim *v)
 {
 	uint64_t off = 0;
-	int      rc = end_examine(v) ?: holes_examine(v);
+	int      rc = v->is_open ? end_examine(v) ?: holes_examine(v) : 0;
 
 	while (rc == 0 && v->found != DFS_LOSS_UNREADABLE && (rc = seek(v, off, true, &off)) == 0 && off < v->size) {
 		enum chunk_loss loss = chunk_loss(v, off / v->obj->chunk_size);
 		bool            is_old = false;
 
 		rc = loss == CHUNK_INTACT ? 0 : chunk_is_old(v, off, &is_old);
-		if (is_old && loss == CHUNK_LOST_KEYS)
-			v->found = DFS_LOSS_REVERTED;
+		if (is_old && loss == CHUNK_LOST_KEYS && v->is_open)
+			v->found = v->hides_old ? DFS_LOSS_UNREADABLE : DFS_LOSS_REVERTED;
 		if (is_old && v->layouts[off >= v->obj->chunk_size]->data_nr != 0)
 			rc = chunk_try(v, off);
 		off = chunk_start(v, off) + v->obj->chunk_size;
@@ -252,7 +316,43 @@ file_examine(struct victim *v)
 static int
 dir_examine(struct victim *v)
 {
-	return has_lost_keys(v->layouts[0]) || has_lost_keys(v->layouts[1]) ? note_if_unmodified(v, DFS_LOSS_REVERTED) : 0;
+	if (has_lost_keys(v->layouts[0]) || has_lost_keys(v->layouts[1]))
+		v->found = DFS_LOSS_REVERTED;
+	return 0;
+}
+
+static int
+range_note(struct victim *v)
+{
+	uint64_t lo = v->range.rg_idx, hi = lo + v->range.rg_len;
+
+	return hole_is_lost(v, lo, hi) ? known_store(v, lo, hi) : 0;
+}
+
+static int
+size_read(struct victim *v)
+{
+	daos_array_stbuf_t st = {0};
+	int                rc = daos_array_stat(v->obj->oh, DAOS_TX_NONE, &st, NULL);
+
+	v->size = st.st_size;
+	v->newest = st.st_max_epoch;
+	return daos_der2errno(rc);
+}
+
+/** A tail whose spread mark was lost would outlive a truncation, and return with the next write to it. */
+static int
+end_note(struct victim *v)
+{
+	bool was_missing;
+	int  rc = 0;
+
+	if (client_array_is_head(v->obj->oid) && has_lost_keys(v->layouts[0]) && v->known_nr == 0)
+		rc = daos_der2errno(client_array_restore_mark(v->obj->oh, true, &was_missing)) ?: size_read(v);
+	if (rc == 0)
+		rc = end_examine(v);
+	v->range = (daos_range_t){.rg_idx = v->size, .rg_len = UINT64_MAX - v->size};
+	return rc == 0 && v->found == DFS_LOSS_NONE ? range_note(v) : rc;
 }
 
 /* ---- all losses ---- */
@@ -273,64 +373,155 @@ dfs_loss_layout(const struct accepted_loss *loss, daos_obj_id_t oid, struct pl_l
 }
 
 static int
-victim_stat(struct victim *v)
+records_fetch(dfs_t *dfs, const struct client_losses *of_pool)
 {
-	daos_array_stbuf_t st = {0};
-	int                rc = S_ISDIR(v->obj->mode) ? daos_obj_query_max_epoch(v->obj->oh, DAOS_TX_NONE, &st.st_max_epoch, NULL)
-						      : daos_array_stat(v->obj->oh, DAOS_TX_NONE, &st, NULL);
+	struct cont_losses fresh = {0};
+	int                rc = client_cont_losses_ask(dfs->coh, CONT_LOSSES_QUERY, &fresh);
 
-	v->size = st.st_size;
-	v->newest = st.st_max_epoch;
-	return daos_der2errno(rc);
+	if (rc != 0)
+		return daos_der2errno(rc);
+	pthread_mutex_lock(&dfs->lock);
+	free(dfs->losses.v);
+	dfs->losses = fresh;
+	dfs->losses_rollback_nr = of_pool->rollback_nr;
+	pthread_mutex_unlock(&dfs->lock);
+	return 0;
+}
+
+/** Without a record, the result assumes the worst, and its epoch is 0. */
+static struct cont_loss
+record_of(dfs_t *dfs, const struct client_losses *of_pool, const struct accepted_loss *loss)
+{
+	struct cont_loss        record = {.oid_end = UINT64_MAX, .hides_old = loss->hides_old};
+	const struct cont_loss *found;
+
+	pthread_mutex_lock(&dfs->lock);
+	found = cont_losses_find(&dfs->losses, loss->epoch);
+	if (found != NULL && dfs->losses_rollback_nr == of_pool->rollback_nr)
+		record = *found;
+	pthread_mutex_unlock(&dfs->lock);
+	return record;
+}
+
+typedef int (*examine_fn)(struct victim *v);
+
+/** Takes the state of the loss from @record. Returns false if there is nothing to examine. */
+static bool
+victim_is_concerned(struct victim *v, struct cont_loss record, const struct client_losses *of_pool, examine_fn examine)
+{
+	daos_obj_id_t oid = v->obj->oid;
+	bool          is_packed = client_array_is_head(oid) || client_array_is_tail(oid) || obj_split_is_head(oid);
+	uint64_t      number = is_packed ? (uint32_t)oid.lo : oid.lo;
+
+	v->is_open = cont_loss_is_open(&record, of_pool->epoch);
+	v->hides_old = record.hides_old && !of_pool->salvages;
+	if (record.accepted_at == CONT_LOSS_EARLIER || (number != 0 && number >= record.oid_end))
+		return false;
+	return v->is_open || examine == file_examine; /* No acceptance completes a stripe. */
+}
+
+static int
+victim_examine(struct victim *v, const struct client_losses *of_pool, const struct accepted_loss *loss, examine_fn examine)
+{
+	dfs_obj_t       *obj = v->obj;
+	struct cont_loss record = record_of(obj->dfs, of_pool, loss);
+	int              rc;
+
+	if (!victim_is_concerned(v, record, of_pool, examine))
+		return 0;
+	if (S_ISDIR(obj->mode) ? dc_obj_is_split(client_current(), obj->oh) : client_array_is_head(obj->oid))
+		v->oids[1] = S_ISDIR(obj->mode) ? obj_split_tail_of(obj->oid) : client_array_tail_of(obj->oid);
+	rc = dfs_loss_layout(loss, v->oids[0], &v->layouts[0]) ?: dfs_loss_layout(loss, v->oids[1], &v->layouts[1]);
+	if (rc != 0 || (v->layouts[0] == NULL && v->layouts[1] == NULL) ||
+	    (v->range.rg_len != UINT64_MAX && !spans_lost_keys(v, v->range.rg_idx, v->range.rg_idx + v->range.rg_len)))
+		return rc;
+	if (record.epoch == 0)
+		rc = records_fetch(obj->dfs, of_pool);
+	if (rc != 0 || !victim_is_concerned(v, record_of(obj->dfs, of_pool, loss), of_pool, examine))
+		return rc;
+	return (S_ISDIR(obj->mode) ? 0 : size_read(v) ?: known_read(v)) ?: examine(v);
 }
 
 /** Calls @examine for each loss that has hit a group of @obj. */
 static int
-losses_examine(dfs_obj_t *obj, daos_range_t range, int (*examine)(struct victim *v), enum dfs_loss *ret_found)
+losses_examine(dfs_obj_t *obj, daos_range_t range, examine_fn examine, enum dfs_loss *ret_found)
 {
-	const struct accepted_loss *loss = client_cont_losses(obj->dfs->coh).accepted;
-	int                         rc = 0;
+	struct client_losses of_pool = client_cont_losses(obj->dfs->coh);
+	int                  rc = 0;
 
-	for (*ret_found = DFS_LOSS_NONE; loss != NULL && rc == 0; loss = loss->older) {
+	*ret_found = DFS_LOSS_NONE;
+	for (const struct accepted_loss *loss = of_pool.accepted; loss != NULL && rc == 0; loss = loss->older) {
 		struct victim v = {.obj = obj, .epoch = loss->epoch, .oids = {obj->oid, obj->oid}, .range = range};
 
-		if (S_ISDIR(obj->mode) ? dc_obj_is_split(client_current(), obj->oh) : client_array_is_head(obj->oid))
-			v.oids[1] = S_ISDIR(obj->mode) ? obj_split_tail_of(obj->oid) : client_array_tail_of(obj->oid);
-		rc = dfs_loss_layout(loss, v.oids[0], &v.layouts[0]) ?: dfs_loss_layout(loss, v.oids[1], &v.layouts[1]);
-		if (rc == 0 && (v.layouts[0] != NULL || v.layouts[1] != NULL) &&
-		    (range.rg_len == UINT64_MAX || spans_lost_keys(&v, range.rg_idx, range.rg_idx + range.rg_len)))
-			rc = victim_stat(&v) ?: examine(&v);
+		rc = victim_examine(&v, &of_pool, loss, examine);
 		*ret_found = MAX_OF(*ret_found, v.found);
+		free(v.known);
 		free(v.layouts[0]);
 		free(v.layouts[1]);
 	}
 	return rc;
 }
 
+/** Fetches the records again before a refusal, because the owner may have accepted the loss since. */
+static int
+losses_refuse(dfs_obj_t *file, daos_range_t range, examine_fn examine)
+{
+	enum dfs_loss        found;
+	struct client_losses of_pool;
+	int                  rc = losses_examine(file, range, examine, &found);
+
+	if (rc != 0 || found == DFS_LOSS_NONE)
+		return rc;
+	of_pool = client_cont_losses(file->dfs->coh);
+	rc = records_fetch(file->dfs, &of_pool) ?: losses_examine(file, range, examine, &found);
+	if (rc != 0 || found == DFS_LOSS_NONE)
+		return rc;
+	D_ERROR("the file with the object ID %" PRIu64 ".%" PRIu64
+		" may have lost data. Restore or delete what `daos container list-damaged` names, "
+		"or keep the remaining data with `daos container accept-loss`",
+		file->oid.hi, file->oid.lo);
+	return EIO;
+}
+
 int
 dfs_loss_check_end(dfs_obj_t *file)
 {
 	struct client_losses losses = client_cont_losses(file->dfs->coh);
-	enum dfs_loss        found = DFS_LOSS_NONE;
 	int                  rc;
 
 	if (LIKELY(losses.accepted == NULL && !losses.salvages) || file->end_checked_at == losses.map_version)
 		return 0;
 	rc = losses.salvages ? dfs_damage_check_file(file) : 0;
 	if (rc == 0)
-		rc = losses_examine(file, (daos_range_t){.rg_len = UINT64_MAX}, end_examine, &found);
-	if (rc == 0 && found == DFS_LOSS_NONE)
+		rc = losses_refuse(file, (daos_range_t){.rg_len = UINT64_MAX}, end_examine);
+	if (rc == 0)
 		file->end_checked_at = losses.map_version;
-	return found == DFS_LOSS_NONE ? rc : EIO;
+	return rc;
 }
 
 int
 dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range)
 {
-	enum dfs_loss found;
-	int           rc = losses_examine(file, range, holes_examine, &found);
+	return losses_refuse(file, range, holes_examine);
+}
 
-	return found == DFS_LOSS_NONE ? rc : EIO;
+void
+dfs_loss_before_write(dfs_obj_t *file)
+{
+	struct client_losses losses = client_cont_losses(file->dfs->coh);
+	enum dfs_loss        found;
+
+	if (UNLIKELY(losses.accepted != NULL) && file->end_noted_at != losses.map_version &&
+	    losses_examine(file, (daos_range_t){.rg_len = UINT64_MAX}, end_note, &found) == 0)
+		file->end_noted_at = losses.map_version;
+}
+
+int
+dfs_loss_punched(dfs_obj_t *file, uint64_t lo, uint64_t hi)
+{
+	enum dfs_loss found;
+
+	return losses_examine(file, (daos_range_t){.rg_idx = lo, .rg_len = hi - lo}, range_note, &found);
 }
 
 int

@@ -11,6 +11,11 @@ int dfs_loss_check_end(dfs_obj_t *file) MUST_CHECK;
 /** EIO: a hole in @range stands for lost data. */
 int dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range) MUST_CHECK;
 
+/** Records the end of a file that has survived a loss, so that no later hole counts as lost. A failure can only cause errors. */
+void dfs_loss_before_write(dfs_obj_t *file);
+/** Records that the bytes from @lo to before @hi were removed on purpose. */
+int dfs_loss_punched(dfs_obj_t *file, uint64_t lo, uint64_t hi) MUST_CHECK;
+
 /** The values ascend with the severity. */
 enum dfs_loss { DFS_LOSS_NONE, DFS_LOSS_REVERTED, DFS_LOSS_UNREADABLE };
 /** Finds what is left of the accepted losses in a file or a directory. */

@@ -12,6 +12,7 @@
 #include <endian.h>
 #include <unistd.h>
 #include "container/cont_client.h"
+#include "client/client_layout.h"
 #include "dfs/dfs_feature.h"
 #include "dfs/session/dfs_session.h"
 
@@ -304,6 +305,7 @@ mount_create(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_
 	if (rc == 0)
 		rc = init(dfs, roots);
 	if (rc == 0) {
+		client_cont_checks_files(coh);
 		dc_cont_forget_splits(client_current(), coh); /* A process that shares the handle may have rolled back. */
 		*ret_dfs = dfs;
 		return 0;
@@ -396,6 +398,7 @@ dfs_umount(dfs_t *dfs)
 	free(dfs->fillings);
 	free(dfs->record_numbers);
 	free(dfs->prefix);
+	free(dfs->losses.v);
 	free(dfs);
 	return rc;
 }

@@ -31,7 +31,7 @@ object_lib = static_library('daos_object',
   'obj_lease.c', 'obj_read_lease.c',
   'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_draft.c', 'obj_server_enum.c', 'obj_server_io.c',
   'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_survey.c', 'obj_server_tx.c', 'obj_server_warm.c',
-  'obj_server_changes.c', 'obj_server_repair.c', 'obj_server_split.c', 'obj_crowd.c',
+  'obj_server_changes.c', 'obj_server_loss.c', 'obj_server_repair.c', 'obj_server_split.c', 'obj_crowd.c',
   include_directories: inc, pic: true, dependencies: object_deps)
 object_dep = declare_dependency(link_with: object_lib, dependencies: object_deps)
 

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "container/cont_losses.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "object/obj_client_int.h"
@@ -181,7 +182,21 @@ check_served(struct change_list *list, uint32_t failure_nr)
 	return pool_map_verdict(list->map, failure_nr) == POOL_DATA_LOST ? -DER_DATA_LOSS : -DER_RF;
 }
 
-/** An object can have less redundancy than its container asks for. If one has changed, an excluded target may hold others. */
+/** An object can have less redundancy than its container asks for. */
+static int
+check_weakest_served(struct change_list *list)
+{
+	uint32_t           rd_fac = (uint32_t)list->cont->dc_props.redun_fac;
+	struct cont_losses losses = {.weakest = rd_fac};
+	int                rc = 0;
+
+	if (!list->of_damage && losses.weakest > 0 && pool_map_verdict(list->map, 0) != POOL_DATA_SERVED)
+		rc = dc_cont_losses(list->cont, CONT_LOSSES_QUERY, &losses);
+	free(losses.v);
+	return rc != 0 ? rc : check_served(list, list->epochs.epr_hi < losses.weak_since ? rd_fac : losses.weakest);
+}
+
+/** Earlier releases did not record weak objects. If one has changed, an excluded target may hold others. */
 static int
 change_report(const struct daos_change *change, void *arg)
 {
@@ -242,7 +257,7 @@ list_targets(struct change_list *list)
 	list->served_from = UINT32_MAX;
 	list->silent_nr = 0;
 	list->is_outdated = list->is_partial = false;
-	rc = check_served(list, (uint32_t)list->cont->dc_props.redun_fac);
+	rc = check_weakest_served(list);
 	for (list->target = 0; rc == 0 && list->target < pool_map_target_nr(map); list->target++)
 		if (pool_map_target(map, list->target)->status & PO_ST_SERVES)
 			rc = list_target(list);

@@ -227,6 +227,10 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, uint64_t epoch, s
 
 	if (op->kind->changes)
 		settled = change_name(part);
+	else if (cont->dc_salvages)
+		settled = OBJ_TRUSTS_ALL;
+	else if (cont->dc_props.layout_type == DAOS_PROP_CO_LAYOUT_POSIX && (cont->dc_checks_files || !daos_is_array(op->obj->oid)))
+		settled = OBJ_TRUSTS_HOLES;
 	*hdr = (struct obj_hdr){
 		.oid = {.id_pub = op->obj->oid, .id_shard = part->grp},
 		.map_version = where->map_version,

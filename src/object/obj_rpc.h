@@ -110,6 +110,9 @@ enum obj_req_flags {
 	OBJ_RF_MASK = ((1 << 22) - 1) | OBJ_RF_CSUM,
 };
 
+/** What a reader accepts from a group that was lost. It travels in obj_hdr.settled, which earlier releases leave 0 in a read. */
+enum obj_trust { OBJ_TRUSTS_NOTHING, OBJ_TRUSTS_HOLES, OBJ_TRUSTS_ALL };
+
 struct obj_tx_ops {
 	uint32_t          nr;
 	struct obj_tx_op *v;

@@ -428,7 +428,7 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 		return rc;
 	if (call->member || call->part)
 		return call->member ? obj_member_begin(call) : obj_part_begin(call);
-	rc = check_access(call, access);
+	rc = check_access(call, access) ?: obj_weakness_note(call);
 	if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_limited))
 		rc = ds_cont_limit_enter(call->hdl, &call->pass);
 	if (rc == 0)
@@ -603,6 +603,8 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 	do {
 		version = call->hdl->sch_pool->spc_pool->sp_map_version;
 		rc = UNLIKELY(call->assumes_unsplit) ? obj_split_check(call, call->epoch) : 0;
+		if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_pool->sp_losses != NULL))
+			rc = obj_loss_check(call);
 		if (rc == 0)
 			rc = look(call, call->in);
 		if (rc == -DER_INPROGRESS && call->follows)

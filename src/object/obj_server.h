@@ -152,6 +152,12 @@ int           obj_call_draft(struct obj_call *call) MUST_CHECK;
 /** Do the conditions hold that came with it? NONEXIST */
 MAY_YIELD int obj_draft_conds_check(struct obj_call *call) MUST_CHECK;
 
+/* obj_server_loss.c */
+/** May a read be answered, in a pool that has accepted a loss? Errors: DATA_LOSS | AGAIN | INPROGRESS */
+MAY_YIELD int obj_loss_check(struct obj_call *call) MUST_CHECK;
+/** Tells the service if an object has less redundancy than all objects before. Backups need to know that. Errors: AGAIN */
+MAY_YIELD int obj_weakness_note(struct obj_call *call) MUST_CHECK;
+
 /* obj_server_split.c */
 /** Errors: OBJ_RC_SPLIT the object has a split map at @epoch | INPROGRESS | INVAL it is not a head */
 MAY_YIELD int obj_split_check(struct obj_call *call, daos_epoch_t epoch) MUST_CHECK;

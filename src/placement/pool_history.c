@@ -423,14 +423,26 @@ pool_map_record(struct pool_map *after, const struct pool_map *before, const str
 	return 0;
 }
 
+bool
+pool_map_may_forget(const struct pool_map *map, uint32_t rd_fac)
+{
+	return map->history != NULL && pool_history_is_over(map, rd_fac);
+}
+
+void
+pool_map_drop_history(struct pool_map *map)
+{
+	D_ASSERT(map->ref == 1);
+	free(map->history);
+	map->history = NULL;
+	map->syncing = false;
+}
+
 void
 pool_map_forget(struct pool_map *map, uint32_t rd_fac)
 {
-	D_ASSERT(map->ref == 1);
-	if (map->history == NULL || !pool_history_is_over(map, rd_fac))
-		return;
-	free(map->history);
-	map->history = NULL;
+	if (pool_map_may_forget(map, rd_fac))
+		pool_map_drop_history(map);
 }
 
 /* ---- the packed form ---- */

@@ -42,6 +42,9 @@ bool pool_map_has_history(const struct pool_map *map);
 uint8_t pool_map_data_nr(const struct pool_map *map);
 /** Drops the history of a map that nobody else has seen yet, if no group that survives @rd_fac failures still needs it. */
 void pool_map_forget(struct pool_map *map, uint32_t rd_fac);
+/** The two halves of pool_map_forget(). */
+bool pool_map_may_forget(const struct pool_map *map, uint32_t rd_fac);
+void pool_map_drop_history(struct pool_map *map);
 /** With a history, a copy can be in progress although no target changes its state. The map must not be published yet. */
 void pool_map_set_syncing(struct pool_map *map, bool syncing);
 /** May a target in service lack data that a copy can bring it now? That is so after an administrator has accepted a loss. */

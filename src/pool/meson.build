@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-pool_rpc_lib = static_library('daos_pool_rpc', 'pool_rpc.c', include_directories: inc, pic: true, dependencies: [cart_dep])
-pool_rpc_dep = declare_dependency(link_with: pool_rpc_lib, dependencies: [cart_dep])
+pool_rpc_lib = static_library('daos_pool_rpc', 'pool_rpc.c', 'pool_losses.c', include_directories: inc, pic: true, dependencies: [cart_dep])
+pool_rpc_dep = declare_dependency(link_with: pool_rpc_lib, dependencies: [cart_dep, placement_dep])
 pool_client_deps = [pool_rpc_dep, placement_dep, mgmt_client_dep, dc_dep]
-pool_client_lib = static_library('daos_pool_client', 'pool_client.c', 'pool_client_attr.c', 'pool_client_losses.c', 'pool_client_share.c', 'pool_client_svc.c',
+pool_client_lib = static_library('daos_pool_client', 'pool_client.c', 'pool_client_attr.c', 'pool_client_share.c', 'pool_client_svc.c',
   include_directories: inc, pic: true, dependencies: pool_client_deps)
 pool_client_dep = declare_dependency(link_with: pool_client_lib, dependencies: pool_client_deps)
 if not has_server

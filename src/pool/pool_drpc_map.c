@@ -37,7 +37,7 @@ change(const Mgmt__PoolRanksReq *req, crt_rpc_t **ret_rpc)
 
 	if (rc == 0)
 		rc = ds_pool_svc_call(&svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), SVC_TIMEOUT_S, ret_rpc);
-	if (rc == 0 && in.change == POOL_MAP_ACCEPT_LOSS)
+	if (rc == 0 && pool_change_accepts_loss(in.change))
 		acceptance_announce(&in, (*ret_rpc)->cr_output);
 	if (rc != 0)
 		D_WARN("pool %s: change %u of the pool map failed: " DF_RC, req->uuid, req->change, DP_RC(rc));

@@ -174,8 +174,9 @@ MAY_YIELD void pool_tgt_probe_handler(crt_rpc_t *rpc);
 void pool_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr);
 /* pool_svc_losses.c */
 /** Records that the groups which are lost under @map continue from now on. */
-MAY_YIELD int pool_losses_add(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;
-MAY_YIELD int pool_losses_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_losses) MUST_CHECK;
+MAY_YIELD int pool_losses_add(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map, bool hides_old) MUST_CHECK;
+/** Repeats pool_losses_reply() if the map has changed since @version, because no map may overtake its losses. */
+MAY_YIELD int pool_losses_renew(struct pool_svc *svc, uint32_t version, crt_rpc_t *rpc, d_iov_t *losses) MUST_CHECK;
 /* pool_drpc_scrub.c */
 extern const struct ds_mgmt_drpc_method pool_scrub_methods[];
 /* pool_tgt_worn.c */

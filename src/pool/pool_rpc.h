@@ -194,8 +194,15 @@ enum pool_map_change {
 	POOL_MAP_DISK_SPARE,    /**< of an engine: could the pool lose targets @tgts without losing data? It changes nothing */
 	POOL_MAP_PAGE_LOST,     /**< of an engine: like DISK_FAILED, but only if others have the data of the shards */
 	POOL_MAP_CONFIRM_TIME,  /**< without ranks: the system time is right. The map does not change */
+	POOL_MAP_ACCEPT_HIDDEN, /**< Like ACCEPT_LOSS, but old copies give errors. */
 	POOL_MAP_CHANGE_NR
 };
+_Static_assert(POOL_MAP_ACCEPT_HIDDEN == 15, "daos_server sends this number");
+static inline bool
+pool_change_accepts_loss(uint32_t change)
+{
+	return change == POOL_MAP_ACCEPT_LOSS || change == POOL_MAP_ACCEPT_HIDDEN;
+}
 /**
  * Change the states of targets @tgts of each of @ranks, without a list of all. @force: exclude more than the redundancy
  * factor allows. @nodes, @groups: of new @ranks, as for POOL_SVC_CREATE. @untold: ranks that don't know yet.
@@ -235,7 +242,7 @@ CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 CRT_RPC_DECLARE(pool_tgt_probe, POOL_TGT_PROBE_IN, POOL_TGT_PROBE_OUT)
 
 /** What targets have to know, when it changes. @props: encoded. */
-#define POOL_TGT_UPDATE_IN(F)  F(uuid, pool) F(iov, map) F(ranks, svc_ranks) F(iov, props)
+#define POOL_TGT_UPDATE_IN(F)  F(uuid, pool) F(iov, map) F(ranks, svc_ranks) F(iov, props) F(iov, losses)
 #define POOL_TGT_UPDATE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_tgt_update, POOL_TGT_UPDATE_IN, POOL_TGT_UPDATE_OUT)
 

@@ -46,7 +46,7 @@ pool_exclusion_fits(const struct pool_map *map, const d_rank_list_t *ranks, uint
 int
 pool_map_change_check(const struct pool_map *map, const struct pool_map_change_in *in)
 {
-	if (in->change == POOL_MAP_ACCEPT_LOSS)
+	if (pool_change_accepts_loss(in->change))
 		return in->tgts.nr == 0 && (in->ranks == NULL || in->ranks->rl_nr <= pool_map_rank_nr(map)) ? 0 : -DER_INVAL;
 	if (in->ranks == NULL || in->ranks->rl_nr == 0)
 		return -DER_INVAL;

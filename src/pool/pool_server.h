@@ -44,6 +44,8 @@ struct ds_pool {
 	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
 	bool             sp_has_props;   /**< the service has sent the properties that targets act upon; on xstream 0 */
 	struct cont_iv  *sp_iv;          /**< the pool's incast variables, kept by the container module; on xstream 0 */
+
+	struct accepted_loss *_Atomic sp_losses; /**< pool_losses.h; set before the map that follows them */
 };
 /** The pool's shard on the calling target xstream. */
 struct ds_pool_child {

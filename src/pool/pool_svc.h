@@ -185,7 +185,9 @@ MAY_YIELD int ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, con
 			       crt_rpc_t **ret_rpc) MUST_CHECK;
 
 /** A reply to an engine carried the map and the replicas: keep them if they are newer. On any xstream. */
-int ds_pool_learn(struct ds_pool *pool, const d_iov_t *map, const d_rank_list_t *svc_ranks) MUST_CHECK;
+int ds_pool_learn(struct ds_pool *pool, const d_iov_t *map, const d_iov_t *losses, const d_rank_list_t *svc_ranks) MUST_CHECK;
+/** Copies the accepted losses into memory of @rpc. Nothing may yield until the reply has the map too. */
+MAY_YIELD int pool_losses_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_losses) MUST_CHECK;
 /** Encodes the properties that targets act upon, into memory of @rpc. */
 MAY_YIELD int pool_tgt_props_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_iov) MUST_CHECK;
 /** A reply to an engine carried these properties, or none: applies them, unless the engine has some by now. On xstream 0. */
@@ -249,6 +251,8 @@ struct ds_pool_cont_ops {
 	uint64_t (*date_delay_s)(struct pool_svc *svc);
 	/** An administrator ends that doubt. */
 	MAY_YIELD int (*time_confirm)(struct pool_svc *svc);
+	/** The failures that all objects of all containers survive, or UINT32_MAX. */
+	MAY_YIELD int (*weakest)(struct rdb_tx *tx, uint32_t *ret_weakest);
 	/** On the target xstream: a shard was opened; is being closed: drop what holds references. */
 	MAY_YIELD int  (*child_open)(struct ds_pool_child *child);
 	MAY_YIELD void (*child_close)(struct ds_pool_child *child);

@@ -274,8 +274,11 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 	else
 		D_INFO("pool " DF_UUID ": user %s may not connect: " DF_RC, DP_UUID(in->pool.b), ident->user, DP_RC(rc));
 	free(ident);
-	if (rc == 0 && (in->bits & DPI_REBUILD_STATUS))
-		rc = pool_svc_status(svc, &out->status);
+	if (rc == 0 && (in->bits & DPI_REBUILD_STATUS)) {
+		uint32_t version = pool_map_version(svc->ps_map);
+
+		rc = pool_svc_status(svc, &out->status) ?: pool_losses_renew(svc, version, rpc, &out->losses);
+	}
 	if (rc != 0)
 		return rc;
 	return pool_info_fill(svc, rpc, in->bits, 0, &out->map_version, &out->map, &out->svc_ranks, &out->leader,

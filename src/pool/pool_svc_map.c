@@ -178,18 +178,19 @@ gives_up_bypassed(const struct pool_map *before, const struct pool_map *after)
 	return false;
 }
 
-/** Remembers which groups are lost once @ids are given up. The caller then stores the real next map in place of this one. */
+/** Remembers which groups are lost once @ids are given up. */
 MAY_YIELD static int
 loss_remember(struct pool_op *op, const struct pool_tgt_ids *ids)
 {
+	const struct pool_map_change_in *in = op->rpc->cr_input;
 	struct pool_map *map;
 	int rc = pool_map_exclude(op->svc->ps_map, ids->v, ids->nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
 
 	if (rc != 0)
 		return rc;
-	rc = pool_svc_map_put(op->svc, op->tx, map, POOL_STEP_PLAIN);
+	rc = pool_svc_map_trace(op->svc, map);
 	if (rc == 0 && pool_map_verdict(map, 0) == POOL_DATA_LOST)
-		rc = pool_losses_add(op->svc, op->tx, map);
+		rc = pool_losses_add(op->svc, op->tx, map, in->change == POOL_MAP_ACCEPT_HIDDEN);
 	pool_map_decref(map);
 	return rc;
 }
@@ -198,7 +199,7 @@ loss_remember(struct pool_op *op, const struct pool_tgt_ids *ids)
 MAY_YIELD static int
 map_take(struct pool_op *op, struct pool_map *map, int rc)
 {
-	bool accepts = ((const struct pool_map_change_in *)op->rpc->cr_input)->change == POOL_MAP_ACCEPT_LOSS ||
+	bool accepts = pool_change_accepts_loss(((const struct pool_map_change_in *)op->rpc->cr_input)->change) ||
 		       gives_up_bypassed(op->svc->ps_map, map);
 
 	if (rc == 0)
@@ -287,7 +288,7 @@ change_tx(struct pool_op *op)
 	struct pool_wanted               from;
 	int                              rc;
 
-	if (in->change == POOL_MAP_EXTEND || in->change == POOL_MAP_ACCEPT_LOSS)
+	if (in->change == POOL_MAP_EXTEND || pool_change_accepts_loss(in->change))
 		return in->change == POOL_MAP_EXTEND ? extend_tx(op) : accept_tx(op);
 	D_ASSERT(in->change < ARRAY_NR(changes));
 	ids.v = calloc(pool_map_target_nr(op->svc->ps_map), sizeof(*ids.v));

@@ -301,6 +301,8 @@ say_verdict(struct outlook *o)
 	if (o->svc->ps_verdict.current == POOL_DATA_LOST)
 		say(o, "Data may be lost, because more hosts failed than a container's rd_fac allows. Save the output of `daos "
 		       "container list-damaged --all {pool} CONTAINER` for each container, then run `dmg pool accept-loss {pool}`");
+	if (o->svc->ps_verdict.current != POOL_DATA_SERVED)
+		say(o, "Intact files that fail or wait can be read with the option salvage of dfuse, daos_s3 and backups");
 	if (o->svc->ps_verdict.current != POOL_DATA_WAITING)
 		return;
 	if (pool_map_wants_sync(o->map) && !pool_map_is_copying(o->map))

@@ -93,7 +93,7 @@ query_tx(const struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 		return rc;
 	if (!(hdl.capas & SEC_POOL_CAPA_READ))
 		return -DER_NO_PERM;
-	if (in->map_version < pool_map_version(svc->ps_map) && !uuid_is_null(in->hdl.b))
+	if (in->map_version < pool_map_version(svc->ps_map))
 		rc = pool_losses_reply(tx, rpc, &out->losses);
 	if (rc != 0 || (!in->prop_all && in->prop_types.nr == 0))
 		return rc;
@@ -240,10 +240,13 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	struct pool_query_in  *in = rpc->cr_input;
 	struct pool_query_out *out = rpc->cr_output;
 	struct rdb_tx         *tx;
+	uint32_t               version;
 	int                    rc = pool_tx_begin(svc, false, &tx);
 
-	if (rc == 0)
-		rc = pool_tx_end(svc, tx, false, query_tx(svc, tx, rpc));
+	if (rc != 0)
+		return rc;
+	version = pool_map_version(svc->ps_map);
+	rc = pool_tx_end(svc, tx, false, query_tx(svc, tx, rpc));
 	if (rc != 0)
 		return rc;
 	rc = query_outlook(svc, rpc);
@@ -251,6 +254,8 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = query_width(svc, out);
 	if (rc == 0 && ((in->bits & POOL_QUERY_HEALTH) || ((in->bits & DPI_SPACE) && rpc->cr_ep.ep_rank != CRT_NO_RANK)))
 		rc = query_shortfall(svc, out);
+	if (rc == 0)
+		rc = pool_losses_renew(svc, version, rpc, &out->losses);
 	if (rc != 0)
 		return rc;
 	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);

@@ -289,6 +289,14 @@ pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc)
 
 /* ---- new maps ---- */
 
+static bool
+target_loses(const struct pool_map *before, const struct pool_map *after, uint32_t id)
+{
+	const struct pool_target *tgt = pool_map_target(after, id);
+
+	return tgt->loss != POOL_LOSS_NONE || (tgt->given_up && !pool_map_target(before, id)->given_up);
+}
+
 bool
 pool_map_needs_history(const struct pool_map *before, const struct pool_map *after, uint32_t lowest_rd_fac, uint8_t data_nr)
 {
@@ -297,7 +305,7 @@ pool_map_needs_history(const struct pool_map *before, const struct pool_map *aft
 	for (uint32_t id = 0; id < pool_map_target_nr(before); id++) {
 		const struct pool_target *tgt = pool_map_target(after, id);
 
-		loses = loses || tgt->loss != POOL_LOSS_NONE || (tgt->given_up && !pool_map_target(before, id)->given_up);
+		loses = loses || target_loses(before, after, id);
 		loses_single = loses_single || (tgt->loss != POOL_LOSS_NONE && ((tgt->now.out | tgt->now.fresh) & PO_SIZE(1)) == 0);
 	}
 	if ((loses_single && lowest_rd_fac == 0) || pool_moves_beside_absent(after))
@@ -324,28 +332,72 @@ use_of(const struct pool_svc *svc, uint32_t rank_idx)
 	return (struct pool_rank_use){rank->wrote, pool_record_has(svc, POOL_RECORD_RELEASE_4) ? rank->wrote : rank->read};
 }
 
+static int
+change_record(const struct pool_svc *svc, struct pool_map *map, struct pool_change change)
+{
+	struct pool_rank_use *uses = calloc(pool_map_rank_nr(svc->ps_map), sizeof(*uses));
+	int                   rc;
+
+	if (uses == NULL)
+		return -DER_NOMEM;
+	for (uint32_t r = 0; r < svc->ps_record->rank_nr; r++)
+		uses[r] = use_of(svc, r);
+	change.data_nr = svc->ps_data_nr;
+	change.uses = pool_record_has(svc, POOL_RECORD_WITNESSED) ? uses : NULL;
+	rc = pool_map_record(map, svc->ps_map, &change);
+	free(uses);
+	return rc;
+}
+
+int
+pool_svc_map_trace(const struct pool_svc *svc, struct pool_map *map)
+{
+	return change_record(svc, map, (struct pool_change){.begins = true});
+}
+
+static bool
+some_target_loses(const struct pool_map *before, const struct pool_map *after)
+{
+	for (uint32_t id = 0; id < pool_map_target_nr(before); id++)
+		if (target_loses(before, after, id))
+			return true;
+	return false;
+}
+
+/** Without a history, lost groups continue although nobody has accepted that. It concerns objects with less redundancy than their
+ *  container, and unreplicated ones on a rank that is excluded by force. */
+MAY_YIELD static int
+history_drop(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, uint32_t lowest_rd_fac)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+	uint32_t                       weakest = UINT32_MAX;
+	int                            rc = ops == NULL ? 0 : ops->weakest(tx, &weakest);
+
+	if (rc == 0 && weakest < MAX_OF(lowest_rd_fac, 1u) && pool_map_verdict(map, weakest) == POOL_DATA_LOST)
+		rc = pool_losses_add(svc, tx, map, false);
+	pool_map_drop_history(map);
+	return rc;
+}
+
 MAY_YIELD int
 pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind)
 {
-	uint32_t              rank_nr = pool_map_rank_nr(svc->ps_map);
-	bool                  witnessed = pool_record_has(svc, POOL_RECORD_WITNESSED);
-	struct pool_rank_use *uses = calloc(rank_nr, sizeof(*uses));
-	struct pool_change    change = {.kind = kind, .data_nr = svc->ps_data_nr, .uses = witnessed ? uses : NULL};
-	struct pool_factors   factors;
-	int                   rc = uses == NULL ? -DER_NOMEM : pool_factors_get(svc, tx, &factors);
+	struct pool_change  change = {.kind = kind};
+	struct pool_factors factors;
+	int                 rc = pool_factors_get(svc, tx, &factors);
 
 	pool_svc_check(svc, true);
-	for (uint32_t r = 0; r < svc->ps_record->rank_nr && rc == 0; r++)
-		uses[r] = use_of(svc, r);
-	if (rc == 0) {
-		change.skips_writable = kind == POOL_STEP_COPIED && svc->ps_has_wide_codes &&
-					pool_map_verdict(svc->ps_map, factors.lowest) != POOL_DATA_SERVED;
-		change.begins = witnessed && pool_map_needs_history(svc->ps_map, map, factors.lowest, svc->ps_data_nr);
-		rc = pool_map_record(map, svc->ps_map, &change);
-	}
-	if (rc == 0 && kind == POOL_STEP_COPIED)
-		pool_map_forget(map, factors.lowest);
-	free(uses);
+	if (rc != 0)
+		return rc;
+	change.skips_writable = kind == POOL_STEP_COPIED && svc->ps_has_wide_codes &&
+				pool_map_verdict(svc->ps_map, factors.lowest) != POOL_DATA_SERVED;
+	change.begins = pool_record_has(svc, POOL_RECORD_WITNESSED) &&
+			pool_map_needs_history(svc->ps_map, map, factors.lowest, svc->ps_data_nr);
+	rc = change_record(svc, map, change);
+	if (rc == 0 && kind == POOL_STEP_COPIED && pool_map_may_forget(map, factors.lowest))
+		rc = history_drop(svc, tx, map, factors.lowest);
+	else if (rc == 0 && kind == POOL_STEP_PLAIN && !pool_map_has_history(map) && some_target_loses(svc->ps_map, map))
+		rc = pool_svc_map_trace(svc, map) ?: history_drop(svc, tx, map, factors.lowest);
 	return rc != 0 ? rc : pool_map_put(tx, map);
 }
 

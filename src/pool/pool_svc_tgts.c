@@ -6,6 +6,7 @@
 #include "base/prop_table.h"
 #include "placement/pl_class.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_losses.h"
 #include "pool/pool_scrub.h"
 #include "umem/umem.h"
 
@@ -115,7 +116,22 @@ pool_tgt_props_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_iov)
 }
 
 MAY_YIELD static int
-tgt_props(struct pool_svc *svc, d_iov_t *ret_iov)
+losses_copy(struct rdb_tx *tx, d_iov_t *ret_copy)
+{
+	d_iov_t stored;
+	int     rc = pool_losses_get(tx, &stored);
+
+	if (rc != 0 || stored.iov_len == 0)
+		return rc;
+	d_iov_set(ret_copy, malloc(stored.iov_len), stored.iov_len);
+	if (ret_copy->iov_buf == NULL)
+		return -DER_NOMEM;
+	memcpy(ret_copy->iov_buf, stored.iov_buf, stored.iov_len);
+	return 0;
+}
+
+MAY_YIELD static int
+update_read(struct pool_svc *svc, struct pool_tgt_update_in *in)
 {
 	daos_prop_t   *prop = NULL;
 	struct rdb_tx *tx;
@@ -123,9 +139,9 @@ tgt_props(struct pool_svc *svc, d_iov_t *ret_iov)
 
 	if (rc != 0)
 		return rc;
-	rc = pool_tx_end(svc, tx, false, tgt_props_get(tx, &prop));
+	rc = pool_tx_end(svc, tx, false, tgt_props_get(tx, &prop) ?: losses_copy(tx, &in->losses));
 	if (rc == 0)
-		rc = prop_list_encode(prop, ret_iov);
+		rc = prop_list_encode(prop, &in->props);
 	daos_prop_free(prop);
 	return rc;
 }
@@ -135,7 +151,7 @@ update_prepare(struct pool_svc *svc, struct update_cast *cast, d_rank_list_t **r
 {
 	void  *buf;
 	size_t bytes;
-	int    rc = tgt_props(svc, &cast->in.props);
+	int    rc = update_read(svc, &cast->in);
 
 	if (rc != 0)
 		return rc;
@@ -191,6 +207,7 @@ pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *ret_untold)
 		*ret_untold = cast.untold;
 	free(cast.in.map.iov_buf);
 	free(cast.in.props.iov_buf);
+	free(cast.in.losses.iov_buf);
 	d_rank_list_free(cast.in.svc_ranks);
 	d_rank_list_free(ranks);
 }

@@ -21,6 +21,7 @@
 #include "base/uuid.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_losses.h"
 #include "pool/pool_scrub.h"
 #include "vos/vos_probe.h"
 
@@ -322,6 +323,7 @@ ds_pool_put(struct ds_pool *pool)
 	if (pool->sp_map != NULL)
 		pool_map_decref(pool->sp_map);
 	d_rank_list_free(pool->sp_svc_ranks);
+	pool_losses_free(pool->sp_losses);
 	free(pool->sp_tgt_status);
 	free(CONTAINER_OF(pool, struct pool_entry, pub)->shards);
 	free(CONTAINER_OF(pool, struct pool_entry, pub));
@@ -487,13 +489,18 @@ set_map_and_ranks(struct ds_pool *pool, struct pool_map *map, const d_rank_list_
 }
 
 int
-ds_pool_learn(struct ds_pool *pool, const d_iov_t *map_iov, const d_rank_list_t *svc_ranks)
+ds_pool_learn(struct ds_pool *pool, const d_iov_t *map_iov, const d_iov_t *losses, const d_rank_list_t *svc_ranks)
 {
 	struct pool_map *map = NULL;
 	int              rc = 0;
 	uint32_t         version = pool->sp_map_version;
 
-	if (map_iov->iov_len > 0)
+	if (losses->iov_len > 0) {
+		pthread_mutex_lock(&pool_module_of(pool->sp_engine)->lock);
+		rc = pool_losses_learn(&pool->sp_losses, losses->iov_buf, losses->iov_len);
+		pthread_mutex_unlock(&pool_module_of(pool->sp_engine)->lock);
+	}
+	if (rc == 0 && map_iov->iov_len > 0)
 		rc = pool_map_unpack(map_iov->iov_buf, map_iov->iov_len, &map);
 	if (rc == 0)
 		set_map_and_ranks(pool, map, svc_ranks);
@@ -521,7 +528,7 @@ ask_service(struct ds_pool *pool)
 	if (rc != 0)
 		return rc;
 	out = rpc->cr_output;
-	rc = ds_pool_learn(pool, &out->map, out->svc_ranks);
+	rc = ds_pool_learn(pool, &out->map, &out->losses, out->svc_ranks);
 	crt_req_decref(rpc);
 	return rc;
 }

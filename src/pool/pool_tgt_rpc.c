@@ -169,7 +169,7 @@ tgt_update(const struct pool_tgt_update_in *in)
 
 	if (pool == NULL)
 		return -DER_NONEXIST;
-	rc = ds_pool_learn(pool, &in->map, in->svc_ranks);
+	rc = ds_pool_learn(pool, &in->map, &in->losses, in->svc_ranks);
 	if (rc == 0)
 		pool_replica_told(pool, in->svc_ranks);
 	if (rc == 0)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "dfs/dfs_acl.h"
+#include "dfs/dfs_loss.h"
 #include "dfs/dfs_unnamed.h"
 #include "pydaos/pydaos_files.h"
 
@@ -58,10 +59,14 @@ int
 pydaos_file_open(struct pydaos_mount *fs, const char *path, struct pydaos_file **ret_file, struct pydaos_stat *ret_st)
 {
 	struct pydaos_file *file = file_alloc(fs);
+	int                 rc;
 
 	if (file == NULL)
 		return ENOMEM;
-	return finish_open(file, dfs_lookup(fs->dfs, path, O_RDONLY, &file->obj, NULL, &file->st), ret_file, ret_st);
+	rc = dfs_lookup(fs->dfs, path, O_RDONLY, &file->obj, NULL, &file->st);
+	if (rc == 0 && S_ISREG(file->st.st_mode)) /* Nobody reads a file that seems empty. */
+		rc = dfs_loss_check_end(file->obj);
+	return finish_open(file, rc, ret_file, ret_st);
 }
 
 int

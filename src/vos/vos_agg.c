@@ -229,6 +229,7 @@ akey_slice(struct agg *agg, const struct agg_path *p, struct akey_pos *pos, bool
 	int                rc = 0;
 
 	readers.by_epoch = uoid_has_cells(agg->oid.id_shard);
+	readers.by_epoch_before = agg->cont->keeps_before;
 	readers.punch_at = path_punch;
 	readers.punch_arg = p;
 	pos->started = true;

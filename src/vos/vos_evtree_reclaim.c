@@ -80,6 +80,8 @@ can_join(const struct vos_ext *a, const struct vos_ext *b, const struct vos_read
 	/* The lost copy of a record that straddles blocks has no checksum, so only its epoch can identify its bytes. */
 	if ((readers->by_epoch || (a->rsize & (a->rsize - 1)) != 0) && a->epoch != b->epoch)
 		return false;
+	if (MIN_OF(a->epoch, b->epoch) < readers->by_epoch_before && a->epoch != b->epoch)
+		return false;
 	return a->epoch <= epoch && b->epoch <= epoch && a->hi == b->lo && a->rsize == b->rsize &&
 	       vos_media_is(a->flags, VOS_MEDIA_DATA) && vos_media_is(b->flags, VOS_MEDIA_DATA) &&
 	       ((a->flags | b->flags) & shared) == 0 && a->addr + vos_ext_bytes(a) == b->addr &&

@@ -157,6 +157,7 @@ struct vos_cont {
 	uint32_t	    snap_nr;
 	daos_epoch_t	   *snaps; /**< ascending */
 	daos_epoch_t	    floor; /**< vos_cont_set_floor() */
+	daos_epoch_t          keeps_before; /**< vos_cont_keep_epochs() */
 	d_list_t	    link;  /**< in pool->conts */
 	struct vos_dtx_index *dtx; /**< NULL: nothing is prepared */
 	struct vos_dtx_index *dtx_spare; /**< empty, for the next time */

@@ -101,3 +101,9 @@ vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoc
 			first = MIN_OF(first, cont->snaps[i]);
 	return cont->timeline.rollbacks.nr > 0 ? epoch : first;
 }
+
+void
+vos_cont_keep_epochs(struct vos_cont *cont, daos_epoch_t epoch)
+{
+	cont->keeps_before = epoch;
+}

@@ -28,6 +28,7 @@ struct vos_readers {
 	daos_epoch_t         first_fork; /**< 0: there is none. */
 	/* The rest describes the akey that is being aggregated. */
 	bool by_epoch; /**< Readers ask when a piece was written, so pieces of different epochs are not joined. */
+	daos_epoch_t by_epoch_before; /**< The same holds for the pieces from before this epoch. */
 	struct vos_ver (*punch_at)(const void *arg, daos_epoch_t epoch); /**< The newest punch above the values. NULL: none */
 	const void *punch_arg;
 };

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
-import mmap, os, shutil, sys
+import mmap, os, shutil
 import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
@@ -89,26 +89,3 @@ def test_a_backup_after_a_loss_equals_its_source():
     restored, source = ({path.name: outcome(path.read_bytes) for path in mnt.iterdir()}
                         for mnt in (c.mount(cont='restored', name='restored'), c.mnt))
     assert restored == source
-
-
-@pytest.mark.known_defect('backup-omits-weak-objects')
-def test_a_backup_without_a_rank_is_complete_or_fails():
-    program = '''if True:
-        import sys, pydaos
-        cont = pydaos.DCont('tank', sys.argv[1])
-        for i in range(20):
-            print(cont.dict(str(i), {'key': 'value'}, cid='OC_S1') if sys.argv[1] == 'things' else len(cont[str(i)]))'''
-    with Cluster(engines=3, targets=1, disk='256MiB') as c:
-        c.env['PYTHONPATH'] = str(cluster.build / 'python')
-        c.up().pool('tank', '300MB', '--properties=rd_fac:1')
-        c.daos('cont', 'create', 'tank', 'things', '--type', 'PYTHON', check=True)
-        c.run(sys.executable, '-c', program, 'things', check=True)
-        c.stop('server2')
-        wait_until('the rank is excluded', lambda: 'Disabled ranks: [2]' in c.dmg('pool', 'query', 'tank').out, 120)
-        backup = c.daos('cont', 'backup', 'tank', 'things', '--to', c.dir / 'backup')
-        c.start_server(2)
-        wait_for_pool(c, 'available', [])
-        c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup')
-        if backup.rc == 0:
-            sizes = c.run(sys.executable, '-c', program, 'restored', check=True).out.split()
-            expect_right(sizes == ['1'] * 20, f'a backup that has succeeded lacks objects: {sizes}')

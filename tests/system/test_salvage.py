@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Two of five disks are lost. The intact files can be read and backed up, and the others never read as zeros."""
-import os, random, re, types
+import os, random, re, sys, types
 import pytest
-from cluster import expect_right, store, wait_until, Cluster
+from cluster import build, store, wait_until, Cluster
 from defects import outcome
 from file_trees import write_at
 from s3_clients import Boto, Refused
@@ -62,6 +62,43 @@ def statuses_of_large_containers(c):
     return {**found, 'only declared': status(c), 'without the right to read': unread}
 
 
+def accept_as_owner(c, name):
+    """The file @name is wholly lost."""
+    accept, backup = ('cont', 'accept-loss', 'tank', 'home'), ('cont', 'backup', 'tank', 'home', f'--to={c.dir}/accepted')
+    m = c.mount('tank', 'home', '--disable-caching')
+    found = {'without force': (c.daos(*accept).rc, outcome((m / name).read_bytes))}
+    c.daos(*accept, '--force', check=True)
+    found['accepted'] = outcome((m / name).read_bytes), status(c), damaged(c), c.daos(*backup).rc
+    found['snapshot'] = c.daos(*backup, '--snap=damaged').rc
+    c.umount(m)
+    c.daos('cont', 'rollback', 'tank', 'home', '--snap=damaged', '--force', check=True)
+    return {**found, 'rolled back': outcome((c.mount() / name).read_bytes)}
+
+
+def append(path):
+    with open(path, 'ab', buffering=0) as f:
+        f.write(b'more')
+
+
+def change_and_read(path):
+    """Writes each readable chunk again."""
+    def rewrite(off):
+        with open(path, 'r+b', buffering=0) as f:
+            os.pwrite(f.fileno(), os.pread(f.fileno(), CHUNK, off), off)
+    for chunk in range(6):
+        outcome(rewrite, chunk * CHUNK)
+    os.utime(path)
+    return outcome(path.read_bytes)
+
+
+def grows(path):
+    data = FILES[path.name]
+    write_at(path, 12 * CHUNK, b'x')
+    found = outcome(path.read_bytes)
+    os.truncate(path, len(data))
+    return found == data.ljust(12 * CHUNK, b'\0') + b'x'
+
+
 def listed(c, kind):
     return {row['path'][1:] for row in damaged(c) if row['type'] == kind}
 
@@ -92,6 +129,7 @@ def seen():
         s = types.SimpleNamespace(lost=listed(c, 'file'), doubted=listed(c, 'size'), salvaged=read_all(c, 'home', '-o', 'salvage'))
         s.by_salvaging_gateway = use_gateway(c, user, 'salvaging', '--salvage')
         s.doubted_read = {outcome((old_mount / name).read_bytes) for name in s.doubted}
+        s.advice = c.dmg('status').out
         s.log = (c.dir / 'client.log').read_text()
         s.refusal = c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/backups')
         s.backup = c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/backups', '--salvage')
@@ -100,6 +138,8 @@ def seen():
         wait_until('the redundancy is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 240)
         s.on_old_mount = {outcome((old_mount / name).read_bytes) for name in s.lost}
         s.copied = [name for name in s.lost if c.run('cp', old_mount / name, c.dir / 'copy').rc == 0]
+        for n in range(30):
+            (old_mount / f'empty{n}').touch()
         c.umount(old_mount)
         c.dmg('system', 'stop', check=True)
         c.dmg('system', 'start', check=True)
@@ -116,6 +156,10 @@ def seen():
         wholly_lost = min(name for name in s.lost if len(FILES[name]) < CHUNK)
         s.renamed = outcome(lambda: (m / wholly_lost).rename(m / 'renamed').read_bytes())
         outcome(os.rename, m / 'renamed', m / wholly_lost)
+        s.appended, s.changed = outcome(append, m / wholly_lost), {change_and_read(m / name) for name in s.lost}
+        s.by_python = c.run(sys.executable, '-c', f'from pydaos.filesystem import DaosFileSystem as F; F().open("tank/home/{wholly_lost}").read()',
+                            env={'PYTHONPATH': str(build / 'python')}).err
+        s.grown = {grows(m / name) for name in s.doubted}
         c.umount(m)
 
         m = c.mount()
@@ -124,8 +168,9 @@ def seen():
                 os.unlink(m / name)
             with open(os.open(m / name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC * (n % 2)), 'wb') as f:
                 f.write(FILES[name])
+                if n % 3 != 0 and n % 2 == 0:  # Nobody knows how far the lost data went.
+                    f.truncate()
         for n in range(30):
-            (m / f'empty{n}').touch()
             write_at(m / f'sparse{n}', 4 * CHUNK - 1, b'\0')
         store(m)
         c.umount(m)
@@ -136,16 +181,21 @@ def seen():
         s.followed = [*followed, follow(c, 'repaired'), follow(c, 'anew', '--full')]
         s.statuses.append(status(c))
         s.copies.append(c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/past', '--snap=damaged'))
+        m = c.mount('tank', 'home', '--disable-caching')
+        of_each_size = {len(FILES[name]): name for name in sorted(s.lost)}.values()
+        s.undone = [c.daos('fs', 'undo', m / name, '--to=damaged', '--no-snapshot') for name in of_each_size]
+        c.umount(m)
         c.daos(*clone, check=True)
         s.cloned = read_all(c, 'clone')
         s.large = statuses_of_large_containers(c)
+        s.owner = accept_as_owner(c, wholly_lost)
     return s
 
 
 def test_files_whose_own_bytes_are_intact_can_be_read(seen):
     assert seen.lost and seen.doubted and seen.salvaged == expected(seen.lost, 'EIO')
     assert seen.by_salvaging_gateway == (expected(seen.lost, 'refused'), 'AccessDenied')
-    assert 'EIO' in seen.doubted_read and '`dfuse -o salvage`' in seen.log
+    assert 'EIO' in seen.doubted_read and '`dfuse -o salvage`' in seen.log and 'option salvage' in ' '.join(seen.advice.split())
 
 
 def test_a_backup_has_the_intact_files_and_names_the_others(seen):
@@ -157,6 +207,7 @@ def test_a_backup_has_the_intact_files_and_names_the_others(seen):
 def test_an_accepted_loss_stays_listed_and_gives_errors(seen):
     assert seen.kept == seen.lost and seen.accepted == expected(seen.lost, 'EIO')
     assert seen.on_old_mount == {'EIO'} and seen.copied == [] and seen.by_gateway == (expected(seen.lost, 'refused'), None)
+    assert '[Errno 5]' in seen.by_python, seen.by_python
     assert seen.statuses == ['UNCLEAN', 'HEALTHY', 'HEALTHY']
 
 
@@ -172,9 +223,21 @@ def test_restored_and_new_files_are_not_affected(seen):
 def test_no_copy_has_zeros_in_place_of_lost_data(seen):
     assert all(r.rc == 1 and 'has lost data' in r.err for r in seen.copies), seen.copies
     assert seen.followed == ['the copy follows', 'has lost data', 'with --full', 'the copy follows']
+    assert all(r.rc == 1 and 'Input/output error' in r.err for r in seen.undone), seen.undone
     assert seen.cloned == expected([], None)
 
 
-@pytest.mark.known_defect('accepted-loss-reads-as-zeros')
 def test_a_renamed_file_keeps_its_error(seen):
-    expect_right(seen.renamed == 'EIO', 'a lost file reads as empty')
+    assert seen.renamed == 'EIO'
+
+
+def test_a_lost_range_outlives_other_changes_of_its_file(seen):
+    assert seen.changed == {'EIO'} and seen.appended == 'EIO'
+
+
+def test_intact_files_grow_into_lost_groups(seen):
+    assert seen.grown == {True}
+
+
+def test_the_owner_ends_the_errors_of_the_present_state(seen):
+    assert seen.owner == {'without force': (1, 'EIO'), 'accepted': (b'', 'HEALTHY', [], 0), 'snapshot': 1, 'rolled back': 'EIO'}

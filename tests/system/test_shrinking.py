@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A pool has fewer usable ranks than it had, or than a request needs."""
 import mmap, os, random, struct, time
-import pytest
-from cluster import Cluster, expect_right, store, wait_until
+from cluster import Cluster, store, wait_until
 from defects import outcome
 from installed import Installed
 from test_check import crc32c
-from test_loss import power_off, wait_for_pool
+from test_loss import damaged, power_off, wait_for_pool
 
 
 def query(c):
@@ -168,7 +167,7 @@ def retire_rank_3(c):
     c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
 
 
-def lose_two_disks_and_use_rank_3(c):
+def lose_two_disks_and_use_rank_3(c, *options):
     for i in 1, 2:
         c.lose(i)
     for i in 1, 2:
@@ -178,7 +177,7 @@ def lose_two_disks_and_use_rank_3(c):
     assert 'may have old copies' in c.dmg('status').out
     c.start_server(3)
     wait_for_pool(c, 'lost', [])
-    c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
+    c.dmg('pool', 'accept-loss', 'tank', '--force', *options, check=True)
     wait_for_pool(c, 'available', [])
 
 
@@ -198,20 +197,36 @@ def test_a_retired_host_supplies_replicas_and_cells():
         assert files and not wrong_files(c, 'home', files)
 
 
-@pytest.mark.known_defect('old-copy-restores-deleted-data')
 def test_an_old_copy_restores_no_deleted_data():
     with Cluster(engines=4, targets=1, disk='256MiB') as c:
         pool_led_by_rank_0(c)
         c.cont('tank', 'home', '--oclass=RP_4G1', '--file-oclass=RP_2G1')
-        files = write_files(c, 'home', 80, 5000)
+        c.cont('tank', 'names', '--oclass=RP_4G1', '--dir-oclass=RP_4G1')
+        c.daos('fs', 'set-attr', 'tank', 'names', '--dfs-path=/', '--oclass=RP_2G1', check=True)
+        files, names = write_files(c, 'home', 80, 5000), c.mount('tank', 'names', '--disable-caching', name='names')
+        for name in files:
+            (names / name).mkdir()
+            (names / name / 'link').symlink_to('old')
         retire_rank_3(c)
         m = c.mount('tank', 'home', '--disable-caching')
         for name in files:
             os.truncate(m / name, 0)
+            os.unlink(names / name / 'link')
         c.umount(m)
-        lose_two_disks_and_use_rank_3(c)
+        lose_two_disks_and_use_rank_3(c, '--hide-old-copies')
         m = c.mount('tank', 'home', '--disable-caching')
-        expect_right({outcome((m / name).read_bytes) for name in files} <= {b'', 'EIO'}, 'truncated files have their data again')
+        assert {outcome((m / name).read_bytes) for name in files} == {b'', 'EIO'}
+        assert {outcome(os.readlink, names / name / 'link') for name in files} == {'ENOENT', 'EIO'}
+        assert {str(outcome(os.listdir, names / name)) for name in files} == {'[]', 'EIO'}
+
+        replaced, patched, *old = [name for name in files if (m / name).stat().st_size > 0]
+        (m / replaced).write_bytes(b'new')
+        os.truncate(m / patched, 8192)
+        assert (m / replaced).read_bytes() == b'new' and outcome((m / patched).read_bytes) == 'EIO'
+        assert {row['state'] for row in damaged(c) if row['path'][1:] in old} == {'lost'}
+        c.daos('cont', 'accept-loss', 'tank', 'home', '--old-copies', '--force', check=True)
+        assert all((m / name).read_bytes() == files[name] for name in old)
+        assert {row['state'] for row in damaged(c) if row['path'][1:] in old} == {'reverted'}
 
 
 def shift_heap_formats(disk, by):

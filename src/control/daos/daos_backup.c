@@ -73,7 +73,7 @@ const char *
 backup_doubt(const json_t *desc)
 {
 	if (json_is_true(json_object_get(desc, "incomplete")))
-		return "may lack objects: more ranks had failed than the container's redundancy factor allows, or files were "
+		return "may lack objects: more ranks had failed than the container's weakest objects survive, or files were "
 		       "damaged";
 	if (json_object_get(desc, "incomplete") == NULL && backup_number(desc, "since") != 0)
 		return "is an increment that an earlier release wrote. It may lack changes of modes, owners and extended "

@@ -226,7 +226,7 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 	if (incomplete)
 		return cli_fail(cli, CLI_FAILED, -DER_RF,
 				"container %s was written, but it may lack objects: more ranks have failed than the source's "
-				"redundancy factor allows",
+				"weakest objects survive",
 				uuid);
 	if (src->times_rc != 0)
 		return cli_fail(cli, CLI_FAILED, src->times_rc,

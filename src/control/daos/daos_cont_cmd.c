@@ -761,6 +761,12 @@ static const struct cli_opt damaged_opts[] = {
 	POOL_CONT_OPTS,
 	{0},
 };
+static const struct cli_opt accept_loss_opts[] = {
+	{"old-copies", 0, CLI_FLAG, NULL, "only make hidden old copies readable"},
+	{"force", 'f', CLI_FLAG, NULL, "accept the loss; without this option the command only explains it"},
+	POOL_CONT_OPTS,
+	{0},
+};
 static const struct cli_opt rollback_opts[] = {
 	{"snap", 's', CLI_VALUE, "NAME", "name of the snapshot"},
 	{"epc", 'e', CLI_VALUE, "EPOCH", "epoch of the snapshot, as shown by list-snaps"},
@@ -847,6 +853,8 @@ const struct cli_cmd daos_cont_cmds[] = {
 	{"list-objects", "list-obj", "List the IDs of all objects", CONT_ARGS, 0, 2, objects_opts, .run = cont_run_list_objects},
 	{"list-damaged", NULL, "List the files and objects that are lost, or that wait for excluded ranks", CONT_ARGS, 0, 2,
 	 damaged_opts, .run = cont_run_list_damaged},
+	{"accept-loss", NULL, "End the errors after a loss, and continue with the remaining data", CONT_ARGS, 0, 2,
+	 accept_loss_opts, .run = cont_run_accept_loss},
 	{"stat", NULL, "Count the objects of each class", CONT_ARGS, 0, 2, objects_opts, .run = cont_run_stat},
 	{"check", NULL, "Compare the replicas of each object", CONT_ARGS, 0, 2, check_opts, .run = cont_run_check},
 	{"clone", NULL, "Copy a container of any type, with all its data", .opts = clone_opts, .run = cont_run_clone},

@@ -32,6 +32,7 @@ int cont_run_stat(struct cli *cli);
 int cont_run_check(struct cli *cli);
 
 /* daos_damage_cmd.c */
+int cont_run_accept_loss(struct cli *cli);
 int cont_run_list_damaged(struct cli *cli);
 
 /* daos_clone_cmd.c */

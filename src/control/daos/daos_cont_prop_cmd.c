@@ -326,7 +326,9 @@ set_prop(struct cli *cli)
 		err = daos_cont_confirm_health(s->poh, s->coh, &health);
 	/* This is no error, because recovery scripts set the status before they restore the files. */
 	if (health == DAOS_HEALTH_DAMAGED)
-		fprintf(stderr, "Container %s stays UNCLEAN until you restore or delete what `daos container list-damaged` names\n",
+		fprintf(stderr,
+			"Container %s stays UNCLEAN until you restore or delete what `daos container list-damaged` names, "
+			"or run `daos container accept-loss`\n",
 			s->cont);
 	if (err != 0 && history_is_named(props)) {
 		daos_prop_free(props);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** daos container list-damaged: the files and objects whose data is lost, or waits for excluded ranks. */
+/** daos container list-damaged and accept-loss: the files and objects whose data is lost, or waits for excluded ranks. */
 #include <daos/dfs_lib_int.h>
 #include <daos_changes.h>
 #include <daos_damage.h>
@@ -38,6 +38,8 @@ struct damage_list {
 	struct oid_list named;                         /**< affected objects that have a path */
 	struct oid_list known;                         /**< affected objects that running targets know */
 	bool            is_partial;                    /**< objects with corrupt blocks may be missing */
+	struct oid_list lost;                          /**< of daos_cont_list_lost() */
+	bool            may_lack_objects;
 };
 
 /** @damage->dd_path is NULL for an object without a path. Returns 0 or ENOMEM. */
@@ -93,7 +95,7 @@ known_object_add(daos_obj_id_t oid, void *arg)
 	enum daos_damage    state;
 	int                 rc = daos_obj_query_damage(list->coh, oid, &state);
 
-	return rc != 0 || state == DAOS_DAMAGE_NONE ? rc : oid_list_add(oid, &list->known);
+	return rc != 0 || (state == DAOS_DAMAGE_NONE && !oid_list_has(&list->lost, oid)) ? rc : oid_list_add(oid, &list->known);
 }
 
 /** Adds the affected objects that the walk has not found under a path. */
@@ -115,6 +117,8 @@ unnamed_objects_add(struct damage_list *list)
 		if (oid_list_has(&list->named, damage.dd_oid))
 			continue;
 		rc = daos_obj_query_damage(list->coh, damage.dd_oid, &damage.dd_damage);
+		if (oid_list_has(&list->lost, damage.dd_oid))
+			damage.dd_damage = DAOS_DAMAGE_LOST;
 		if (rc == 0 && row_add(list, "object", &damage) != 0)
 			rc = -DER_NOMEM;
 	}
@@ -152,6 +156,8 @@ summary_print(const struct damage_list *list, bool is_posix, bool is_unclean)
 		       list->omitted_nr);
 	if (is_unclean && !is_posix)
 		printf("Objects that were stored only on failed ranks are missing from this list\n");
+	if (list->may_lack_objects)
+		printf("Reads of missing keys fail until you run `daos container accept-loss`\n");
 }
 
 static int
@@ -168,11 +174,14 @@ damage_list_run(struct cli *cli, struct damage_list *list)
 	list->is_partial = err == EMSGSIZE;
 	if (err != 0 && !list->is_partial)
 		return daos_cli_errno(cli, "files of container", s->cont, err);
-	err = unnamed_objects_add(list);
+	err = is_posix ? 0 : daos_cont_list_lost(s->coh, oid_list_add, &list->lost, &list->may_lack_objects);
+	oid_list_sort(&list->lost);
+	if (err == 0)
+		err = unnamed_objects_add(list);
 	if (err != 0)
 		return daos_cli_error(cli, "objects of container", s->cont, err);
 	if (!cli->json)
-		summary_print(list, is_posix, table_may_lack_objects(s->coh));
+		summary_print(list, is_posix, list->may_lack_objects || table_may_lack_objects(s->coh));
 	if (fflush(stdout) != 0 || ferror(stdout))
 		return cli_fail(cli, CLI_FAILED, -DER_IO, "the list could not be written completely: %m");
 	return daos_cli_verdict(cli,
@@ -198,6 +207,47 @@ cont_run_list_damaged(struct cli *cli)
 	json_decref(list.rows);
 	free(list.named.v);
 	free(list.known.v);
+	free(list.lost.v);
+	daos_cli_close(cli);
+	return rc;
+}
+
+static int
+loss_accept(struct cli *cli)
+{
+	struct daos_cli *s = cli->data;
+	bool             only_old = cli_has(cli, "old-copies");
+	enum daos_damage damage;
+	int              err;
+
+	if (!cli_has(cli, "force"))
+		return cli_fail(
+			cli, CLI_FAILED, -DER_NO_PERM,
+			"nothing was changed. With --force, %solder data counts as current. That cannot be undone, so first "
+			"restore what `daos container list-damaged` names",
+			only_old ? ""
+				 : "lost ranges read as zeros, files end where their remaining data ends, lost keys are absent, "
+				   "and ");
+	err = daos_cont_accept_loss(s->coh, only_old) ?: daos_cont_query_damage(s->coh, &damage);
+	if (err != 0)
+		return daos_cli_error(cli, "container", s->cont, err);
+	if (damage == DAOS_DAMAGE_LOST)
+		return cli_fail(
+			cli, CLI_FAILED, -DER_DATA_LOSS,
+			"container %s has accepted only earlier losses; an administrator must first run `dmg pool accept-loss %s`",
+			s->cont, s->pool);
+	if (!cli->json)
+		printf("Container %s continues with %s\n", s->cont, only_old ? "its old copies" : "its remaining data");
+	return daos_cli_verdict(cli, json_object(), NULL);
+}
+
+int
+cont_run_accept_loss(struct cli *cli)
+{
+	int rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RO | DAOS_COO_FORCE);
+
+	if (rc == CLI_OK)
+		rc = loss_accept(cli);
 	daos_cli_close(cli);
 	return rc;
 }

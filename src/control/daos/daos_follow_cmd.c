@@ -265,7 +265,7 @@ check_source(struct follower *f)
 {
 	if (!table_may_lack_objects(f->coh))
 		return 0;
-	return fail_with(f, -DER_RF, "more ranks of the source have failed than its redundancy factor allows");
+	return fail_with(f, -DER_RF, "more ranks of the source have failed than its weakest objects survive");
 }
 
 static int

@@ -112,10 +112,16 @@ salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, u
 
 	if (rc != ENODATA)
 		return daos_errno2der(rc);
+	if (path[0] == '\0') {
+		snprintf(why, why_bytes,
+			 "the container has lost data, unless its lost groups were empty, and a copy would hide that. "
+			 "Check it, and then run `daos container accept-loss`");
+		return -DER_DATA_LOSS;
+	}
 	shown = path_escape(path, false);
 	snprintf(why, why_bytes,
 		 "%s has lost data, which a copy would hide. Restore or delete the files that `daos container list-damaged` "
-		 "names, or back up the others with --salvage. If a listed file was always empty, `touch` it",
+		 "names, or back up the others with --salvage. If they are intact, run `daos container accept-loss`",
 		 shown != NULL ? shown : "a file");
 	free(shown);
 	return -DER_DATA_LOSS;

@@ -2,6 +2,7 @@
 #include "control/daos/daos_table.h"
 
 #include <daos_changes.h>
+#include <daos_damage.h>
 
 #include "control/daos/daos_grow.h"
 
@@ -128,7 +129,10 @@ table_may_lack_objects(daos_handle_t coh)
 {
 	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_STATUS};
 	struct daos_co_status  status = {0};
+	enum daos_damage       damage;
 
+	if (daos_cont_query_damage(coh, &damage) == 0 && damage != DAOS_DAMAGE_NONE)
+		return true;
 	if (daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL) != 0)
 		return false; /* the user may not see the status */
 	daos_prop_val_2_co_status(entry.dpe_val, &status);

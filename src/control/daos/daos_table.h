@@ -38,5 +38,5 @@ int table_open(daos_handle_t coh, daos_epoch_t epoch, struct obj_table *t) MUST_
 int table_each(struct obj_table *t, int (*cb)(daos_obj_id_t oid, void *arg), void *arg) MUST_CHECK;
 int table_close(struct obj_table *t);
 
-/** Have more ranks failed than the container's redundancy factor allows? Then a list may lack objects. */
+/** Have more ranks failed than the container's weakest objects survive? Then a list may lack objects. */
 bool table_may_lack_objects(daos_handle_t coh);

@@ -8,6 +8,7 @@
 
 const struct cli_opt dmg_pool_accept_loss_opts[] = {
 	{"ranks", 'r', CLI_VALUE, "RANKS", "also give up these excluded ranks, which will never return", .adds = true},
+	{"hide-old-copies", 0, CLI_FLAG, NULL, "give errors in place of older data, until each container accepts it"},
 	{"force", 'f', CLI_FLAG, NULL, "accept the loss; without this option the command only explains it"},
 	{0},
 };
@@ -22,8 +23,9 @@ consequences_print(const char *pool, const char *data_state, const char *ranks)
 	else
 		printf("No container of pool %s has lost data, or waits for excluded ranks.\n", pool);
 	printf("Accepting a loss cannot be undone:\n"
-	       "- Lost data is replaced by the newest older copy that remains. Without such a copy, files give errors\n"
-	       "  until they are overwritten, directories lose their names, and other objects lose their keys.\n");
+	       "- Lost data is replaced by the newest older copy that remains, so deleted data can return.\n"
+	       "  With --hide-old-copies, reads of such copies give errors instead.\n"
+	       "- Without such a copy, files and objects give errors until they are replaced, and directories lose their names.\n");
 	if (ranks != NULL)
 		printf("- The pool stops waiting for ranks %s. Data that only they have is lost, even if they return.\n", ranks);
 	else
@@ -65,11 +67,12 @@ dmg_pool_run_accept_loss(struct cli *cli)
 		json_decref(request);
 		return rc;
 	}
-	rc = dmg_ms(cli, "pool/accept-loss", request, &response);
+	rc = dmg_ms(cli, cli_has(cli, "hide-old-copies") ? "pool/accept-loss-hidden" : "pool/accept-loss", request, &response);
 	if (rc != CLI_OK || (rc = dmg_json_done(cli, response)) >= 0)
 		return rc;
 	printf("Pool-accept-loss command succeeded, map version %u\n"
-	       "Restore the affected files from a backup. `dmg pool query %s` shows whether any data still waits.\n",
+	       "Restore the affected files from a backup, and then run `daos container accept-loss` for each container.\n"
+	       "`dmg pool query %s` shows whether any data still waits.\n",
 	       (unsigned)jint(response, "version"), cli_arg(cli, 0));
 	json_decref(response);
 	return CLI_OK;

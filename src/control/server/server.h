@@ -286,6 +286,7 @@ int method_pool_rebuild_stop(struct server *srv, json_t *req, struct answer *a);
 int method_pool_confirm_time(struct server *srv, json_t *req, struct answer *a);
 int method_pool_scrub(struct server *srv, json_t *req, struct answer *a);
 int method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a);
+int method_pool_accept_hidden(struct server *srv, json_t *req, struct answer *a);
 int method_pool_evict(struct server *srv, json_t *req, struct answer *a);
 int method_pool_close_handles(struct server *srv, json_t *req, struct answer *a);
 int method_pool_get_prop(struct server *srv, json_t *req, struct answer *a);

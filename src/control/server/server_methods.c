@@ -334,6 +334,7 @@ static const struct method {
 	{"pool/scrub", CALLER_ADMIN, true, method_pool_scrub},
 	{"pool/accept-loss", CALLER_ADMIN, true, method_pool_accept_loss},
 	{"pool/confirm-time", CALLER_ADMIN, true, method_pool_confirm_time},
+	{"pool/accept-loss-hidden", CALLER_ADMIN, true, method_pool_accept_hidden},
 	{"pool/evict", CALLER_ADMIN, true, method_pool_evict},
 	{"pool/close-handles", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_pool_close_handles},
 	{"pool/get-prop", CALLER_ADMIN, true, method_pool_get_prop},

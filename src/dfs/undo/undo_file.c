@@ -5,6 +5,7 @@
  */
 #include "dfs/undo/undo.h"
 
+#include "dfs/dfs_loss.h"
 #include "dfs/quota/quota_charge.h"
 
 enum file_step { STEP_NONE, STEP_ATTRS, STEP_LINK, STEP_COPY };
@@ -146,7 +147,9 @@ apply_step(dfs_t *dfs, struct daos_undo *undo, const struct undo_name *at, enum 
 		if (rc != EXDEV) /* names under different quotas cannot share a file */
 			return rc != 0 ? rc : undo_install_link(at, *oid);
 	}
-	return undo_install_copy(undo, at, oid);
+	if (S_ISREG(at->past.entry.mode)) /* The copy skips holes, and would so hide lost data. */
+		rc = dfs_loss_check_end(at->past.obj) ?: dfs_loss_check_holes(at->past.obj, (daos_range_t){.rg_len = UINT64_MAX});
+	return rc != 0 && rc != EXDEV ? rc : undo_install_copy(undo, at, oid);
 }
 
 int

@@ -22,6 +22,7 @@
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "platform/platform.h"
+#include "pool/pool_losses.h"
 
 #define REST_NS          (5 * NSEC_PER_SEC) /**< Younger writes are not aggregated. This is also the pause between two passes. */
 #define FAILED_MAX       6u                 /**< After so many failed passes in a row, aggregation waits for the next write. */
@@ -310,6 +311,19 @@ chunks_aggregate(struct pass *pass, const struct obj_coded *view)
 	return rc;
 }
 
+/** An old copy that is hidden after a loss would count as current once it is written again. */
+MAY_YIELD static bool
+may_be_hidden(struct ds_cont_hdl *hdl, daos_unit_oid_t oid)
+{
+	struct ds_cont_doubt doubt;
+
+	if (LIKELY(pool_losses_hide_before(hdl->sch_pool->spc_pool->sp_losses) == 0))
+		return false;
+	if (hdl->sch_losses.v == NULL && ds_cont_losses_fetch(hdl, UINT32_MAX) != 0)
+		return true;
+	return ds_cont_doubt(hdl, oid, DAOS_EPOCH_MAX, false, &doubt) != 0 || doubt.old_before != 0;
+}
+
 /** Aggregates a stripe if it has no holes and no recent writes. */
 MAY_YIELD static int
 stripe_aggregate(struct pass *pass, daos_recx_t recx, uint64_t rsize)
@@ -322,7 +336,8 @@ stripe_aggregate(struct pass *pass, daos_recx_t recx, uint64_t rsize)
 	iod.iod_recxs = &recx;
 	view.oid = uoid_of_keys(pass->at.oid);
 	view.dkey = &pass->at.dkey;
-	if (obj_ec_slot_bytes(update_of(pass, &iod, (d_iov_t){0})) == 0 || recx.rx_nr * rsize > STRIPE_BYTES_MAX)
+	if (obj_ec_slot_bytes(update_of(pass, &iod, (d_iov_t){0})) == 0 || recx.rx_nr * rsize > STRIPE_BYTES_MAX ||
+	    may_be_hidden(pass->hdl, view.oid))
 		return 0;
 	obj_pace_end(&pass->agg->tls->pace, obj_pace_begin(&pass->agg->tls->pace));
 	rc = obj_coded_inspect(pass->at.cont, view.oid, DAOS_EPOCH_MAX, view.dkey, &iod, &state);

@@ -140,6 +140,8 @@ exclusion_during_a_list_loses_nothing(void **state)
 	for (uint64_t key = 0; key < KEY_NR; key++)
 		assert_true(seen.ranges[key].rx_idx == key && seen.ranges[key].rx_nr == 1);
 	assert_int_equal(daos_cont_list_changes(world.coh, to, later, change_note, &seen), -DER_RF);
+	/* The excluded rank could have the only change. */
+	assert_int_equal(daos_cont_list_changes(world.coh, later, snapshot_take(), change_note, &seen), -DER_RF);
 }
 
 int

@@ -7,6 +7,7 @@
 #include "base/iov.h"
 #include "client_fake.h"
 #include "container/cont_client.h"
+#include "container/cont_losses.h"
 #include "container/cont_client_calendar.h"
 #include "container/cont_client_creation.h"
 #include "container/cont_client_eviction.h"
@@ -795,4 +796,10 @@ fake_stop(void)
 	client_destroy(client);
 	na_self_world_destroy(world);
 	free(values);
+}
+
+int
+dc_cont_losses(struct dc_cont *cont, enum cont_losses_action action, struct cont_losses *losses)
+{
+	return -DER_NOSYS;
 }

@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "container/cont_losses.h"
 
 #define STRUCT_MAX 512
 #define ROUNDS     10u
@@ -80,6 +81,7 @@ seeds_make(void)
 	add(CONT_OPC(CONT_LIST), &(struct cont_list_in){OF_POOL});
 	add(CONT_OPC(CONT_ATTR_SET), &(struct cont_attr_op_in){OF_CONT, .attrs = attrs});
 	add(CONT_OPC(CONT_ATTR_DEL), &(struct cont_attr_op_in){OF_CONT, .attrs = attrs});
+	add(CONT_OPC(CONT_LOSSES), &(struct cont_losses_in){OF_CONT, .action = CONT_LOSSES_ACCEPT});
 	add(CONT_OPC(CONT_ALLOC_OIDS), &(struct cont_alloc_oids_in){OF_CONT, .num = 5});
 	add(CONT_OPC(CONT_SNAP_CREATE), &(struct cont_snap_op_in){OF_CONT, .lo = 7, .name = "monday"});
 	add(CONT_OPC(CONT_SNAP_DESTROY), &(struct cont_snap_op_in){OF_CONT, .lo = 1, .hi = UINT64_MAX});

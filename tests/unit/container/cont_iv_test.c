@@ -97,7 +97,7 @@ ds_pool_svc_ranks(struct ds_pool *p, d_rank_list_t **ret_ranks)
 }
 
 int
-ds_pool_learn(struct ds_pool *p, const d_iov_t *map, const d_rank_list_t *svc_ranks)
+ds_pool_learn(struct ds_pool *p, const d_iov_t *map, const d_iov_t *losses, const d_rank_list_t *svc_ranks)
 {
 	return 0;
 }

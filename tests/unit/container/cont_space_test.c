@@ -14,6 +14,7 @@
 #include "jumptime.h"
 #include "platform/platform.h"
 #include "vos/vos_changes.h"
+#include "vos/vos_lifetime.h"
 
 #define DELETED_MAX 32u
 
@@ -166,6 +167,12 @@ vos_cont_set_snapshots(struct vos_cont *cont, const daos_epoch_t *epochs, uint32
 {
 	cont->snap_nr = nr;
 	return 0;
+}
+
+void
+vos_cont_keep_epochs(struct vos_cont *cont, daos_epoch_t epoch)
+{
+	assert_int_equal(epoch, 0); /* the pool has no loss */
 }
 
 void

@@ -441,3 +441,22 @@ ds_cont_is_ending(const struct ds_cont_hdl *hdl)
 	(void)hdl;
 	return false;
 }
+
+/* This pool has neither losses nor a service. */
+int
+ds_cont_doubt(struct ds_cont_hdl *hdl, daos_unit_oid_t oid, daos_epoch_t epoch, bool of_holes, struct ds_cont_doubt *ret_doubt)
+{
+	return -DER_NOSYS;
+}
+
+MAY_YIELD int
+ds_cont_losses_fetch(struct ds_cont_hdl *hdl, uint32_t weakest)
+{
+	return -DER_NOSYS;
+}
+
+int
+dc_cont_losses(struct dc_cont *cont, enum cont_losses_action action, struct cont_losses *losses)
+{
+	return -DER_NOSYS;
+}

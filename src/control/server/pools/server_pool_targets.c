@@ -21,6 +21,7 @@ enum change {
 	CHANGE_HEAL_EVAL,
 	CHANGE_ACCEPT_LOSS = 10, /* the values before it are reports of engines */
 	CHANGE_CONFIRM_TIME = 14,
+	CHANGE_ACCEPT_HIDDEN = 15,
 }; /* PoolRanksReq.change */
 
 /** One result a rank, as for other commands about ranks; and who has not heard yet. */
@@ -41,7 +42,7 @@ explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 {
 	const char *label = c->rec->label;
 
-	if (rc == -DER_BUSY && change == CHANGE_ACCEPT_LOSS)
+	if (rc == -DER_BUSY && (change == CHANGE_ACCEPT_LOSS || change == CHANGE_ACCEPT_HIDDEN))
 		return answer_fail(a, rc,
 				   "pool %s: only excluded ranks can be given up, and nothing was changed; `dmg pool query` lists "
 				   "them as disabled ranks",
@@ -311,8 +312,8 @@ method_pool_rebuild_stop(struct server *srv, json_t *req, struct answer *a)
 	return change_ranks(srv, req, a, CHANGE_REBUILD_STOP);
 }
 
-int
-method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a)
+static int
+loss_accept(struct server *srv, json_t *req, struct answer *a, enum change change)
 {
 	json_t *ranks = json_object_get(req, "ranks"), *rank;
 	bool    is_valid = ranks == NULL || (json_is_array(ranks) && json_array_size(ranks) <= RANKS_MAX);
@@ -324,7 +325,20 @@ method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a)
 		return answer_fail(a, -DER_INVAL, "\"ranks\" must be a list of rank numbers, and \"targets\" cannot be given");
 	if (!json_is_true(json_object_get(req, "force")))
 		return answer_fail(a, -DER_NO_PERM, "accepting a loss cannot be undone, and requires \"force\"");
-	return change_ranks(srv, req, a, CHANGE_ACCEPT_LOSS);
+	return change_ranks(srv, req, a, change);
+}
+
+int
+method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a)
+{
+	return loss_accept(srv, req, a, CHANGE_ACCEPT_LOSS);
+}
+
+/** This is a method of its own, because a server of an earlier release would ignore a member of the request. */
+int
+method_pool_accept_hidden(struct server *srv, json_t *req, struct answer *a)
+{
+	return loss_accept(srv, req, a, CHANGE_ACCEPT_HIDDEN);
 }
 
 int

@@ -597,7 +597,6 @@ check_data(struct verdict *v, const struct status_pool *pool)
 			if (json_is_string(note) && strstr(json_string_value(note), "accept-loss") == NULL)
 				add_advice(v, "%s.", json_string_value(note));
 		add_advice(v, "For each container, save the output of `daos container list-damaged --all %s CONTAINER`.", label);
-		add_advice(v, "Intact files that give errors can be read with the option salvage of dfuse, daos_s3 and backups.");
 		add_advice(v, "If no old disk can be recovered, run `dmg pool accept-loss %s --force`. This cannot be undone.",
 			   label);
 		add_advice(v, "Then restore the listed files from a backup, as \"Data loss\" in the manual describes.");

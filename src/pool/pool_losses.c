@@ -21,7 +21,8 @@ pool_losses_learn(struct accepted_loss *_Atomic *list, const void *buf, size_t b
 		loss = malloc(sizeof(*loss));
 		if (loss == NULL)
 			return -DER_NOMEM;
-		*loss = (struct accepted_loss){.epoch = head.epoch, .older = newest};
+		*loss = (struct accepted_loss){.epoch = head.epoch, .older = newest, .hides_old = head.hides_old != 0};
+		loss->index = newest != NULL ? newest->index + 1 : 0;
 		rc = pool_map_unpack((const char *)buf + at + sizeof(head), head.map_bytes, &loss->map);
 		if (rc != 0) {
 			free(loss);
@@ -46,7 +47,7 @@ pool_losses_pack(const struct accepted_loss *list, void *buf)
 	for (const struct accepted_loss *loss = list; loss != NULL; loss = loss->older)
 		bytes += record_bytes(loss);
 	for (size_t at = bytes; buf != NULL && list != NULL; list = list->older) {
-		struct pool_loss_df head = {list->epoch, pool_map_packed_bytes(list->map)};
+		struct pool_loss_df head = {list->epoch, (uint32_t)pool_map_packed_bytes(list->map), list->hides_old};
 
 		at -= record_bytes(list);
 		pool_map_pack(list->map, mempcpy((char *)buf + at, &head, sizeof(head)));
