@@ -460,3 +460,15 @@ dc_cont_losses(struct dc_cont *cont, enum cont_losses_action action, struct cont
 {
 	return -DER_NOSYS;
 }
+
+/* No session is ever fenced. */
+int
+ds_cont_change_begin(struct ds_cont_hdl *hdl, uint64_t generation)
+{
+	return 0;
+}
+
+void
+ds_cont_change_end(struct ds_cont_hdl *hdl)
+{
+}
