@@ -83,13 +83,6 @@ struct dfuse_cont {
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
 };
 
-/** A thread whose open was sent back to look the path up again: dfuse_pages.c */
-struct dfuse_retry {
-	_Atomic pid_t         pid;       /* 0: none */
-	_Atomic(const void *) found;     /* the inode of its last lookup since then; NULL: none */
-	_Atomic uint32_t      name_hash; /* of that lookup */
-	_Atomic(const void *) refused;   /* the inode whose open was sent back */
-};
 #define DFUSE_RETRY_NR 256
 #define DFUSE_OP_NR    64
 
@@ -113,7 +106,7 @@ struct dfuse {
 	dev_t                device; /* of the mount */
 	struct dfuse_running running;
 	_Atomic uint64_t     fh_nr;                   /* files opened so far */
-	struct dfuse_retry   retries[DFUSE_RETRY_NR]; /* by thread */
+	_Atomic uint64_t     retries_until_ns[DFUSE_RETRY_NR]; /* by name: dfuse_reopen.c */
 	uint64_t             init_unique; /* of the request that asks for capabilities; 0: answered */
 	uint64_t             init_wants;  /* capabilities that libfuse does not know */
 	bool                 has_rings;   /* each worker has one */
@@ -188,6 +181,8 @@ struct dfuse_inode {
 	bool                     looking;      /* a ULT is about to tell the kernel of a change */
 
 	_Atomic bool    lacks_caps;    /* security.capability was removed for a write since the file was last opened */
+	_Atomic uint32_t keep_nr;       /* recent lookups for which dfuse_reopen.c keeps it open */
+	_Atomic bool     has_refused_wal; /* dfuse_wal.c has logged that */
 
 	_Atomic bool      was_root; /* it was the root of the mount until a rollback */
 
@@ -224,7 +219,7 @@ struct dfuse_inode {
 enum dfuse_fh {
 	DFUSE_FH_PAST = 1 << 0, /* reads and writes go past the kernel's pages */
 	DFUSE_FH_WRITES = 1 << 1,
-	DFUSE_FH_GONE = 1 << 2, /* it lost its name before it was opened: an empty file */
+	DFUSE_FH_GONE = 1 << 2, /* it lost its name before it was opened: an empty directory */
 	DFUSE_FH_READS = 1 << 3,
 	DFUSE_FH_BUFFERED = 1 << 4, /* its writes may go to the write-behind buffer */
 	DFUSE_FH_SERIAL = 1 << 8,   /* times a number that no other open file has */
@@ -418,6 +413,13 @@ MAY_YIELD int dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, c
 MAY_YIELD int dfuse_lookup_leased(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode,
 				  struct stat *ret_st) MUST_CHECK;
 
+/* ---- files that are freed between a lookup and an open: dfuse_reopen.c ---- */
+
+/** dfuse_inode_open(). ESTALE: the kernel is to look the path up again */
+MAY_YIELD int dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
+/** A lookup has found @inode. ESTALE: it was freed meanwhile, so the lookup is to be repeated */
+MAY_YIELD int dfuse_reopen_prepare(struct dfuse *d, const char *name, struct dfuse_inode *inode) MUST_CHECK;
+
 /* ---- the limit on inodes: dfuse_prune.c ---- */
 
 /** A request has made an inode. */
@@ -435,20 +437,11 @@ MAY_YIELD void dfuse_subdirs_changed(struct dfuse_inode *dir, int by, uint64_t b
 
 /**
  * A file is to be opened whose pages the kernel keeps: make sure they are those of now, else *fi says to go past them.
- * @param pid       who opens it; 0: it was found, or made, for the same call
- * @param may_wait  it holds no lock of the kernel
- * Errors: ESTALE the name is to be looked up again | those of asking
+ * @param in_create  it was found or made for the same call, which holds the lock of its directory
  */
-MAY_YIELD int dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, bool may_wait,
-			       struct fuse_file_info *fi) MUST_CHECK;
-/** A file is to be opened: has it still the name that the kernel remembers? ESTALE: that is to be looked up again */
-MAY_YIELD int dfuse_pages_confirm(struct dfuse *d, struct dfuse_inode *inode, pid_t pid) MUST_CHECK;
-/** Count the open; ESTALE as above. */
-MAY_YIELD int dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, uint64_t fh) MUST_CHECK;
-/** The thread of a request, never 0. All threads outside our PID namespace count as one. */
-pid_t dfuse_pages_caller(fuse_req_t req);
-/** A thread looked a name up. @param inode  NULL: it is not there */
-void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct dfuse_inode *inode);
+MAY_YIELD int dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, bool in_create, struct fuse_file_info *fi) MUST_CHECK;
+/** A file is to be opened without its pages: brings its attributes up to date. */
+MAY_YIELD int dfuse_pages_confirm(struct dfuse_inode *inode) MUST_CHECK;
 /** Before the reply to GETATTR. Returns true if the pages were outdated. The size that dfuse knows may then have changed. */
 MAY_YIELD bool dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode);
 /** Can the kernel have pages of the file? */

@@ -56,7 +56,7 @@ truncate_open(struct dfuse_inode *inode)
 }
 
 static MAY_YIELD int
-open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_file_info *fi)
+open_file(struct dfuse *d, struct dfuse_inode *inode, struct fuse_file_info *fi)
 {
 	/* The kernel sends no read for a file that seems empty. */
 	int rc = (fi->flags & O_TRUNC) || (fi->flags & O_ACCMODE) == O_WRONLY ? 0 : dfs_loss_check_end(inode->obj);
@@ -68,11 +68,11 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 	if (!fi->direct_io && (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY)
 		dfuse_prefetch_open(d, inode);
 	if (fi->direct_io || (fi->flags & O_TRUNC)) /* nothing the kernel holds is wanted */
-		rc = dfuse_pages_confirm(d, inode, pid);
+		rc = dfuse_pages_confirm(inode);
 	else
-		rc = dfuse_pages_open(d, inode, pid, true, fi);
+		rc = dfuse_pages_open(d, inode, false, fi);
 	if (rc == 0)
-		rc = dfuse_file_open(d, inode, pid, fi->fh);
+		rc = dfuse_file_open(d, inode, fi->fh);
 	if (rc == 0 && fi->keep_cache) /* reads may not come here */
 		dfuse_inode_accessed(d, inode, fi->flags);
 	if (rc == 0 && (fi->flags & O_TRUNC)) {
@@ -96,7 +96,7 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	else if (inode->cont->read_only && (fi->flags & O_ACCMODE) != O_RDONLY)
 		rc = EROFS;
 	else
-		rc = open_file(d, inode, dfuse_pages_caller(req), fi);
+		rc = open_file(d, inode, fi);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_open(req, fi) != 0)
@@ -111,9 +111,9 @@ reply_create(fuse_req_t req, const struct readlease_reply *how, struct dfuse_ino
 	int                     rc;
 
 	open_flags(d, inode, fi);
-	rc = fi->direct_io ? 0 : dfuse_pages_open(d, inode, 0, false, fi);
+	rc = fi->direct_io ? 0 : dfuse_pages_open(d, inode, true, fi);
 	if (rc == 0)
-		rc = dfuse_file_open(d, inode, 0, fi->fh);
+		rc = dfuse_file_open(d, inode, fi->fh);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
 		dfuse_inode_put(d, inode, 1);

@@ -561,6 +561,13 @@ stat_gone(struct dfuse_inode *inode, struct stat *ret_st)
 	return 0;
 }
 
+/** Under a read lease, this time matters only for attributes that a change of this mount has adjusted. */
+static uint32_t
+attrs_sec(const struct dfuse_cont *cont)
+{
+	return cont->readlease != NULL && cont->caching.attr_sec == DFUSE_FOREVER_SEC ? ADJUSTED_SEC : cont->caching.attr_sec;
+}
+
 void
 dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket)
 {
@@ -576,8 +583,7 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 	else
 		__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
 	dfuse_pages_note_size(inode, size_before, inode->st.st_size);
-	inode->st_until_ns =
-		inode->asked_ns + (inode->cont->readlease != NULL ? ADJUSTED_SEC : inode->cont->caching.attr_sec) * NSEC_PER_SEC;
+	inode->st_until_ns = inode->asked_ns + attrs_sec(inode->cont) * NSEC_PER_SEC;
 	readlease_attrs_learnt(inode, st->st_size, ticket);
 	restart_node_save(inode);
 }

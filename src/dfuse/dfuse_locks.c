@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include "dfs/session/dfs_session.h"
+#include "dfuse/dfuse_wal.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
@@ -91,6 +92,8 @@ lock_take(struct lock_request *request, struct dfuse_inode *inode, const struct 
 		wait.limit_ns = UINT64_MAX;
 	if (S_ISREG(inode->st.st_mode))
 		(void)!dfs_lock_prepare(inode->obj); /* an error is for fsync(2) to report */
+	if (rc == 0)
+		rc = dfuse_wal_admit(inode, want, &wait);
 	if (rc == 0)
 		rc = request->run->answered ? EINTR : dfs_lock_take(inode->cont->dfs, number_of(inode), want, &wait);
 	if (rc != 0)
@@ -183,6 +186,7 @@ give_up_at_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t owner)
 		return 0;
 	dfuse_abandoned_await_close(d, run);
 	dfuse_behind_flush(inode);
+	dfuse_wal_leave(d, inode);
 	return dfs_lock_release(inode->cont->dfs, number_of(inode), &all);
 }
 

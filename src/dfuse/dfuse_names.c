@@ -10,6 +10,8 @@
 #include "platform/platform.h"
 #include "dfuse/dfuse_moment.h"
 
+#define REOPEN_TRY_NR 100
+
 /* ---- answers ---- */
 
 MAY_YIELD void
@@ -73,7 +75,10 @@ lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 	rc = dfuse_lookup_leased(d, dir, name, &inode, &st);
 	if (rc == EAGAIN)
 		rc = dfuse_lookup(d, dir, name, &inode, &st);
-	dfuse_pages_looked_up(d, dfuse_pages_caller(req), name, rc == 0 ? inode : NULL);
+	for (unsigned nr = 0; rc == 0 && nr < REOPEN_TRY_NR && dfuse_reopen_prepare(d, name, inode) == ESTALE; nr++) {
+		dfuse_inode_put(d, inode, 1);
+		rc = dfuse_lookup(d, dir, name, &inode, &st);
+	}
 	if (rc == ENOENT) {
 		reply_no_entry(req, &how);
 	} else if (rc != 0) {

@@ -9,7 +9,6 @@
 
 #include <fcntl.h>
 #include <unistd.h>
-#include "base/crc32c.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
@@ -129,88 +128,16 @@ pages_young(const struct dfuse_inode *inode)
 		(sec == DFUSE_FOREVER_SEC || plat_now_ns() - inode->close_ns < sec * NSEC_PER_SEC));
 }
 
-/*
- * ESTALE makes the kernel look the path up again, and open what it finds. It does so once: so the
- * second time an open counts as made when the name was looked up, whatever became of it since. And
- * who comes by other ways than a name is let in.
- */
-
-static struct dfuse_retry *
-retry_of(struct dfuse *d, pid_t pid)
-{
-	return &d->retries[(unsigned)pid % DFUSE_RETRY_NR];
-}
-
-pid_t
-dfuse_pages_caller(fuse_req_t req)
-{
-	pid_t pid = fuse_req_ctx(req)->pid;
-
-	return pid != 0 ? pid : -1;
-}
-
-/** A retry that finds nothing may still look the same name up once more. A lookup of another name belongs to a new call. */
-void
-dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct dfuse_inode *inode)
-{
-	struct dfuse_retry *retry = retry_of(d, pid);
-	uint32_t            name_hash;
-
-	if (LIKELY(atomic_load(&retry->pid) != pid))
-		return;
-	name_hash = d_crc32c(0, name, strlen(name));
-	/*
-	 * The retry has found the refused file again, and the same name is looked up once more. Either overlayfs asks its other
-	 * layers, or the name has just got another file. The open that follows may be of either file.
-	 */
-	if (atomic_load(&retry->found) == atomic_load(&retry->refused) && atomic_load(&retry->name_hash) == name_hash) {
-		if (inode != NULL)
-			atomic_store(&retry->refused, inode);
-		return;
-	}
-	if (atomic_exchange(&retry->name_hash, name_hash) != name_hash && atomic_load(&retry->found) == retry)
-		atomic_store(&retry->pid, 0);
-	atomic_store(&retry->found, inode != NULL ? (const void *)inode : retry); /* no inode has that address */
-}
-
-/** 0, or ESTALE the first time. @param pid  0: who made the file in the same call, or the kernel
- * itself */
-static int
-refuse_once(struct dfuse *d, const struct dfuse_inode *inode, pid_t pid)
-{
-	struct dfuse_retry *retry = retry_of(d, pid);
-	const void         *found = atomic_load(&retry->found);
-
-	if (pid == 0 || (atomic_load(&retry->pid) == pid && (found == NULL || found == inode)))
-		return 0;
-	if (atomic_load(&retry->pid) == pid && found != retry && atomic_load(&retry->refused) == inode)
-		return 0;
-	atomic_store(&retry->found, NULL);
-	atomic_store(&retry->refused, inode);
-	atomic_store(&retry->pid, pid);
-	return ESTALE;
-}
-
-/** The open ended, one way or the other. */
-static void
-opened(struct dfuse *d, pid_t pid)
-{
-	struct dfuse_retry *retry = retry_of(d, pid);
-
-	if (UNLIKELY(atomic_load(&retry->pid) == pid))
-		atomic_store(&retry->pid, 0);
-}
-
-/** With the lock held: do the known attributes count as those of now, for an open by thread @pid? */
+/** With the lock held: do the known attributes count as those of now, for an open? */
 static bool
-attrs_suit_open(struct dfuse_inode *inode, pid_t pid)
+attrs_suit_open(struct dfuse_inode *inode, bool in_create)
 {
 	bool                 is_young = plat_now_ns() - inode->asked_ns < SAME_CALL_NS;
 	enum readlease_attrs state;
 
 	if (inode->cont->live != NULL && plat_now_ns() < inode->st_until_ns)
 		return true;
-	if (inode->cont->readlease == NULL || pid == 0)
+	if (inode->cont->readlease == NULL || in_create)
 		return is_young;
 	state = readlease_attrs_state(inode);
 	return state == READLEASE_ATTRS_EXACT ? inode->st_until_ns != 0
@@ -219,49 +146,35 @@ attrs_suit_open(struct dfuse_inode *inode, pid_t pid)
 
 /** With the lock held: attributes as they are now. */
 static int
-attrs_of_now(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
+attrs_of_now(struct dfuse_inode *inode, bool in_create)
 {
 	int rc = 0;
 
-	if (!inode->gone_set && !attrs_suit_open(inode, pid))
+	if (!inode->gone_set && !attrs_suit_open(inode, in_create))
 		rc = dfuse_inode_ask(inode);
-	if (rc == ENOENT || (rc == 0 && inode->lost_name))
-		return refuse_once(d, inode, pid); /* the name may be another file's by now, or nobody's */
-	return rc;
+	if (rc != ENOENT)
+		return rc;
+	inode->pages_doubted = true; /* it has lost its name since the lookup, and the open counts as made then */
+	return 0;
 }
 
 MAY_YIELD int
-dfuse_pages_confirm(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
+dfuse_pages_confirm(struct dfuse_inode *inode)
 {
 	int rc;
 
 	ult_rwlock_wrlock(&inode->lock);
-	rc = attrs_of_now(d, inode, pid);
+	rc = attrs_of_now(inode, false);
 	ult_rwlock_unlock(&inode->lock);
-	return rc;
-}
-
-MAY_YIELD int
-dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, uint64_t fh)
-{
-	int rc = dfuse_inode_open(d, inode, fh);
-
-	if (rc == ESTALE) {
-		rc = refuse_once(d, inode, pid);
-		if (rc == 0)
-			rc = dfuse_inode_open(d, inode, fh | DFUSE_FH_GONE);
-	}
-	if (rc != ESTALE)
-		opened(d, pid);
 	return rc;
 }
 
 enum pages_state { PAGES_GOOD, PAGES_BEHIND };
 
 static MAY_YIELD int
-pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_state *ret_state)
+pages_state(struct dfuse_inode *inode, bool in_create, enum pages_state *ret_state)
 {
-	int rc = attrs_of_now(d, inode, pid);
+	int rc = attrs_of_now(inode, in_create);
 
 	*ret_state = PAGES_GOOD;
 	if (rc != 0 || inode->gone_set)
@@ -393,21 +306,20 @@ catch_up_within(struct dfuse *d, struct dfuse_inode *inode, uint64_t ns)
 }
 
 MAY_YIELD int
-dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, bool may_wait,
-		 struct fuse_file_info *fi)
+dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, bool in_create, struct fuse_file_info *fi)
 {
 	enum pages_state state;
 	bool             young;
 	int              rc;
 
 	ult_rwlock_wrlock(&inode->lock);
-	rc = pages_state(d, inode, pid, &state);
+	rc = pages_state(inode, in_create, &state);
 	young = pages_young(inode);
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
 		return rc;
 	fi->keep_cache = state == PAGES_GOOD && young;
-	if (state == PAGES_BEHIND && !catch_up_within(d, inode, may_wait ? OPEN_WAIT_NS : 0)) {
+	if (state == PAGES_BEHIND && !catch_up_within(d, inode, in_create ? 0 : OPEN_WAIT_NS)) {
 		fi->direct_io = 1;
 		fi->fh |= DFUSE_FH_PAST;
 	}

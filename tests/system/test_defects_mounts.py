@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of mounts (docs/reference/known-defects.md)."""
-import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal, threading
+import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal, sqlite3, threading
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, expect_right, wait_until
@@ -96,6 +96,19 @@ def test_two_mounts_write_to_a_mapping_in_turn(c, name):
             mapping[at] = ord('x')
             mapping.flush()
     assert (c.plain / name).read_bytes() == b'x' * 60
+
+
+def test_sqlite_in_wal_mode_admits_one_mount_at_a_time(c, name):
+    def connection(mnt):
+        return contextlib.closing(sqlite3.connect(mnt / name, isolation_level=None))
+    with connection(c.two) as second:
+        with connection(c.one) as first:
+            first.executescript('pragma journal_mode=wal; pragma synchronous=off; create table t(x); insert into t values(1)')
+            c.run('python3', '-c', f'import sqlite3; sqlite3.connect("{c.one / name}").executescript("insert into t values(2)")', check=True)
+            with pytest.raises(sqlite3.OperationalError, match='locking protocol'):
+                second.execute('insert into t values(0)')
+            first.execute('insert into t values(3)')
+        assert second.execute('select x from t').fetchall() == [(1,), (2,), (3,)]
 
 
 def test_sendfile_sees_a_finished_write(c, name):

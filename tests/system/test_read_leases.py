@@ -457,6 +457,18 @@ def test_a_name_that_is_replaced_again_and_again_never_seems_missing():
     meanwhile(lambda: [replace(c.one / 'published/file') for _ in range(100)], path.stat, lambda: os.close(os.open(path, os.O_RDONLY)))
 
 
+@pytest.mark.parametrize('writer', ['one', 'two'])
+def test_a_file_that_is_replaced_again_and_again_is_always_read_whole(writer):
+    c, name = system(), f'whole_{writer}/file'
+    (c.one / name).parent.mkdir()
+    replace(c.one / name)
+
+    def read():
+        assert (c.one / name).read_text() == 'replaced'
+
+    meanwhile(lambda: [replace(getattr(c, writer) / name) for _ in range(150)], read, read)
+
+
 def test_creating_succeeds_while_another_mount_removes_the_name():
     c = system()
     (c.plain / 'removing').mkdir()

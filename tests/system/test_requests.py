@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """How many requests to engines the calls on a mount without leases take (the table in docs/reference/performance.md)."""
-import os, pathlib, re, time, typing
+import itertools, os, pathlib, re, statistics, typing
 import cluster
 
-FILES = 20
-HOLD_DELAY_S = 2  # a mount records in the background that a file has been open for so long
+FILES = 100
 
 
 def write(path: str) -> None:
@@ -16,22 +15,22 @@ def write(path: str) -> None:
 # With two targets; each step works on what those before it left.
 STEPS: list[tuple[str, typing.Callable[[str], object], int]] = [
     ('create', lambda p: os.close(os.open(p + '.empty', os.O_CREAT | os.O_WRONLY)), 2),
-    ('create and write', lambda p: write(p + '.new'), 5),
+    ('create and write', lambda p: write(p + '.new'), 3),
     ('rename what was just written', lambda p: os.rename(p + '.new', p + '.old'), 5),
-    ('chmod', lambda p: os.chmod(p + '.old', 0o600), 3),
+    ('chmod', lambda p: os.chmod(p + '.old', 0o600), 4),  # one is the first lookup of the new name
     ('set times', lambda p: os.utime(p + '.old', (1, 2)), 3),
     ('rename', lambda p: os.rename(p + '.old', p), 5),
     ('mkdir', lambda p: os.mkdir(p + '.dir'), 2),
-    ('unlink', lambda p: os.unlink(p + '.empty'), 3),
+    ('unlink', lambda p: os.unlink(p + '.empty'), 2),
 ]
 
 
 def sent(log: pathlib.Path) -> int:
-    return len(re.findall(r'obj_\w+ id \S+ to rank \d+ tag \d+: sent', log.read_text()))
+    return len(re.findall(r'obj_(?!read_lease)\w+ id \S+ to rank \d+ tag \d+: sent', log.read_text()))
 
 
-def measure() -> tuple[dict[str, int], float]:
-    """Returns the requests for one call of each step, and the seconds that all steps took."""
+def measure() -> dict[str, int]:
+    """Returns the requests for one call of each step. The mount adds some in the background, for orphans, so the median counts."""
     with cluster.Cluster() as c:
         c.up().pool()
         c.cont()
@@ -39,22 +38,17 @@ def measure() -> tuple[dict[str, int], float]:
             c.daos('cont', 'set-attr', 'tank', 'home', f'{name}:1h', check=True)
         log = c.dir / 'requests.txt'
         m = c.mount('tank', 'home', '-o', 'dirsync', env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', 'D_LOG_FLUSH': 'DEBUG'})
-        found, begin = {}, time.monotonic()
+        found = {}
         for name, call, _ in STEPS:
-            before = sent(log)
+            counts = [sent(log)]
             for i in range(FILES):
                 call(f'{m}/{i}')
-            found[name] = round((sent(log) - before) / FILES)
-        seconds = time.monotonic() - begin
+                counts.append(sent(log))
+            found[name] = statistics.median_low(after - before for before, after in itertools.pairwise(counts))
         seen = os.stat(c.mount(name='other') / '0')
         assert (seen.st_mode & 0o777, seen.st_size, seen.st_atime, seen.st_mtime) == (0o600, 3000, 1, 2), seen
-    return found, seconds
+    return found
 
 
 def test_requests_of_each_call() -> None:
-    expected = {name: nr for name, _, nr in STEPS}
-    for _ in range(3):
-        found, seconds = measure()
-        if found == expected or seconds < HOLD_DELAY_S:  # otherwise a stall may have added the requests of a hold
-            break
-    assert found == expected, found
+    assert measure() == {name: nr for name, _, nr in STEPS}
