@@ -42,6 +42,7 @@ struct dc_cont {
 	_Atomic uint32_t dc_obj_nr; /**< open objects, kept by the object client; for messages */
 
 	_Atomic uint64_t dc_kept_state_ns; /**< The time of the newest snapshot or moment that a write has learned of, or 0. */
+	_Atomic uint32_t dc_notice;        /**< The last notice that a write has learned of, or 0: cont_notice.h. */
 
 	_Atomic(struct dc_read_watch *) dc_read_watch; /**< NULL: the handle has no read leases (obj_client_read_lease.h) */
 

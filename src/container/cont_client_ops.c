@@ -7,6 +7,7 @@
 #include "base/prop_table.h"
 #include "container/cont_client_fence.h"
 #include "container/cont_client_int.h"
+#include "container/cont_notice.h"
 #include "dc/dc_call.h"
 #include "platform/platform.h"
 #include "security/sec_capas.h"
@@ -167,6 +168,17 @@ dc_cont_delete_acl(tse_task_t *task)
 	if (args->type >= NUM_DAOS_ACL_TYPES || (named && !daos_acl_principal_is_valid(args->name)))
 		return op_fail(task, op, -DER_INVAL);
 	return op_call(task, op, &in, sizeof(in), plain_done);
+}
+
+int
+dc_cont_notify(tse_task_t *task)
+{
+	const daos_handle_t      *coh = dc_task_get_args(task);
+	struct cont_acl_change_in in = {.change = CONT_NOTICE_CHANGE};
+	struct op                *op;
+	int                       rc = op_make(task, *coh, CONT_ACL_CHANGE, &op);
+
+	return rc != 0 ? cont_task_fail(task, rc) : op_call(task, op, &in, sizeof(in), plain_done);
 }
 
 /* ---- aggregation ---- */

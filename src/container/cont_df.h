@@ -51,7 +51,7 @@ _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 static inline uint64_t
 cont_hdl_generation(uint64_t flags)
 {
-	return 1 + (flags >> CONT_HDL_FENCES_SHIFT);
+	return 1 + (flags << 8 >> 8 >> CONT_HDL_FENCES_SHIFT); /* The top byte is that of cont_notice.h. */
 }
 
 #define CONT_KVS_CONTS  "conts"

@@ -6,6 +6,7 @@
 #include "base/prop_table.h"
 #include "container/cont_svc_creation.h"
 #include "container/cont_unfinished.h"
+#include "container/cont_notice.h"
 #include "pool/pool_losses.h"
 
 /* ---- of a new container ---- */
@@ -482,11 +483,66 @@ acl_change_tx(struct pool_op *op, void *ret_revocation)
 	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
 }
 
+struct notice {
+	struct cont_revocation *revocation;
+	bool                    misses_a_client;
+};
+
+MAY_YIELD static int
+hdl_notify(struct pool_op *op, const uuid_t hdl, struct notice *notice)
+{
+	struct cont_hdl_df df;
+	uint64_t           number;
+	int                rc = cont_hdl_get(op->tx, hdl, &df);
+
+	if (rc != 0 || !(df.flags & (DAOS_COO_RW | DAOS_COO_EX)))
+		return rc;
+	if (!(df.flags & CONT_HDL_KNOWS_SESSIONS)) {
+		notice->misses_a_client = true;
+		return 0;
+	}
+	number = df.flags >> CONT_NOTICE_SHIFT;
+	df.flags ^= (number ^ (number % CONT_NOTICE_MAX + 1)) << CONT_NOTICE_SHIFT;
+	df.capas |= CONT_HDL_REVISED;
+	return cont_holders_outdate(op->svc, hdl) ?: cont_hdl_put(op->tx, hdl, &df);
+}
+
+MAY_YIELD static int
+notify_tx(struct pool_op *op, void *arg)
+{
+	const struct cont_acl_change_in *in = op->rpc->cr_input;
+	struct notice                   *notice = arg;
+	struct cont_hdls                 hdls = {0};
+	struct cont_hdl_df               df;
+	int                              rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_SET_ACL, &df);
+
+	if (rc == 0)
+		rc = cont_hdls_find(op->tx, in->cont.b, NULL, 0, &hdls);
+	for (uint32_t i = 0; rc == 0 && i < hdls.nr; i++)
+		rc = hdl_notify(op, hdls.v[i], notice);
+	if (rc == 0)
+		rc = cont_revoke_begin(op->svc, op->tx, hdls.v, 0, &notice->revocation);
+	free(hdls.v);
+	return rc;
+}
+
+MAY_YIELD static int
+notify(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	struct notice notice = {0};
+	int           rc = pool_op_run(svc, rpc, notify_tx, &notice);
+
+	rc = cont_revoke_end(svc, notice.revocation, DS_POOL_EVICT, rc);
+	return rc == 0 && notice.misses_a_client ? -DER_INVAL : rc;
+}
+
 MAY_YIELD int
 cont_op_acl_change(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	const struct cont_acl_change_in *in = rpc->cr_input;
 
+	if (in->change == CONT_NOTICE_CHANGE)
+		return notify(svc, rpc);
 	if (in->change != POOL_ACL_UPDATE && in->change != POOL_ACL_DELETE)
 		return -DER_INVAL;
 	recall_before_change(svc, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_SET_ACL);

@@ -172,6 +172,12 @@ oid_number_take(dfs_t *dfs, daos_obj_id_t *ret_oid)
 	left = dfs->oid_lo != 0 && dfs->oid_hi != UINT32_MAX;
 	if (left)
 		*ret_oid = (daos_obj_id_t){.lo = dfs->oid_lo, .hi = dfs->oid_hi++};
+	if (left && dfs->wb != NULL &&
+	    dfs_may_have_quotas(dfs)) { /* the charges of a batch share a table, which changes now and then */
+		uint32_t skip = DFS_TABLE_NR - (ret_oid->hi / DFS_TABLE_NR % DFS_TABLE_NR != 0);
+
+		dfs->oid_hi += MIN_OF(skip, UINT32_MAX - dfs->oid_hi);
+	}
 	pthread_mutex_unlock(&dfs->lock);
 	return left;
 }

@@ -318,7 +318,7 @@ unlink_run(struct unlinking *u)
 
 	if (rc == 0)
 		rc = dfs_tx_run_in(u->parent, u->parent, unlink_tx, u);
-	if (rc == ENOSPC && u->gone.kind != DFS_ORPHAN_NONE) {
+	if (rc == ENOSPC && (u->gone.kind != DFS_ORPHAN_NONE || dfs_may_have_quotas(u->dfs))) {
 		dfs_orphans_note_full(u->dfs);
 		rc = dfs_tx_run_in(u->parent, u->parent, unlink_tx, u);
 	}

@@ -259,7 +259,9 @@ bool dfs_may_have_quotas(const dfs_t *dfs);
 void dfs_quota_settle(dfs_obj_t *obj);
 /** Tell the accounts all that this mount has changed, and ask for them anew when they are next needed. */
 int dfs_quota_sync(dfs_t *dfs) MUST_CHECK;
-/** Registers a callback for when dfs_quota_sync() may have usage to report. Call this before the mount is used. */
+/** Only tells them. */
+int dfs_quota_flush(dfs_t *dfs) MUST_CHECK;
+/** Registers a callback for when dfs_quota_flush() may have usage to report. Call this before the mount is used. */
 void dfs_quota_watch(dfs_t *dfs, void (*on_unreported)(void *arg), void *arg);
 /** By how much a file may grow; INT64_MAX: there is no limit. */
 int dfs_quota_left(dfs_obj_t *obj, uint64_t *ret_bytes) MUST_CHECK;

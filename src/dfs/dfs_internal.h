@@ -86,6 +86,7 @@ struct dfs_obj {
 
 	_Atomic enum dfs_unsettled unsettled;
 	_Atomic uint64_t           charged_bytes, charged_ns; /**< of a file under quotas: as last seen, and when */
+	uint64_t                   size_intent, size_intent_ns; /**< its ID or 0, and when it was stored; under dfs_ledger_lock() */
 };
 
 struct dfs_handles; /* of dfs_connect(): dfs_connect.c */
@@ -130,6 +131,7 @@ struct dfs {
 	struct dfs_record_numbers *record_numbers; /**< of dfs_record.c; NULL until it is needed */
 
 	const _Atomic uint64_t *kept_state_ns; /**< in the struct dc_cont of @coh, which every open object keeps alive */
+	const _Atomic uint32_t *notice;        /**< in the same */
 };
 
 static inline bool
@@ -252,6 +254,9 @@ enum dfs_row_kind {
 	DFS_ROW_PATH = 'n',       /**< the same */
 	DFS_ROW_USER = 'u',
 	DFS_ROW_GROUP = 'g',
+	DFS_ROW_USAGE = 'j',  /**< by a random ID: a change that the accounts lack */
+	DFS_ROW_INTENT = 'i', /**< the same: quota_intent.h */
+	DFS_ROW_DOOMED = 'x', /**< by inode number: its charge is to be dropped */
 };
 /** Sends no request. */
 int  dfs_row_open(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number, struct dfs_row *ret_row) MUST_CHECK;
@@ -286,6 +291,8 @@ int dfs_place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_place *plac
 /** NULL: no memory */
 struct dfs_ledger *dfs_ledger_create(void);
 void               dfs_ledger_destroy(struct dfs_ledger *ledger);
+/** A new mount is about to read the superblock, which says all that earlier notices do. */
+void dfs_ledger_skip_notices(dfs_t *dfs);
 /** There is a sign that the container has quotas. */
 void dfs_ledger_hint(dfs_t *dfs);
 

@@ -286,6 +286,8 @@ move_from_orphans(struct linking *l, daos_handle_t th)
 	dfs_delta_cancel(dfs, &l->reservation); /* of an earlier try */
 	rc = dfs_reserve_change(dfs, dfs_image_entry(image), l->parent, &l->reservation);
 	if (rc == 0)
+		rc = dfs_intend_name(l->parent, l->name, l->obj->oid, &l->reservation);
+	if (rc == 0)
 		rc = dfs_image_insert(l->parent->oh, th, l->name, image);
 	dfs_image_free(image);
 	return rc != 0 ? rc : dfs_unnamed_take(dfs, th, l->obj->oid, false);

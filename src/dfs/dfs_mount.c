@@ -302,8 +302,10 @@ mount_create(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_
 			daos_obj_open(coh, dfs->super_oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO, &dfs->super_oh, NULL));
 	if (rc == 0)
 		rc = dfs_hint_init(dfs);
-	if (rc == 0)
+	if (rc == 0) {
+		dfs_ledger_skip_notices(dfs);
 		rc = init(dfs, roots);
+	}
 	if (rc == 0) {
 		client_cont_checks_files(coh);
 		dc_cont_forget_splits(client_current(), coh); /* A process that shares the handle may have rolled back. */
@@ -385,7 +387,7 @@ dfs_umount(dfs_t *dfs)
 	dfs_reaper_destroy(dfs->reaper);
 	rc = dfs_quota_sync(dfs);
 	if (rc != 0)
-		D_ERROR("quotas have missed the last changes of this mount: %s. Run `daos fs recount-quota`\n", strerror(rc));
+		D_INFO("another client will add the last changes of this mount to the quotas: %s\n", strerror(rc));
 	wb_cache_destroy(dfs);
 	dfs_session_end(dfs);
 	dfs_ledger_destroy(dfs->ledger);

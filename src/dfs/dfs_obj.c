@@ -233,7 +233,7 @@ dfs_release(dfs_obj_t *obj)
 
 	if (obj == NULL || obj == &obj->dfs->root)
 		return EINVAL;
-	if (obj->unsettled == DFS_UNSETTLED)
+	if (obj->unsettled != DFS_SETTLED && dfs_may_have_quotas(obj->dfs))
 		dfs_quota_settle(obj);
 	wb_obj_detach(obj);
 	dfs_trail_put(obj->trail);

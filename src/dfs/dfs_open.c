@@ -168,7 +168,7 @@ is_made_by_us(struct open_args *a, const struct dfs_entry *ours)
 
 /** With what the directory's default access control list hands down. */
 static int
-insert(struct open_args *a, struct dfs_entry *entry)
+insert(struct open_args *a, struct dfs_entry *entry, struct dfs_delta *reservation, bool *ret_is_cached)
 {
 	struct dfs_xattr lists[2] = {0};
 	uint32_t         nr = 0;
@@ -187,10 +187,13 @@ insert(struct open_args *a, struct dfs_entry *entry)
 	if (nr > 0)
 		entry->size = DFS_SIZE_ACL;
 	rc = nr > 0 ? WB_NOT_CACHED : wb_insert(a->parent, a->name, entry);
+	*ret_is_cached = rc == 0;
 	if (rc == WB_NOT_CACHED)
-		rc = dfs_dir_insert(a->parent, a->name, entry, lists, nr);
+		rc = dfs_intend_name(a->parent, a->name, entry->oid, reservation)
+			     ?: dfs_dir_insert(a->parent, a->name, entry, lists, nr);
 	if (rc == ENOSPC && dfs_reap_for_space(a->dfs))
-		rc = dfs_dir_insert(a->parent, a->name, entry, lists, nr);
+		rc = dfs_intend_name(a->parent, a->name, entry->oid, reservation)
+			     ?: dfs_dir_insert(a->parent, a->name, entry, lists, nr);
 	free(acl);
 	return rc;
 }
@@ -200,17 +203,18 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 {
 	struct dfs_delta   reservation = {0};
 	struct dfs_entry   entry, there;
+	bool               is_cached = false;
 	int                rc;
 
 	rc = entry_init(a, &entry);
 	if (rc == 0)
 		rc = dfs_reserve_new(a->parent, &entry, &reservation);
-	if (rc == EDQUOT && dfs_entry_fetch(a->parent->oh, a->name, false, &there) == 0)
+	if (rc == EDQUOT && wb_entry_fetch(a->parent, a->name, false, &there) == 0)
 		rc = EEXIST;
 	if (rc == 0 && dfs_is_device(entry.mode))
 		rc = dfs_super_raise(a->dfs);
 	if (rc == 0)
-		rc = insert(a, &entry);
+		rc = insert(a, &entry, &reservation, &is_cached);
 	if (rc == EEXIST && is_made_by_us(a, &entry))
 		rc = 0;
 	if (rc == 0)
@@ -219,8 +223,9 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 		(*ret_obj)->is_created = true;
 		(*ret_obj)->record_doubted = true; /* a new directory has no record */
 		dfs_trail_set(*ret_obj, a->parent);
-		dfs_charge_new(*ret_obj, a->parent, &entry, &reservation);
 	}
+	if (rc == 0 && !is_cached) /* a batch stores its own charges */
+		dfs_charge_new(*ret_obj, a->parent, &entry, &reservation);
 	dfs_delta_cancel(a->dfs, &reservation);
 	if (rc == 0 && a->stbuf != NULL)
 		dfs_entry_stat_new(a->dfs, &entry, a->stbuf);
@@ -412,7 +417,8 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 		}
 	}
 	if (rc == 0)
-		rc = dfs_reserve_change(dfs, &entry, a.parent, &reservation);
+		rc = dfs_reserve_change(dfs, &entry, a.parent, &reservation)
+			     ?: dfs_intend_name(a.parent, name, obj->oid, &reservation);
 	if (rc == 0)
 		rc = dfs_dir_insert_unnamed(a.parent, name, &entry, file);
 	if (rc == EEXIST && is_made_by_us(&a, &entry))

@@ -244,7 +244,7 @@ static int
 move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
 	struct dfs_delta reservation = {0};
-	int              rc = dfs_reserve_move(m->parent, m->name, m->new_parent, NULL, &reservation);
+	int              rc = dfs_reserve_move(m->parent, m->name, m->new_parent, m->new_name, false, &reservation);
 
 	if (rc == 0)
 		rc = names_run(m->parent, m->name, m->new_parent, m->new_name, move_tx, m, m->moved_dirs);
@@ -271,7 +271,8 @@ move_with_whiteout(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_
 
 	m->whiteout = &entry;
 	if (rc == 0)
-		rc = dfs_reserve_new(m->parent, &entry, &reservation);
+		rc = dfs_reserve_new(m->parent, &entry, &reservation)
+			     ?: dfs_intend_name(m->parent, m->name, entry.oid, &reservation);
 	if (rc == 0)
 		rc = dfs_super_raise(m->dfs);
 	if (rc == 0)
@@ -385,7 +386,7 @@ exchange_run(dfs_t *dfs, struct exchange *x)
 	int              rc = names_check(dfs, &x->parents[0], x->names[0], &x->parents[1], x->names[1]);
 
 	if (rc == 0)
-		rc = dfs_reserve_move(x->parents[0], x->names[0], x->parents[1], x->names[1], &reservation);
+		rc = dfs_reserve_move(x->parents[0], x->names[0], x->parents[1], x->names[1], true, &reservation);
 	if (rc == 0)
 		rc = names_run(x->parents[0], x->names[0], x->parents[1], x->names[1], exchange_tx, x, x->moved_dirs);
 	for (unsigned i = 0; rc == 0 && i < 2 && x->oids[i].lo != 0; i++)

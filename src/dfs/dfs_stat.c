@@ -433,7 +433,8 @@ set_tx(daos_handle_t th, void *arg)
 	fields = entry_apply(&job->entry, set->st, set->flags);
 	dfs_delta_cancel(job->obj->dfs, &job->reservation); /* of an earlier try */
 	if (set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID))
-		rc = dfs_reserve_change(job->obj->dfs, &job->entry, NULL, &job->reservation);
+		rc = dfs_reserve_change(job->obj->dfs, &job->entry, NULL, &job->reservation)
+			     ?: dfs_intend_chown(job->obj, job->oh, job->key, &job->reservation);
 	return rc != 0 ? rc : dfs_entry_change_tx(job->oh, th, job->key, fields, &job->entry);
 }
 

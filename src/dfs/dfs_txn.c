@@ -102,6 +102,20 @@ follow_up_run(dfs_t *dfs, struct follow_up *f)
 }
 
 static int
+follow_ups_announce(struct dfs_txn *txn)
+{
+	int rc = 0;
+
+	for (struct follow_up *f = txn->follow_ups; rc == 0 && f < txn->follow_ups + txn->follow_up_nr; f++) {
+		if (f->kind == CHARGE_DROP)
+			rc = dfs_intend_drop(txn->dfs, txn->th, f->entry.oid);
+		else if (f->kind != DESTROY && f->reservation.nr > 0 && f->reservation.intents[0] == 0)
+			rc = dfs_intend_name(f->dir, f->name, f->entry.oid, &f->reservation);
+	}
+	return rc;
+}
+
+static int
 txn_try(daos_handle_t th, void *arg)
 {
 	struct dfs_txn *txn = arg;
@@ -110,7 +124,7 @@ txn_try(daos_handle_t th, void *arg)
 	txn->th = th;
 	txn->try_nr++;
 	txn->ctime = dfs_now();
-	return txn->fn(txn, txn->arg);
+	return txn->fn(txn, txn->arg) ?: follow_ups_announce(txn);
 }
 
 /** Has the last try added an orphan, and no new file? */
@@ -124,7 +138,7 @@ makes_room(const struct dfs_txn *txn)
 			return false;
 		has_orphan |= txn->follow_ups[i].gone.kind != DFS_ORPHAN_NONE;
 	}
-	return has_orphan;
+	return has_orphan || dfs_may_have_quotas(txn->dfs);
 }
 
 int
@@ -499,7 +513,7 @@ dfs_txn_move(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, d
 	if (rc == 0)
 		rc = dir_require(txn, to_dir, to_name);
 	if (rc == 0)
-		rc = dfs_reserve_move(dir, item->obj->name, to_dir, NULL, &charge->reservation);
+		rc = dfs_reserve_move(dir, item->obj->name, to_dir, to_name, false, &charge->reservation);
 	if (rc == 0)
 		rc = image_of_item(dir, item, &image);
 	if (rc == 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * What a mount adds to the quotas of libdfs, which has no thread: it tells the accounts when no further call comes, and
- * keeps writes that may not fit out of the kernel's pages.
+ * keeps writes that may not fit out of its write buffers.
  */
 #include "dfuse/dfuse.h"
 
@@ -21,7 +21,7 @@ telling_run(void *arg)
 	do {
 		goes_on = dfuse_pause(NSEC_PER_SEC);
 		cont->quota_untold = false;
-		rc = dfs_quota_sync(cont->dfs);
+		rc = dfs_quota_flush(cont->dfs);
 	} while (rc != 0 && goes_on && !dfuse_cont_is_stale(cont) && !atomic_exchange(&cont->quota_untold, true));
 }
 
@@ -53,8 +53,7 @@ dfuse_quota_is_near(const struct dfuse_inode *inode, int flags)
 {
 	uint64_t left;
 
-	/* what is also read may be mapped, which needs pages */
-	return (flags & O_ACCMODE) == O_WRONLY && inode->cont->writes_behind && dfs_quota_left(inode->obj, &left) == 0 &&
+	return (flags & O_ACCMODE) != O_RDONLY && inode->cont->writes_behind && dfs_quota_left(inode->obj, &left) == 0 &&
 	       left < NEAR_BYTES;
 }
 

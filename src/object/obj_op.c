@@ -33,6 +33,7 @@
 #include "base/hlc.h"
 #include "container/cont_client_eviction.h"
 #include "container/cont_client_fence.h"
+#include "container/cont_notice.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "dc/dc_outage.h"
@@ -450,7 +451,9 @@ part_answered(const struct crt_cb_info *info)
 	if (info->cci_rc == 0) {
 		const struct obj_rhdr *hdr = info->cci_rpc->cr_output;
 
-		if (hdr->map_version > op->map_wanted)
+		if (UNLIKELY(hdr->map_version > CONT_NOTICE_REPLY))
+			op->obj->cont->dc_notice = hdr->map_version - CONT_NOTICE_REPLY;
+		else if (hdr->map_version > op->map_wanted)
 			op->map_wanted = hdr->map_version;
 		if (rc == 0 && op->kind->changes)
 			note_change(op->obj, hdr);

@@ -32,6 +32,7 @@
 #include "dtx/dtx_receipt.h"
 #include "base/release.h"
 #include "base/uuid.h"
+#include "container/cont_notice.h"
 #include "dtx/dtx_server.h"
 #include "placement/pl_class.h"
 #include "platform/platform.h"
@@ -485,6 +486,8 @@ obj_call_answer(struct obj_call *call, int rc)
 	if (!call->replayed)
 		log_failure(call, rc);
 	call->out->rc = rc;
+	if (rc == 0 && call->access == OBJ_CHANGES && !call->member && UNLIKELY(call->hdl->sch_flags >> CONT_NOTICE_SHIFT != 0))
+		call->out->map_version = CONT_NOTICE_REPLY + (uint32_t)(call->hdl->sch_flags >> CONT_NOTICE_SHIFT);
 	obj_metrics_end(call, rc);
 	if (UNLIKELY(call->pass.given))
 		ds_cont_limit_leave(call->hdl, &call->pass, rc == 0 && !call->replayed ? obj_call_user_bytes(call) : 0);

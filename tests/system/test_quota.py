@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Quotas as people meet them: the commands, two mounts that were there before, df, a mount that dies."""
-import errno, os, pathlib, signal
+import errno, io, os, pathlib, signal, tarfile, time
 from collections.abc import Callable
 import pytest
 import cluster
 from cluster import Cluster, wait_until
 from configurations import System
+from test_read_leases import requests
 
 MIB = 1 << 20
 
@@ -94,11 +95,47 @@ def test_quotas_on_mounts() -> None:
                 os.fsync(f)
             c.stop('dfuse', signal.SIGKILL)
             assert fails(errno.ENOTCONN, f.close)
-        c.daos('fs', 'recount-quota', 'tank', 'home', check=True)
+        c.daos('cont', 'create-snap', 'tank', 'home', '--snap', 'crashed', check=True)
         whole = (7 * MIB + MIB // 2 + 4, 9)
         assert usage(c, 'tank', 'home') == {'/': whole, 'user': whole, 'group': whole, '/project': (3 * MIB + MIB // 2 + 4, 4)}
+        c.daos('fs', 'recount-quota', 'tank', 'home', check=True)
+        assert usage(c, 'tank', 'home')['/'] == whole
         c.daos('fs', 'remove-quota', '--path', one / 'project', check=True)
         (one / 'project/past').write_bytes(bytes(5 * MIB))
         c.daos('fs', 'remove-quota', '--path', one, '--all', check=True)
         (one / 'tenth').mkdir()
         assert usage(c, 'tank', 'home') == {}
+        c.daos('cont', 'rollback', 'tank', 'home', '--snap', 'crashed', '--evict', check=True)
+        assert usage(c, 'tank', 'home')['/'] == whole, 'the snapshot has what the crashed mount had not reported'
+
+
+def test_an_archive_is_unpacked_in_the_cache_until_the_limit_is_near() -> None:
+    dir_nr, file_nr, size = 20, 600, 1000
+    with Cluster() as c:
+        c.up()
+        c.pool('tank', '700MB', '--tier-ratio', '30')
+        c.cont()
+        with tarfile.open(c.dir / 'tree.tar', 'w') as tar:
+            for nr in range(file_nr):
+                info = tarfile.TarInfo(f'tree/{nr * dir_nr // file_nr}/{nr}')
+                info.size, info.uid = size, 77
+                tar.addfile(info, io.BytesIO(bytes(size)))
+        mnt = c.mount()
+        for name, limit in ('far', '1TB'), ('near', 40 * size):
+            (mnt / name).mkdir()
+            c.daos('fs', 'set-quota', 'tank', 'home', '--dfs-path', f'/{name}', '--bytes', limit, check=True)
+        c.umount(mnt)
+        mnt = c.mount(name='again')
+        before, begin = requests(c, mnt)['engines'], time.monotonic()
+        c.run('tar', '-xf', c.dir / 'tree.tar', '-C', mnt / 'far', check=True)
+        c.run('sync', '-f', mnt, check=True)
+        seconds, sent = time.monotonic() - begin, requests(c, mnt)['engines'] - before
+        print(f'{sent} requests in {seconds:.1f} s')
+        assert sent <= 1.5 * (file_nr + dir_nr) + 100 * max(seconds - 1, 0), 'batches and reports also follow the clock'
+        refused = [fails(errno.EDQUOT, (mnt / f'near/{nr}').write_bytes, bytes(size)) for nr in range(42)]
+        assert refused == [False] * 40 + [True] * 2
+        c.run('sync', mnt / 'near', check=True)
+        counted = usage(c, 'tank', 'home')
+        assert (counted['/far'], counted['/near']) == ((file_nr * size, file_nr + dir_nr + 2), (40 * size, 43))
+        if os.getuid() == 0:
+            assert usage(c, 'tank', 'home', '--user', 77) == {'user': (file_nr * size, file_nr)}

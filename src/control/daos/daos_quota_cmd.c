@@ -246,6 +246,29 @@ change_fail(struct cli *cli, const struct request *r, int err)
 }
 
 static int
+quota_skip(const dfs_quota_t *quota, void *arg)
+{
+	return ECANCELED;
+}
+
+/** A report through a writable mount first adds what crashed clients have left. A user who may only read goes without that. */
+static void
+usage_recover(const struct daos_cli *s)
+{
+	daos_handle_t coh;
+	dfs_t        *dfs;
+
+	if (daos_cont_open(s->poh, s->cont, DAOS_COO_RW, &coh, NULL, NULL) != 0)
+		return;
+	if (dfs_mount(s->poh, coh, O_RDWR | DFS_BALANCED, &dfs) == 0) {
+		if (dfs_begin_maintenance(dfs) == 0)
+			(void)dfs_quota_report(dfs, NULL, quota_skip, NULL);
+		(void)dfs_umount(dfs);
+	}
+	(void)daos_cont_close(coh, NULL);
+}
+
+static int
 request_run(struct cli *cli, dfs_t *dfs, struct request *r)
 {
 	struct daos_cli *s = cli->data;
@@ -259,6 +282,8 @@ request_run(struct cli *cli, dfs_t *dfs, struct request *r)
 		is_all = is_all && strcmp(r->name, "/") == 0;
 	}
 	mount_ask(s);
+	if (r->verb == FS_QUOTA_GET && dfs_quota_report(dfs, NULL, quota_skip, NULL) == ECANCELED) /* it has quotas */
+		usage_recover(s);
 	if (r->verb == FS_QUOTA_GET)
 		return report_print(cli, dfs, is_all ? NULL : &r->owner);
 	if (r->verb == FS_QUOTA_RECOUNT)

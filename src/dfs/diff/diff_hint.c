@@ -13,6 +13,7 @@ dfs_hint_init(dfs_t *dfs)
 	if (cont == NULL)
 		return EINVAL;
 	dfs->kept_state_ns = &cont->dc_kept_state_ns;
+	dfs->notice = &cont->dc_notice;
 	dc_cont_put(cont);
 	return 0;
 }

@@ -7,7 +7,7 @@
 
 #define DFS_HINT_STORED UINT64_MAX /**< in dfs_obj::findable_ns */
 
-/** Sets dfs->kept_state_ns. */
+/** Sets dfs->kept_state_ns and dfs->notice. */
 int dfs_hint_init(dfs_t *dfs) MUST_CHECK;
 
 /** Does the container keep a state that is newer than the file's entry? A diff from that state would not see the entry. */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include "client/client_layout.h"
 #include "dfs/dfs_loss.h"
+#include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
@@ -87,7 +88,7 @@ dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, 
 	if (plat_now_ns() < dfs->full_until_ns)
 		ret_gone->kind = DFS_ORPHAN_NONE;
 	adding.entry.ctime = dfs_now();
-	return ret_gone->kind == DFS_ORPHAN_NONE ? 0 : add_tx(th, &adding);
+	return dfs_intend_drop(dfs, th, entry->oid) ?: (ret_gone->kind == DFS_ORPHAN_NONE ? 0 : add_tx(th, &adding));
 }
 
 void

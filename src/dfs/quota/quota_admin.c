@@ -5,16 +5,19 @@
  * directory's account outlives its quota, without limits, because unlinked open files may still be charged to ancestors through it.
  *
  * Most containers have no quotas, so mounts must not send requests to find out. A new mount sees quotas in the superblock version.
- * A running mount sees them in a mark that the recount leaves in the entries of directories, which the mount fetches anyway.
+ * A running one gets a notice with the reply to its next change (cont_notice.h). Most see them before that, in a mark that the count
+ * leaves in the entries of directories.
  */
 #include "dfs/quota/quota_charge.h"
 
 #include "container/cont_client.h"
+#include "container/cont_notice.h"
 #include "dfs/dfs_tree.h"
+#include "dfs/quota/quota_intent.h"
 #include "platform/platform.h"
 #include "security/sec_capas.h"
 
-#define NOTICE_NS    (2200 * NSEC_PER_SEC / 1000) /* the kernel and dfuse each cache attributes for a second */
+#define OLD_CACHE_NS (2200 * NSEC_PER_SEC / 1000) /* the kernel and dfuse each cache attributes for a second */
 #define ROUND_NR_MAX 3                            /* rounds of one recount */
 
 static const enum dfs_row_kind row_kinds[] = {
@@ -44,22 +47,6 @@ mount_resync(dfs_t *dfs)
 	dfs_ledger_hint(dfs);
 	rc = dfs_quota_sync(dfs);
 	return rc == 0 ? dfs_ledger_round(dfs, 0, &round) : rc;
-}
-
-/** Calls @fn with each key of the super object. */
-static int
-each_row(dfs_t *dfs, dfs_filler_cb_t fn, void *arg)
-{
-	dfs_obj_t     super = {.dfs = dfs, .oid = dfs->super_oid, .oh = dfs->super_oh, .mode = S_IFDIR};
-	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = 0;
-
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = 256;
-
-		rc = dfs_iterate(dfs, &super, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), fn, arg);
-	}
-	return rc;
 }
 
 static bool
@@ -247,7 +234,7 @@ count_all(dfs_t *dfs)
 
 	for (unsigned i = 0; rc == 0 && relinked && i < ROUND_NR_MAX; i++) {
 		relinked = false;
-		rc = each_row(dfs, row_sweep, NULL);
+		rc = dfs_ledger_each_row(dfs, row_sweep, NULL);
 		if (rc == 0)
 			rc = round_begin(dfs, DFS_LEDGER_COUNTING, &round);
 		if (rc == 0)
@@ -274,23 +261,32 @@ count_tree(dfs_obj_t *dir, uint64_t round)
 	return relinked ? count_all(dir->dfs) : state_set(dir->dfs, round, DFS_LEDGER_COUNTED);
 }
 
-/** Turns quotas on. Running mounts get time to see the marks before any file is counted. */
+/** Clients of release 3 get no notices. They see the marks when their cached attributes have expired. */
+static int
+old_clients_tell(dfs_t *dfs)
+{
+	int rc = tree_walk(&dfs->root, mark_one, NULL);
+
+	dfs_pause(OLD_CACHE_NS);
+	return rc;
+}
+
+/** After this, each change of a file either is stored before the count begins, or tells its client of the quotas. */
+static int
+clients_tell(dfs_t *dfs)
+{
+	int rc = client_run(dc_cont_notify, &dfs->coh, sizeof(dfs->coh), NULL);
+
+	return rc == -DER_INVAL ? old_clients_tell(dfs) : daos_der2errno(rc);
+}
+
 static int
 quotas_begin(dfs_t *dfs)
 {
-	daos_cont_info_t info = {0};
-	uint64_t         round;
-	int              rc = dfs_super_version_set(dfs, DFS_SB_VERSION);
+	uint64_t round;
+	int      rc = dfs_super_version_set(dfs, DFS_SB_VERSION);
 
-	if (rc == 0)
-		rc = round_begin(dfs, DFS_LEDGER_COUNTING, &round);
-	if (rc == 0)
-		rc = daos_der2errno(daos_cont_query(dfs->coh, &info, NULL, NULL));
-	if (rc == 0 && info.ci_nhandles > 1) {
-		rc = tree_walk(&dfs->root, mark_one, NULL);
-		dfs_pause(NOTICE_NS);
-	}
-	return rc;
+	return rc == 0 ? round_begin(dfs, DFS_LEDGER_COUNTING, &round) : rc;
 }
 
 int
@@ -301,6 +297,8 @@ dfs_quota_recount(dfs_t *dfs)
 
 	if (rc == 0)
 		rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
+	if (rc == 0 && head.state == DFS_LEDGER_COUNTING) /* the first count may have been interrupted */
+		rc = clients_tell(dfs);
 	if (rc != 0)
 		return rc;
 	return head.state == DFS_LEDGER_OFF ? ENODATA : count_all(dfs);
@@ -313,7 +311,9 @@ row_clear(dfs_t *dfs, dfs_obj_t *super, const char *key, void *arg)
 {
 	struct dfs_account_id id;
 
-	return is_account(key, &id) || id.kind == DFS_ROW_PATH ? row_remove(dfs, id) : 0;
+	if (is_account(key, &id) || id.kind == DFS_ROW_PATH)
+		return row_remove(dfs, id);
+	return id.kind == DFS_ROW_USAGE || id.kind == DFS_ROW_INTENT || id.kind == DFS_ROW_DOOMED ? row_remove(dfs, id) : 0;
 }
 
 int
@@ -328,7 +328,7 @@ dfs_quota_clear(dfs_t *dfs)
 		return rc;
 	rc = round_begin(dfs, DFS_LEDGER_OFF, &head.round);
 	if (rc == 0)
-		rc = each_row(dfs, row_clear, NULL);
+		rc = dfs_ledger_each_row(dfs, row_clear, NULL);
 	if (rc == 0)
 		rc = tree_walk(&dfs->root, clear_one, NULL);
 	if (rc == 0)
@@ -392,7 +392,7 @@ change_store(dfs_t *dfs, struct change *c)
 
 	if (c->head.state == DFS_LEDGER_OFF) {
 		c->to.above = c->dir != NULL ? DFS_ROOT_INO : 0;
-		rc = each_row(dfs, row_clear, NULL); /* the removal of the last quota may have been interrupted */
+		rc = dfs_ledger_each_row(dfs, row_clear, NULL); /* the removal of the last quota may have been interrupted */
 		if (rc == 0)
 			rc = quotas_begin(dfs);
 	} else if (needs_count) {
@@ -405,7 +405,7 @@ change_store(dfs_t *dfs, struct change *c)
 	if (rc == 0)
 		rc = dfs_account_set(dfs, &c->to);
 	if (rc == 0 && c->head.state != DFS_LEDGER_COUNTED)
-		rc = count_all(dfs);
+		rc = clients_tell(dfs) ?: count_all(dfs);
 	else if (rc == 0 && needs_count)
 		rc = count_tree(c->dir, c->head.round);
 	return rc == 0 ? mount_resync(dfs) : rc;
@@ -426,7 +426,7 @@ change_run(dfs_t *dfs, struct change *c)
 		c->has_limit |= (c->to.limit[r] == DFS_QUOTA_KEEP ? account.limit[r] : c->to.limit[r]) != DFS_QUOTA_NONE;
 	if (!c->had_limit && !c->has_limit)
 		return ENODATA;
-	rc = c->has_limit ? EEXIST : each_row(dfs, row_has_limit, &c->to.id);
+	rc = c->has_limit ? EEXIST : dfs_ledger_each_row(dfs, row_has_limit, &c->to.id);
 	if (rc == EEXIST)
 		return change_store(dfs, c);
 	return rc == 0 ? dfs_quota_clear(dfs) : rc;
@@ -545,5 +545,9 @@ dfs_quota_report(dfs_t *dfs, const dfs_quota_owner_t *owner, dfs_quota_cb_t cb, 
 		rc = ENODATA;
 	if (rc != 0)
 		return rc;
-	return owner == NULL ? each_row(dfs, row_report, &r) : owner_report(dfs, &r, owner);
+	dfs_ledger_hint(dfs);
+	rc = dfs_quota_recover(dfs);
+	if (rc != 0)
+		D_WARN("the usage of quotas may lack the last changes of other clients: %s\n", strerror(rc));
+	return owner == NULL ? dfs_ledger_each_row(dfs, row_report, &r) : owner_report(dfs, &r, owner);
 }

@@ -14,8 +14,12 @@
 
 #include <stdatomic.h>
 
+#include "dfs/quota/quota_intent.h"
+#include "dfs/writeback/wb_ops.h"
+#include "object/obj_client.h"
 #include "platform/platform.h"
 
+#define RECOVER_NS      (60 * NSEC_PER_SEC) /* how often a mount in use looks for what crashed clients have left */
 #define AHEAD_BYTES_MAX (64 << 20)
 #define AHEAD_SHARE     16 /* charge ahead by at most this fraction of the remaining quota */
 
@@ -56,7 +60,7 @@ charge_of(dfs_t *dfs, daos_obj_id_t oid, struct dfs_charge *ret_charge)
 
 /** Reading the directory's charge also tells the mount at once that a recount has begun. */
 int
-dfs_charge_dir(dfs_t *dfs, daos_obj_id_t oid, uint64_t *ret_dir)
+dfs_charge_dir_stored(dfs_t *dfs, daos_obj_id_t oid, uint64_t *ret_dir)
 {
 	struct dfs_charge charge;
 	uint64_t          round;
@@ -64,6 +68,27 @@ dfs_charge_dir(dfs_t *dfs, daos_obj_id_t oid, uint64_t *ret_dir)
 
 	*ret_dir = charge.dir != 0 ? charge.dir : DFS_ROOT_INO;
 	return rc == 0 ? dfs_ledger_round(dfs, charge.round, &round) : rc;
+}
+
+int
+dfs_charge_dir(dfs_t *dfs, daos_obj_id_t oid, uint64_t *ret_dir)
+{
+	int rc = wb_quota_dir(dfs, oid, ret_dir);
+
+	return rc == WB_NOT_CACHED ? dfs_charge_dir_stored(dfs, oid, ret_dir) : rc;
+}
+
+int
+dfs_charge_insert(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, const struct dfs_charge *charge, struct dfs_delta *delta)
+{
+	struct dfs_row row;
+	int            rc = dfs_row_open(dfs, DFS_ROW_CHARGE, dfs_oid2ino(oid), &row);
+
+	if (rc != 0)
+		return rc;
+	rc = charge_put(&row, th, charge);
+	dfs_row_close(&row);
+	return rc != 0 ? rc : dfs_delta_add(dfs, delta, charge, 1);
 }
 
 /** True if the container has quotas. Otherwise the caller returns *ret_rc. */
@@ -77,6 +102,9 @@ has_quotas(dfs_t *dfs, int *ret_rc)
 }
 
 /* ---- changing a charge ---- */
+
+/** What an update does to the intents of its file. */
+enum intent_step { INTENT_NONE, INTENT_BEGIN_SIZE, INTENT_END_SIZE, INTENT_END_DROP };
 
 /** One update of a file's charge: the inputs first, then the state of the transaction. */
 struct charge_update {
@@ -96,11 +124,33 @@ struct charge_update {
 	bool                    keeps_dir;    /**< an existing charge keeps its directory */
 	bool                    is_recount;   /**< a recount trusts nothing in the stored charge */
 	bool                    has_quota;    /**< the recount found that this directory has a quota */
+	daos_size_t             chunk_size;   /**< of a file whose size is repaired */
+	enum intent_step        step;
 
+	bool               is_full;     /**< the pool has no space for further rows */
+	uint64_t           size_intent; /**< the ID of the intent that the transaction stores, or 0 */
 	struct dfs_row     row;
 	struct dfs_charge  old, now;
 	struct dfs_delta   delta;
 };
+
+/** Returns ECANCELED if there is nothing to change. */
+static int
+intent_step_tx(struct charge_update *j, daos_handle_t th)
+{
+	const dfs_obj_t *obj = j->obj;
+
+	j->size_intent = 0;
+	if (j->step == INTENT_END_DROP)
+		return dfs_ledger_punch(j->dfs, th, (struct dfs_account_id){DFS_ROW_DOOMED, dfs_oid2ino(j->oid)});
+	if (j->step == INTENT_END_SIZE && obj->size_intent != 0)
+		return dfs_ledger_punch(j->dfs, th, (struct dfs_account_id){DFS_ROW_INTENT, obj->size_intent});
+	if (j->step != INTENT_BEGIN_SIZE || j->is_full ||
+	    (obj->size_intent != 0 && plat_now_ns() - obj->size_intent_ns < DFS_INTENT_RENEW_NS))
+		return ECANCELED;
+	j->size_intent = obj->size_intent != 0 ? obj->size_intent : dfs_ledger_new_id(j->dfs);
+	return dfs_intent_put(j->dfs, th, j->size_intent, &(struct dfs_intent){DFS_INTENT_SIZE, obj->oid, obj->chunk_size});
+}
 
 /** The transaction of an update. Returns ECANCELED if there is nothing to change. */
 static int
@@ -119,14 +169,19 @@ update_tx(daos_handle_t th, void *arg)
 	if (rc != 0)
 		return rc;
 	j->now.round = round;
+	rc = round == 0 ? ECANCELED : intent_step_tx(j, th);
 	if (round == 0 || (j->old.dir == 0 && j->now.dir == 0) || memcmp(&j->old, &j->now, sizeof(j->old)) == 0)
-		return ECANCELED;
-	if (j->old.dir != 0 && j->old.round == round)
+		return rc;
+	if (rc == ECANCELED)
+		rc = 0;
+	if (rc == 0 && j->old.dir != 0 && j->old.round == round)
 		rc = dfs_delta_add(j->dfs, &j->delta, &j->old, -1);
 	if (rc == 0 && j->now.dir != 0)
 		rc = dfs_delta_add(j->dfs, &j->delta, &j->now, 1);
 	if (rc == 0 && j->end > j->old.bytes)
 		rc = dfs_delta_reserve(j->dfs, &j->delta);
+	if (rc == 0 && !j->is_full)
+		rc = dfs_delta_store(j->dfs, th, &j->delta, round);
 	return rc == 0 ? charge_put(&j->row, th, &j->now) : rc;
 }
 
@@ -142,6 +197,13 @@ update_run(struct charge_update *j)
 	dfs_ledger_lock(j->dfs, ino);
 	begin_ns = plat_now_ns();
 	rc = dfs_ledger_tx(j->dfs, update_tx, j);
+	j->is_full = rc == ENOSPC;
+	if (j->is_full) /* files must be removable from a full pool */
+		rc = dfs_ledger_tx(j->dfs, update_tx, j);
+	if (rc == 0 && j->obj != NULL && (j->size_intent != 0 || j->step == INTENT_END_SIZE)) {
+		j->obj->size_intent = j->size_intent;
+		j->obj->size_intent_ns = begin_ns;
+	}
 	if (j->obj != NULL) {
 		j->obj->charged_bytes = (rc == 0 || rc == ECANCELED) && j->now.dir != 0 ? j->now.bytes : 0;
 		j->obj->charged_ns = begin_ns;
@@ -151,18 +213,22 @@ update_run(struct charge_update *j)
 	dfs_delta_cancel(j->dfs, &j->delta);
 	dfs_ledger_unlock(j->dfs, ino);
 	dfs_row_close(&j->row);
+	if (rc == 0)
+		dfs_ledger_report_if_due(j->dfs);
 	return rc == ECANCELED ? 0 : rc;
 }
 
-/** Runs an update for a change that cannot be undone, so it only logs a failure. */
+/** Runs an update for a change that cannot be undone, so it only logs a failure. The intents then stay. */
 static void
 update_or_log(struct charge_update *j)
 {
 	int rc = update_run(j);
 
+	if (rc != 0 && j->reservation != NULL)
+		memset(j->reservation->intents, 0, sizeof(j->reservation->intents));
 	if (rc != 0)
-		D_ERROR("quotas have missed a change of inode %ju: %s. Run `daos fs recount-quota`\n",
-			(uintmax_t)dfs_oid2ino(j->oid), strerror(rc));
+		D_WARN("quotas lack a change of inode %ju: %s. Another client, or `daos fs get-quota`, will add it\n",
+		       (uintmax_t)dfs_oid2ino(j->oid), strerror(rc));
 }
 
 /* ---- names and owners ---- */
@@ -271,7 +337,7 @@ edit_remove(const struct charge_update *j, struct dfs_charge *c)
 void
 dfs_charge_drop(dfs_t *dfs, daos_obj_id_t oid)
 {
-	struct charge_update j = {.dfs = dfs, .oid = oid, .edit = edit_remove};
+	struct charge_update j = {.dfs = dfs, .oid = oid, .edit = edit_remove, .step = INTENT_END_DROP};
 	int        rc;
 
 	update_or_log(&j);
@@ -282,7 +348,99 @@ dfs_charge_drop(dfs_t *dfs, daos_obj_id_t oid)
 		D_WARN("the quota of a directory that is removed stays in reports: %s\n", strerror(rc));
 }
 
+/* ---- intents ---- */
+
+static int
+intend(dfs_t *dfs, const struct dfs_intent *intent, struct dfs_delta *reservation)
+{
+	uint64_t *id = &reservation->intents[reservation->intents[0] != 0];
+
+	D_ASSERT(*id == 0);
+	*id = dfs_ledger_new_id(dfs);
+	return dfs_intent_put(dfs, DAOS_TX_NONE, *id, intent);
+}
+
+int
+dfs_intend_name(const dfs_obj_t *parent, const char *name, daos_obj_id_t oid, struct dfs_delta *reservation)
+{
+	if (!dfs_may_have_quotas(parent->dfs))
+		return 0;
+	return intend(parent->dfs, &(struct dfs_intent){DFS_INTENT_NAME, oid, .place = dfs_place_of(parent->oid, name)},
+		      reservation);
+}
+
+int
+dfs_intend_chown(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_delta *reservation)
+{
+	daos_obj_id_t holder;
+	int           rc;
+
+	if (!dfs_may_have_quotas(obj->dfs))
+		return 0;
+	rc = daos_der2errno(dc_obj_id(client_current(), oh, &holder));
+	return rc != 0 ? rc
+		       : intend(obj->dfs, &(struct dfs_intent){DFS_INTENT_OWNER, obj->oid, .place = dfs_place_of(holder, key)},
+				reservation);
+}
+
+int
+dfs_intend_drop(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid)
+{
+	struct dfs_row row = dfs_ledger_row(dfs, (struct dfs_account_id){DFS_ROW_DOOMED, dfs_oid2ino(oid)});
+
+	if (!dfs_may_have_quotas(dfs) || plat_now_ns() < dfs->full_until_ns)
+		return 0;
+	return dfs_numbers_put(&row, th, &(uint64_t){dfs_ledger_new_id(dfs)}, 1);
+}
+
+/** This must not wait for the write-back cache, whose batches take the locks of charges. */
+static int
+edit_size(const struct charge_update *j, struct dfs_charge *c)
+{
+	return c->dir == 0 ? 0 : dfs_get_size_by_oid(j->dfs, j->oid, j->chunk_size, &c->bytes);
+}
+
+int
+dfs_charge_repair(dfs_t *dfs, const struct dfs_intent *intent)
+{
+	struct charge_update j = {.dfs = dfs, .oid = intent->oid, .edit = edit_size, .chunk_size = intent->chunk_size};
+	int                  rc;
+
+	if (intent->kind == DFS_INTENT_SIZE)
+		return update_run(&j);
+	rc = daos_der2errno(dfs_holder_open(dfs->coh, intent->place.dir, DAOS_OO_RO, &j.oh));
+	if (rc != 0)
+		return rc;
+	j.edit = edit_entry;
+	j.key = intent->place.name;
+	j.parent = intent->place.dir;
+	j.keeps_dir = intent->kind == DFS_INTENT_OWNER;
+	rc = update_run(&j);
+	(void)daos_obj_close(j.oh, NULL);
+	return rc;
+}
+
+void
+dfs_charge_placed(dfs_t *dfs, struct dfs_place place, daos_obj_id_t oid)
+{
+	int rc = dfs_charge_repair(dfs, &(struct dfs_intent){DFS_INTENT_NAME, oid, .place = place});
+
+	if (rc != 0)
+		D_ERROR("quotas may have missed \"%s\": %s. Run `daos fs recount-quota`\n", place.name, strerror(rc));
+}
+
 /* ---- reserving quota ---- */
+
+/** A crashed client may hold quota that it does not use. */
+static int
+reserve(dfs_t *dfs, struct dfs_delta *reservation)
+{
+	int rc;
+
+	(void)dfs_quota_recover_if_due(dfs, RECOVER_NS);
+	rc = dfs_delta_reserve(dfs, reservation);
+	return rc == EDQUOT && dfs_quota_recover_if_due(dfs, DFS_QUOTA_FRESH_NS) ? dfs_delta_reserve(dfs, reservation) : rc;
+}
 
 int
 dfs_reserve_new(dfs_obj_t *parent, const struct dfs_entry *entry, struct dfs_delta *reservation)
@@ -295,7 +453,7 @@ dfs_reserve_new(dfs_obj_t *parent, const struct dfs_entry *entry, struct dfs_del
 	rc = dfs_charge_dir(parent->dfs, parent->oid, &charge.dir);
 	if (rc == 0)
 		rc = dfs_delta_add(parent->dfs, reservation, &charge, 1);
-	return rc == 0 ? dfs_delta_reserve(parent->dfs, reservation) : rc;
+	return rc == 0 ? reserve(parent->dfs, reservation) : rc;
 }
 
 /** Adds the difference between a file's stored charge and its new one. @param dir  the new directory; 0: unchanged */
@@ -324,22 +482,25 @@ dfs_reserve_change(dfs_t *dfs, const struct dfs_entry *entry, const dfs_obj_t *p
 		rc = dfs_charge_dir(dfs, parent->oid, &dir);
 	if (rc == 0)
 		rc = change_add(dfs, entry, dir, reservation);
-	return rc == 0 ? dfs_delta_reserve(dfs, reservation) : rc;
+	return rc == 0 ? reserve(dfs, reservation) : rc;
 }
 
 static int
-move_add(dfs_obj_t *from, const char *name, uint64_t to_dir, struct dfs_delta *reservation)
+move_add(dfs_obj_t *from, const char *name, dfs_obj_t *to, const char *to_name, uint64_t to_dir, struct dfs_delta *reservation)
 {
 	struct dfs_entry entry;
-	int              rc = dfs_entry_find(from->dfs, from->oh, name, false, &entry);
+	int              rc = wb_flush_dir(from->dfs, from->oid);
 
-	if (rc != 0)
-		return rc;
-	return S_ISDIR(entry.mode) || entry.link_nr > 1 ? EXDEV : change_add(from->dfs, &entry, to_dir, reservation);
+	if (rc == 0)
+		rc = dfs_entry_find(from->dfs, from->oh, name, false, &entry);
+	if (rc == 0)
+		rc = S_ISDIR(entry.mode) || entry.link_nr > 1 ? EXDEV : change_add(from->dfs, &entry, to_dir, reservation);
+	return rc != 0 ? rc : dfs_intend_name(to, to_name, entry.oid, reservation);
 }
 
 int
-dfs_reserve_move(dfs_obj_t *from, const char *name, dfs_obj_t *to, const char *back_name, struct dfs_delta *reservation)
+dfs_reserve_move(dfs_obj_t *from, const char *name, dfs_obj_t *to, const char *to_name, bool exchanges,
+		 struct dfs_delta *reservation)
 {
 	uint64_t from_dir, to_dir;
 	int      rc = 0;
@@ -351,10 +512,10 @@ dfs_reserve_move(dfs_obj_t *from, const char *name, dfs_obj_t *to, const char *b
 		rc = dfs_charge_dir(from->dfs, to->oid, &to_dir);
 	if (rc != 0 || from_dir == to_dir)
 		return rc;
-	rc = move_add(from, name, to_dir, reservation);
-	if (rc == 0 && back_name != NULL)
-		rc = move_add(to, back_name, from_dir, reservation);
-	return rc == 0 ? dfs_delta_reserve(from->dfs, reservation) : rc;
+	rc = move_add(from, name, to, to_name, to_dir, reservation);
+	if (rc == 0 && exchanges)
+		rc = move_add(to, to_name, from, name, from_dir, reservation);
+	return rc == 0 ? reserve(from->dfs, reservation) : rc;
 }
 
 int
@@ -366,7 +527,9 @@ dfs_charge_link_check(dfs_obj_t *obj, const dfs_obj_t *parent)
 
 	if (!has_quotas(obj->dfs, &rc))
 		return rc;
-	rc = charge_of(obj->dfs, obj->oid, &charge);
+	rc = wb_flush_dir(obj->dfs, dfs_obj_place(obj).dir);
+	if (rc == 0)
+		rc = charge_of(obj->dfs, obj->oid, &charge);
 	if (rc == 0)
 		rc = dfs_charge_dir(obj->dfs, parent->oid, &dir);
 	return rc == 0 && charge.dir != 0 && charge.dir != dir ? EXDEV : rc;
@@ -397,22 +560,29 @@ edit_longer(const struct charge_update *j, struct dfs_charge *c)
 static int
 charge_extend(dfs_obj_t *obj, daos_size_t end, bool charge_ahead)
 {
-	struct charge_update j = {
-		.dfs = obj->dfs, .oid = obj->oid, .edit = edit_longer, .obj = obj, .end = end, .charge_ahead = charge_ahead};
+	struct charge_update j = {.dfs = obj->dfs,
+				  .oid = obj->oid,
+				  .edit = edit_longer,
+				  .obj = obj,
+				  .end = end,
+				  .charge_ahead = charge_ahead,
+				  .step = INTENT_BEGIN_SIZE};
+	int                  rc;
 
-	return update_run(&j);
-}
-
-static int
-edit_size(const struct charge_update *j, struct dfs_charge *c)
-{
-	return c->dir == 0 ? 0 : dfs_get_size(j->dfs, j->obj, &c->bytes);
+	(void)dfs_quota_recover_if_due(obj->dfs, RECOVER_NS);
+	rc = update_run(&j);
+	return rc == EDQUOT && dfs_quota_recover_if_due(obj->dfs, DFS_QUOTA_FRESH_NS) ? update_run(&j) : rc;
 }
 
 static void
 charge_set_true_size(dfs_obj_t *obj)
 {
-	update_or_log(&(struct charge_update){.dfs = obj->dfs, .oid = obj->oid, .edit = edit_size, .obj = obj});
+	update_or_log(&(struct charge_update){.dfs = obj->dfs,
+					      .oid = obj->oid,
+					      .edit = edit_size,
+					      .obj = obj,
+					      .chunk_size = obj->chunk_size,
+					      .step = INTENT_END_SIZE});
 }
 
 void
@@ -436,7 +606,7 @@ dfs_charge_write(dfs_obj_t *obj, daos_size_t end)
 int
 dfs_charge_resize(dfs_obj_t *obj, daos_size_t size, int (*fn)(daos_handle_t oh, uint64_t size))
 {
-	int rc = size == 0 ? 0 : charge_extend(obj, size, false);
+	int rc = charge_extend(obj, size, false);
 
 	if (rc != 0)
 		return rc;
@@ -462,7 +632,9 @@ dfs_quota_left(dfs_obj_t *obj, uint64_t *ret_bytes)
 	int               rc;
 
 	*ret_bytes = INT64_MAX;
-	if (!has_quotas(obj->dfs, &rc) || (rc = charge_of(obj->dfs, obj->oid, &charge)) != 0 || charge.dir == 0)
+	if (!has_quotas(obj->dfs, &rc))
+		return rc;
+	if ((wb_charge_get(obj, &charge) != 0 && (rc = charge_of(obj->dfs, obj->oid, &charge)) != 0) || charge.dir == 0)
 		return rc;
 	rc = dfs_ledger_headroom(obj->dfs, &charge, true, headroom);
 	*ret_bytes = (uint64_t)headroom[DFS_BYTES].left;
@@ -478,6 +650,7 @@ dfs_quota_statvfs(dfs_obj_t *obj, struct statvfs *st)
 
 	if ((rc != 0 && rc != ENOSPC) || !has_quotas(obj->dfs, &rc))
 		return rc;
+	(void)dfs_quota_recover_if_due(obj->dfs, RECOVER_NS);
 	rc = dfs_charge_dir(obj->dfs, obj->oid, &charge.dir);
 	if (rc == 0)
 		rc = dfs_ledger_headroom(obj->dfs, &charge, false, headroom);

@@ -47,6 +47,10 @@ int dfs_numbers_get(const struct dfs_row *row, daos_handle_t th, uint64_t *ret_n
 int dfs_numbers_put(const struct dfs_row *row, daos_handle_t th, const uint64_t *numbers, unsigned nr) MUST_CHECK;
 /** Returns the row of an account in the super object. The row need not be closed. */
 struct dfs_row dfs_ledger_row(const dfs_t *dfs, struct dfs_account_id id);
+/** Removes a row of the super object, which need not exist. */
+int dfs_ledger_punch(dfs_t *dfs, daos_handle_t th, struct dfs_account_id id) MUST_CHECK;
+/** Calls @fn with each key of the super object. */
+int dfs_ledger_each_row(dfs_t *dfs, dfs_filler_cb_t fn, void *arg) MUST_CHECK;
 /** Reads the head record. A missing record reads as DFS_LEDGER_OFF. */
 int dfs_head_get(dfs_t *dfs, daos_handle_t th, struct dfs_ledger_head *ret_head) MUST_CHECK;
 int dfs_head_put(dfs_t *dfs, daos_handle_t th, const struct dfs_ledger_head *head) MUST_CHECK;
@@ -77,6 +81,16 @@ void dfs_ledger_unlock(dfs_t *dfs, ino_t ino);
  */
 int dfs_ledger_round(dfs_t *dfs, uint64_t seen, uint64_t *ret_round) MUST_CHECK;
 
+/** Returns an ID for a usage row or an intent. It is never 0. */
+uint64_t dfs_ledger_new_id(dfs_t *dfs);
+bool dfs_ledger_id_is_own(dfs_t *dfs, uint64_t id);
+/** The next report of this mount includes the usage row @id, whoever has stored it. ENOENT */
+int dfs_ledger_adopt(dfs_t *dfs, uint64_t id) MUST_CHECK;
+/** True at first, and then at most once in @period_ns. */
+bool dfs_ledger_recovery_is_due(dfs_t *dfs, uint64_t period_ns);
+/** Follows dfs_delta_commit(). After a failure the usage stays unreported. */
+void dfs_ledger_report_if_due(dfs_t *dfs);
+
 /** The tightest limit on a resource. */
 struct dfs_headroom {
 	uint64_t limit; /**< 0: there is no limit */
@@ -91,11 +105,17 @@ struct dfs_delta {
 	struct dfs_delta_item *items;
 	uint32_t               nr;
 	bool                   is_reserved;
+	uint64_t               row_id;     /**< of its usage row; 0: it has none */
+	uint64_t               intents[2]; /**< of a reservation: the IDs of the intents that its end removes, or 0 */
 };
 /** Adds @charge to @delta. @param sign  1, or -1 to subtract the charge */
 int  dfs_delta_add(dfs_t *dfs, struct dfs_delta *delta, const struct dfs_charge *charge, int sign) MUST_CHECK;
 /** Reserves quota for @delta until it ends. EDQUOT: an account that would grow has too little left. */
 int  dfs_delta_reserve(dfs_t *dfs, struct dfs_delta *delta) MUST_CHECK;
+/** Makes @loan a reservation of @charge, without a request. False: a limit is near or unknown, and nothing has changed. */
+bool dfs_delta_borrow(dfs_t *dfs, struct dfs_delta *loan, const struct dfs_charge *charge) MUST_CHECK;
+/** Transaction @th changes charges by @delta. This adds the usage row. */
+int dfs_delta_store(dfs_t *dfs, daos_handle_t th, struct dfs_delta *delta, uint64_t round) MUST_CHECK;
 void dfs_delta_cancel(dfs_t *dfs, struct dfs_delta *delta);
-/** Applies @delta to the accounts of @round. @param reservation  NULL, or a reservation that is released in the same step */
+/** That transaction has committed. @param reservation  NULL, or a reservation that is released in the same step */
 void dfs_delta_commit(dfs_t *dfs, struct dfs_delta *delta, uint64_t round, struct dfs_delta *reservation);

@@ -225,6 +225,8 @@ undo_install_copy(struct daos_undo *undo, const struct undo_name *at, daos_obj_i
 		rc = copy_data(undo, at, dfs_image_entry(in.image));
 	}
 	if (rc == 0)
+		rc = dfs_intend_name(at->dir, at->name, in.oid, &reservation);
+	if (rc == 0)
 		rc = dfs_tx_run_in(at->dir, at->dir, install_tx, &in);
 	if (rc == 0) {
 		rc = dfs_gone_destroy(at->dir->dfs, &in.replaced);

@@ -184,6 +184,7 @@ struct batch_tx {
 	bool              compares;
 	bool              missed_dir; /* a try found no directory. It may have read before the name of that was stored. */
 	struct wb_merge   merge;
+	struct wb_charges charges;
 	bool              found; /* the engines already had the wanted entries, from an earlier attempt */
 	daos_epoch_t      epoch;
 };
@@ -392,6 +393,8 @@ names_try(struct batch_tx *s)
 		if (rc == 0 && err == 0)
 			err = name_store(s, name);
 	if (rc == 0 && err == 0)
+		err = wb_charges_store(&s->merge, &s->charges);
+	if (rc == 0 && err == 0)
 		rc = dirs_retire(s) ?: orphans_add(s);
 	if (rc == 0 && err != 0) {
 		rc = err == EEXIST ? -DER_EXIST : read_der(err);
@@ -598,6 +601,22 @@ batch_end(struct batch_tx *s, int rc)
 	dir->done_nr++;
 }
 
+/** A crash must not leave charges of files that no path leads to. Returns a DER. */
+static MAY_YIELD int
+own_name_flush(struct wb_cache *wb, const struct wb_dir *dir)
+{
+	int err = 0;
+
+	while (err == 0 && dir->entry != NULL && !wb_name_is_stored(dir->entry)) {
+		struct wb_dir *parent = dir->entry->dir;
+
+		parent->refs++;
+		err = wb_batch_flush(wb, parent);
+		wb_dir_put(parent);
+	}
+	return err == 0 ? 0 : -DER_AGAIN;
+}
+
 /** Stores the started batch: removed directories first, then file data, then names. Returns a DER. */
 static MAY_YIELD int
 batch_store(struct batch_tx *s)
@@ -610,6 +629,8 @@ batch_store(struct batch_tx *s)
 	d_list_for_each(file, &dir->batch_unlinked, link)
 		if (rc == 0 && file->as_dir != NULL && wb_dir_flush(wb, file->as_dir) != 0)
 			rc = -DER_AGAIN;
+	if (rc == 0 && wb_batch_has_charges(dir))
+		rc = own_name_flush(wb, dir);
 	if (rc == 0 && !D_PLANTED(D_PLANTED_NAME_FIRST))
 		rc = batch_write_data(wb, dir);
 	if (rc != 0 && rc != -DER_NOSPACE)
@@ -621,6 +642,9 @@ batch_store(struct batch_tx *s)
 	dir->batch_state = WB_BATCH_COMMITTING;
 	wb_unlock(wb);
 	rc = names_store(s);
+	if (rc == 0)
+		wb_charges_commit(&s->merge, &s->charges, !lease_is_valid(s));
+	dfs_delta_cancel(wb->dfs, &s->charges.delta);
 	wb_lock(wb);
 	dir->epoch = MAX_OF(dir->epoch, s->epoch);
 	dir->has_record |= rc == 0 && s->record != RECORD_UNUSED;

@@ -224,7 +224,7 @@ bool
 wb_dir_accepts_changes(const struct wb_cache *wb, const struct wb_dir *dir)
 {
 	return wb_dir_is_valid(dir) && !wb_lease_is_ending(dir->lease) && dir->state == WB_DIR_LINKED && dir->weight < WEIGHT_MAX &&
-	       wb->dirty_nr < DIRTY_NR_MAX && !dfs_may_have_quotas(wb->dfs);
+	       wb->dirty_nr < DIRTY_NR_MAX;
 }
 
 bool
@@ -435,6 +435,7 @@ void
 wb_name_mark_clean(struct wb_cache *wb, struct wb_name *name)
 {
 	wb_name_set_claim(name, false);
+	wb_quota_release(wb, name);
 	name->found = WB_FOUND_UNCHANGED;
 	name->fate = WB_FATE_STORE;
 	name->lacks_data = false;

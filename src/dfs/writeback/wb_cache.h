@@ -25,6 +25,7 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/planted.h"
+#include "dfs/quota/quota_ledger.h"
 #include "dfs/writeback/wb_conflict.h"
 #include "dfs/writeback/wb_ops.h"
 #include "ult/ult.h"
@@ -59,6 +60,7 @@ struct wb_lease {
 	uint64_t            used_ns, retry_ns;
 	bool                requested; /**< the engines may have recorded the lease, so it must be returned */
 	uint32_t            claim_nr;  /**< the number of its names with wb_name.is_claim */
+	uint64_t            quota_dir; /**< dfs_charge.dir of its directories; 0: unknown */
 };
 
 /** The states of a directory's batch. */
@@ -173,6 +175,9 @@ struct wb_name {
 	bool               lacks_data; /**< the pool had no space for the file's data */
 	enum wb_found      found;      /**< this field and the next belong to the task that stores the batch */
 	enum wb_fate       fate;
+	struct dfs_charge  charge;        /**< of a new object, until it is stored */
+	struct dfs_delta   loan;          /**< the quota that is reserved for that charge */
+	bool               missed_quotas; /**< the name became dirty while the mount knew of no quotas */
 	char               text[];
 };
 
@@ -381,6 +386,24 @@ struct dfs_place wb_merge_place(const struct wb_merge *merge, const struct wb_na
 struct dfs_place wb_aside_place(daos_obj_id_t dir, const char *name, daos_obj_id_t oid);
 /** Returns the name in the batch of @dir under which the engines had @oid, or NULL. */
 const struct wb_name *wb_batch_old_name(const struct wb_dir *dir, daos_obj_id_t oid);
+
+/* ---- wb_quota.c. These need the lock. False: the change must go to the engines. ---- */
+
+bool wb_quota_create(struct wb_cache *wb, struct wb_name *name, const struct dfs_entry *entry) MUST_CHECK;
+bool wb_quota_resize(struct wb_cache *wb, struct wb_file *file, size_t size) MUST_CHECK;
+bool wb_quota_chown(struct wb_cache *wb, struct wb_name *name, const struct dfs_entry *entry) MUST_CHECK;
+void wb_quota_release(struct wb_cache *wb, struct wb_name *name);
+
+/** What a batch adds to the accounts. The task that stores the batch calls the following functions without the lock. */
+struct wb_charges {
+	struct dfs_delta delta;
+	uint64_t         round;
+};
+
+bool wb_batch_has_charges(const struct wb_dir *dir);
+int wb_charges_store(const struct wb_merge *merge, struct wb_charges *charges) MUST_CHECK;
+/** The batch is stored. @param is_late  its lease has expired, so a count of the files may have missed it */
+void wb_charges_commit(const struct wb_merge *merge, struct wb_charges *charges, bool is_late);
 
 /* ---- wb_loss.c: lost changes that fsync has to report. These need the lock. ---- */
 

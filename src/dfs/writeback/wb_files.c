@@ -77,7 +77,8 @@ file_store(struct wb_cache *wb, struct wb_file *file)
 	while (rc == 0 && file->data < WB_DATA_CLEAN) {
 		struct wb_dir *dir = file->name == NULL ? NULL : file->name->dir;
 
-		if (file->data == WB_DATA_DIRTY && file->size == 0) { /* there is no data, so the name can stay dirty */
+		/* Without data the name can stay dirty, unless the next write needs a stored charge. */
+		if (file->data == WB_DATA_DIRTY && file->size == 0 && (dir == NULL || !dfs_may_have_quotas(wb->dfs))) {
 			if (dir != NULL)
 				wb_file_copy_mtime(file);
 			wb_file_drop_data(wb, file, WB_DATA_UNCACHED);
@@ -242,7 +243,8 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 		return rc != 0 ? rc : WB_NOT_CACHED;
 	wb_lock(wb);
 	at = *off == WB_AT_END ? file->size : *off;
-	if (iov != NULL && file_reserve(wb, file, at, iov->iov_len)) {
+	if (iov != NULL && file_reserve(wb, file, at, iov->iov_len) &&
+	    wb_quota_resize(wb, file, MAX_OF(file->size, at + iov->iov_len))) {
 		memcpy(file->buf + at, iov->iov_buf, iov->iov_len);
 		file->size = MAX_OF(file->size, at + iov->iov_len);
 		file->mtime = wb_now(obj);
@@ -264,7 +266,7 @@ wb_truncate(dfs_obj_t *obj, daos_size_t size)
 	if (file == NULL)
 		return WB_NOT_CACHED;
 	wb_lock(wb);
-	if (file_reserve(wb, file, size, 0)) {
+	if (file_reserve(wb, file, size, 0) && wb_quota_resize(wb, file, size)) {
 		file->size = size;
 		file->mtime = wb_now(obj);
 	} else {

@@ -449,7 +449,7 @@ dfs_lease_want(dfs_obj_t *dir)
 	struct wb_lease *lease;
 	struct wb_dir   *cached;
 
-	if (wb == NULL || dfs_may_have_quotas(dir->dfs) || dc_obj_is_split(client_current(), dir->oh))
+	if (wb == NULL || dc_obj_is_split(client_current(), dir->oh))
 		return;
 	wb_lock(wb);
 	wb_space_query(wb);

@@ -245,6 +245,7 @@ name_mark_dirty(struct wb_cache *wb, struct wb_name *name, uint32_t fields, size
 	if (d_list_empty(&name->link)) {
 		name->had = name->state == WB_NAME_PRESENT;
 		name->had_dir = name->had && S_ISDIR(name->entry.mode);
+		name->missed_quotas = !dfs_may_have_quotas(wb->dfs);
 		name->had_oid = name->entry.oid;
 		name->had_ctime = name->entry.ctime;
 		d_list_add_tail(&name->link, &dir->dirty);
@@ -289,6 +290,8 @@ name_attach_object(struct wb_cache *wb, struct wb_name *name, const struct dfs_e
 {
 	struct wb_dir *dir = name->dir;
 
+	if (!wb_quota_create(wb, name, entry))
+		return false;
 	if (S_ISREG(entry->mode) && (name->file = wb_file_new(wb, entry->oid, entry->mode)) != NULL) {
 		name->file->name = name;
 		name->file->mtime = entry->mtime;
@@ -302,7 +305,10 @@ name_attach_object(struct wb_cache *wb, struct wb_name *name, const struct dfs_e
 		name->child->mtime_state = WB_MTIME_CLEAN;
 		name->child->complete = true;
 	}
-	return S_ISREG(entry->mode) ? name->file != NULL : !S_ISDIR(entry->mode) || name->child != NULL;
+	if (S_ISREG(entry->mode) ? name->file != NULL : !S_ISDIR(entry->mode) || name->child != NULL)
+		return true;
+	wb_quota_release(wb, name);
+	return false;
 }
 
 /** To remove a directory, another client must recall its lease. So one look at its record is enough for each lease. */
@@ -447,6 +453,8 @@ name_can_unlink(const struct wb_name *name, mode_t type)
 	const struct wb_dir *child = name->child;
 
 	if (name->state != WB_NAME_PRESENT || name->entry.is_pointer || S_ISDIR(name->entry.mode) != (type == S_IFDIR))
+		return false;
+	if (name->charge.dir != 0 || dfs_may_have_quotas(name->dir->lease->dfs))
 		return false;
 	return type != S_IFDIR ||
 	       (child != NULL && child->complete && child->present_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);
@@ -595,7 +603,8 @@ wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how
 	name = name_of(wb, obj);
 	if (name != NULL && d_list_empty(&name->link))
 		wb_batch_start_if_due(wb, name->dir);
-	if (name_can_setattr(wb, name) && (how == WB_SET_NO_MTIME || name_time_set(wb, name, entry, how))) {
+	if (name_can_setattr(wb, name) && wb_quota_chown(wb, name, entry) &&
+	    (how == WB_SET_NO_MTIME || name_time_set(wb, name, entry, how))) {
 		if (d_list_empty(&name->link))
 			name_mark_dirty(wb, name, name_is_replaceable(name) ? 0 : fields_of(entry, how),
 					name->entry.value == NULL ? 0 : name->entry.size);

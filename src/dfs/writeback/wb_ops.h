@@ -12,6 +12,7 @@
 #include "dfs/dfs_permit.h"
 
 struct client_array_usage;
+struct dfs_charge;
 
 /** A result that is not an errno: the cache cannot serve the call, so the caller must send it to the engines. */
 #define WB_NOT_CACHED (-1)
@@ -55,6 +56,11 @@ MAY_YIELD int wb_rename(dfs_obj_t *dir, const char *name, const char *new_name, 
 MAY_YIELD int wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how) MUST_CHECK;
 /** Returns 0 if the cache will free the object's space once the unlink is stored, or if there is nothing to free. */
 MAY_YIELD int wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
+
+/** Like dfs_charge_dir(), for a cached directory. */
+MAY_YIELD int wb_quota_dir(dfs_t *dfs, daos_obj_id_t dir, uint64_t *ret_dir) MUST_CHECK;
+/** Returns the charge that the batch of a new file is going to store. */
+MAY_YIELD int wb_charge_get(dfs_obj_t *obj, struct dfs_charge *ret_charge) MUST_CHECK;
 
 /* When a write, read or truncate returns WB_NOT_CACHED, the engines have all earlier data of the file. */
 #define WB_AT_END UINT64_MAX

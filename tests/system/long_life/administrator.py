@@ -75,13 +75,10 @@ def undo_to_moment(life):
 
 @operation()
 def switch_quota(life):
-    """A mount writes names behind only without quotas, so the container lives some time with them, and some time without."""
+    """The container lives some time with quotas, and some time without."""
     has_quota = bool(life.system.quotas())
     with life.fault_beside():
         life.command('daos fs remove-quota tank home --all' if has_quota else 'daos fs set-quota tank home --bytes 50GB --files 1M')
-    if not has_quota and life.avoids('library-misses-the-first-quota'):
-        life.clients.reconnect_libraries()
-        life.command('daos fs recount-quota tank home')
 
 
 # ---- copies ----

@@ -168,8 +168,6 @@ def delete_everything(life):
 def space_returns(life):
     system, clients, report = life.system, life.clients, life.report
     clients.reconnect_libraries()  # An idle library reports its usage of quotas only when it disconnects.
-    if life.avoids('quota-usage-drifts') and (report.counts['kill_mount'] or report.counts['kill_gateway']) and system.quotas():
-        life.command('daos fs recount-quota tank home')
     delete_everything(life)
     report.expect_within(QUOTA_LIMIT_S, lambda: excess_quota(life))
     if life.avoids('crash-leaks-space') and report.counts['kill_mount']:

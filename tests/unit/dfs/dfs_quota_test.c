@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 #include "dfs_mounted.h"
+#include "object/obj_client.h"
 
 #define KEEP         DFS_QUOTA_KEEP
 #define NONE         DFS_QUOTA_NONE
@@ -20,11 +21,16 @@ static atomic_uint   call_nr;
 int __wrap_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev, tse_task_t **ret_task);
 int __real_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev, tse_task_t **ret_task);
 
+static unsigned calls_to_stop; /* 0: no client is going to stop */
+static void     usage_check(void);
+
 /** All calls of libdaos begin with it. */
 int
 __wrap_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev, tse_task_t **ret_task)
 {
 	call_nr++;
+	if (calls_to_stop > 0 && (func == dc_tx_open_task || func == dc_tx_close_task) && --calls_to_stop == 0)
+		usage_check();
 	return __real_dc_task_create(func, sched, ev, ret_task);
 }
 
@@ -571,6 +577,107 @@ damaged_accounts_are_mended(void **state)
 	assert_usage(DIR_AT("/"), 30, 4);
 }
 
+static void
+damaged_usage_rows_and_intents_are_removed(void **state)
+{
+	static const size_t sizes[] = {1, 8, 39, 40, 56, 57, 311, 312, 1000};
+
+	OK(dfs_quota_set(mounts[0], USER(1), 1, 1));
+	for (unsigned i = 0; i < 2 * ARRAY_NR(sizes); i++) {
+		struct dfs_row row = dfs_ledger_row(mounts[0], (struct dfs_account_id){i % 2 ? DFS_ROW_USAGE : DFS_ROW_INTENT, 7});
+		size_t         bytes = sizes[i / 2];
+
+		memset(data, 0x81, bytes);
+		memset(data, 0, 16);
+		data[0] = (char)(1 + i % 3);
+		data[8] = DFS_ROW_USER;
+		OK(dfs_row_put(&row, DAOS_TX_NONE, 0, data, bytes));
+		assert_usage(DIR_AT("/"), 0, 1);
+		assert_int_equal(dfs_row_get(&row, DAOS_TX_NONE, data, &bytes), ENOENT);
+	}
+}
+
+static void
+open_objects_notice_the_first_quota(void **state)
+{
+	dfs_obj_t *dir, *file;
+
+	OK(dfs_mkdir(mounts[1], NULL, "d", 0755, 0));
+	dir = open_at(mounts[1], "/d");
+	OK(file_make(mounts[1], dir, "old", 10));
+	file = open_at(mounts[1], "/d/old");
+	OK(dfs_quota_set(mounts[0], DIR_AT("/d"), 100, 3));
+	OK(file_make(mounts[1], dir, "new", 20));
+	assert_int_equal(file_make(mounts[1], dir, "more", 0), EDQUOT);
+	assert_int_equal(write_at(file, 0, 81), EDQUOT);
+	assert_usage(DIR_AT("/d"), 30, 3);
+	OK(dfs_release(file));
+	OK(dfs_release(dir));
+}
+
+/* ---- crashes: mount 1 stops before or after a transaction, and mount 0 compares the usage with the files ---- */
+
+static void
+usage_check(void)
+{
+	static const char *const paths[] = {"/f", "/d/f", "/d/sub"};
+	const dfs_quota_owner_t *owners[] = {DIR_AT("/"), DIR_AT("/d"), USER(77)};
+	uint64_t                 bytes[3] = {0}, files[3] = {2, 1, 0};
+
+	for (unsigned i = 0; i < ARRAY_NR(paths); i++) {
+		dfs_obj_t  *obj;
+		struct stat st;
+
+		if (dfs_lookup(mounts[0], paths[i], O_RDONLY, &obj, NULL, &st) != 0)
+			continue;
+		OK(dfs_release(obj));
+		for (unsigned k = 0; k < ARRAY_NR(owners); k++) {
+			bool counts = k == 0 || (k == 1 ? i > 0 : st.st_uid == 77);
+
+			files[k] += counts;
+			bytes[k] += counts && S_ISREG(st.st_mode) ? st.st_size : 0;
+		}
+	}
+	for (unsigned k = 0; k < ARRAY_NR(owners); k++) {
+		dfs_quota_t quota;
+
+		assert_int_equal(dfs_quota_report(mounts[0], owners[k], take_first, &quota), ECANCELED);
+		assert_int_equal(quota.dq_bytes, bytes[k]);
+		assert_int_equal(quota.dq_files, files[k]);
+	}
+}
+
+static void
+a_client_can_stop_at_any_step(void **state)
+{
+	dfs_t     *fs = mounts[1];
+	dfs_obj_t *dir, *file;
+	unsigned   step = 0;
+
+	OK(dfs_mkdir(fs, NULL, "d", 0755, 0));
+	OK(dfs_quota_set(mounts[0], DIR_AT("/d"), 1 << 30, NONE));
+	dir = open_at(fs, "/d");
+	for (bool has_stopped = true; has_stopped;) {
+		calls_to_stop = ++step;
+		OK(dfs_open(fs, NULL, "f", S_IFREG | 0644, O_CREAT | O_RDWR, 0, 0, NULL, &file));
+		OK(write_at(file, 0, 100));
+		OK(write_at(file, 100, 10));
+		OK(dfs_punch(fs, file, 30, DFS_MAX_FSIZE));
+		OK(dfs_release(file));
+		OK(dfs_chown(fs, NULL, "f", 77, 77, 0));
+		OK(dfs_move(fs, NULL, "f", dir, "f", NULL));
+		OK(dfs_mkdir(fs, dir, "sub", 0755, 0));
+		OK(dfs_remove(fs, dir, "sub", false, NULL));
+		OK(dfs_remove(fs, dir, "f", false, NULL));
+		OK(dfs_quota_sync(fs));
+		has_stopped = calls_to_stop == 0;
+		calls_to_stop = 0;
+		usage_check();
+	}
+	assert_true(step > 20);
+	OK(dfs_release(dir));
+}
+
 /* ---- many at once ---- */
 
 enum { THREAD_NR = 4, ROUND_NR = 25, PIECE = 4096 };
@@ -688,6 +795,9 @@ main(void)
 		TEST(files_without_a_name_count),
 		TEST(open_files_outlast_their_quota),
 		TEST(damaged_accounts_are_mended),
+		TEST(damaged_usage_rows_and_intents_are_removed),
+		TEST(open_objects_notice_the_first_quota),
+		TEST(a_client_can_stop_at_any_step),
 		TEST(mounts_overrun_a_limit_by_little),
 		TEST(counts_are_right_while_others_work),
 	};
