@@ -192,6 +192,7 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 	if (has_prefix(opt, len, "max_inodes="))
 		return take_inode_nr(a, opt + 11, len - 11, err, err_bytes);
 	atime_opt(a, opt, len);
+	a->asks_for_leases |= is_word(opt, len, "leases");
 	if (has_prefix(opt, len, "x-") || has_prefix(opt, len, "comment=") ||
 	    is_among(opt, len, mount_opts_ignored, ARRAY_NR(mount_opts_ignored)))
 		return 0;

@@ -39,6 +39,7 @@ struct dfuse_args {
 	bool              strict_atime;        /**< not only the first read after a change sets it */
 	bool        exported;            /**< file handles last */
 	bool        leases;              /**< names and small new files are durable after fsync, not at once */
+	bool              asks_for_leases;     /**< even if an unmount cannot wait for them */
 	bool              read_leases;         /**< the mount caches until the engines recall */
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
 	bool              supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */

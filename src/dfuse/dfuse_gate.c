@@ -9,9 +9,9 @@
  *
  * The helper is a process and not a thread. A thread that waits for our own reply would keep a crashed dfuse from ending.
  *
- * The gate cannot help on architectures (arm64, RISC-V) and under seccomp filters without ustat(2). Nor does it delay the unmount
- * of one of several bind mounts, which takes no lock. For these cases every other STATFS stores all changes too (dfuse_space.c),
- * because umount(8) calls statfs(2) first.
+ * Some architectures (arm64, RISC-V) and seccomp filters have no ustat(2). A mount there takes no write leases unless it is told
+ * to. The gate also does not delay the unmount of one of several bind mounts, which takes no lock. For these cases every other
+ * STATFS stores all changes too (dfuse_space.c), because umount(8) calls statfs(2) first.
  *
  * Invariants, checked by dfuse_gate_check_invariants():
  *   1. The gate is closed before dfuse serves a request that can change the cache, unless closing takes longer than CLOSE_WAIT_NS.
@@ -93,6 +93,7 @@ dfuse_gate_fork(struct dfuse_gate *gate, char **argv)
 	char  works;
 	pid_t pid;
 
+	gate->is_unavailable = true;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0)
 		return;
 	pid = fork();
@@ -108,7 +109,8 @@ dfuse_gate_fork(struct dfuse_gate *gate, char **argv)
 	}
 	gate->helper_pid = pid;
 	gate->helper_fd = fds[0];
-	if (read(fds[0], &works, 1) != 1)
+	gate->is_unavailable = read(fds[0], &works, 1) != 1;
+	if (gate->is_unavailable)
 		dfuse_gate_fini(gate);
 }
 

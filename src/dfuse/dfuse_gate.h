@@ -16,6 +16,7 @@ enum dfuse_gate_state {
 struct dfuse_gate {
 	pid_t                 helper_pid; /**< 0: none */
 	int                   helper_fd;
+	bool                  is_unavailable; /**< the helper could not start, or has no ustat(2) */
 	uint32_t              device; /**< of the mount, as ustat(2) takes it */
 	struct ult_mutex      lock;   /**< of what follows */
 	struct ult_cond       closed;

@@ -113,7 +113,10 @@ want(dfs_obj_t *dir)
 MAY_YIELD void
 dfuse_lease_want(struct dfuse_inode *dir)
 {
-	(void)with_name(dir, want);
+	const struct dfuse *d = dir->cont == NULL ? NULL : dir->cont->lent_to;
+
+	if (d != NULL && (!d->gate.is_unavailable || d->args.asks_for_leases))
+		(void)with_name(dir, want);
 }
 
 /** A lease costs more than one change saves: it is for the second of a series, as by chown -R. */

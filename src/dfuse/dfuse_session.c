@@ -132,8 +132,9 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		dfuse_gate_init(&d->gate, d->mount_path);
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
-		if (d->args.leases && !d->args.read_only && d->gate.state == DFUSE_GATE_OFF)
-			D_NOTE("ustat(2) is not available: umount(8) waits until changes are stored, `fusermount3 -u` does not\n");
+		if (d->gate.is_unavailable)
+			D_NOTE("ustat(2) is not available, so an unmount cannot wait for cached changes. %s\n",
+			       d->args.asks_for_leases ? "Run `sync -f` first" : "Names are stored at once; -o leases is faster");
 		dfuse_dirs_init(d);
 		rc = dfuse_loop(d);
 		dfuse_dirs_fini(d);

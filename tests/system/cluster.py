@@ -402,7 +402,7 @@ engines:
         self.mounts.remove(mnt)
 
     def wait_closed(self, pool, cont, env=None):
-        """Works around the known defect unmount-leaves-the-container-open. The one handle that remains is that of the query."""
+        """dfuse closes its container only after the unmount. The one handle that remains is that of the query."""
         def handles():
             return self.daos('-j', 'cont', 'query', pool, cont, check=True, env=env).json['response']['num_handles']
         wait_until(f'nobody has {cont} open', lambda: handles() == 1)

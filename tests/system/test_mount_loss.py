@@ -218,6 +218,8 @@ def settle(dir):
 
 
 def caches_data(c, dir):
+    append(dir / 'probe', 'probe')  # requests the lease, which a stopped engine cannot grant
+    (dir / 'probe').unlink()
     settle(dir)
     with cluster.stopped(c.engine_pid(), may_wait=True):
         wait_until('the engine has stopped', lambda: is_stopped(c.engine_pid()))
@@ -436,3 +438,56 @@ def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c):
     os.close(fd)
     c.umount(mnt)
     c.dmg('pool', 'destroy', 'small', '--recursive', '--force', check=True)
+
+
+def test_cached_files_outlast_a_pool_that_fills(c):
+    """Data that was in flight is stored. Whatever does not fit is kept on the host, and then the file that it was made from stays."""
+    c.pool('filling', '240MB', '--tier-ratio', '50')
+    c.cont('filling')
+    (mnt := c.dir / 'filling').mkdir()
+    process = c.start('filling', 'dfuse', '-f', mnt, 'filling', 'home')
+    wait_until('it is mounted', lambda: is_mounted(mnt))
+    (dir := mnt / 'dir').mkdir()
+    (dir / 'source').write_text('source')
+    result = 'result' * 150000
+    with unsent(c, process, dir, 'result', 'empty'):
+        append(dir / 'result', result)
+        (dir / 'empty').touch()
+        (dir / 'source').unlink()
+    other = c.mount('filling', 'home', '--disable-caching', name='filler')
+    for nr in range(8):
+        with open(other / str(nr), 'wb', 0) as file:
+            while errno_of(file.write, OLD[:MIB // 2]) == 0:
+                pass
+    process.send_signal(signal.SIGCONT)
+    c.run('umount', mnt, check=True)
+    status, stored = process.wait(60), contents(other / 'dir')
+    if status == 0:
+        assert stored == {'first': 'first', 'empty': '', 'result': result}
+    else:
+        assert stored == {'first': 'first', 'empty': '', 'source': 'source'}
+        assert result in [path.read_text() for path in c.dir.glob('dfuse-unsaved-*')]
+    c.umount(other)
+    c.dmg('pool', 'destroy', 'filling', '--recursive', '--force', check=True)
+
+
+def test_a_late_batch_counts_for_a_quota_that_was_set_meanwhile(c):
+    """The first time, the holder knows of no quotas. The second time, it has borrowed from the wrong one."""
+    c.cont('tank', 'limited')
+    (mnt := c.dir / 'limited').mkdir()
+    process = c.start('limited', 'dfuse', '-f', mnt, 'tank', 'limited')
+    wait_until('it is mounted', lambda: is_mounted(mnt))
+    for name in 'ab':
+        (mnt / name).mkdir()
+        settle(mnt / name)
+        (mnt / name / 'sub').mkdir()
+        for path in 'file', 'sub/inner':
+            (mnt / name / path).write_text('12345')
+        process.send_signal(signal.SIGSTOP)
+        c.daos('fs', 'set-quota', 'tank', 'limited', '--dfs-path', f'/{name}', '--bytes', '1GB', check=True)
+        process.send_signal(signal.SIGCONT)
+        settle(mnt)
+    c.run('umount', mnt, check=True)
+    assert process.wait(60) == 0
+    quotas = c.daos('-j', 'fs', 'get-quota', 'tank', 'limited', check=True).json['response']['quotas']
+    assert {q['name']: (q['bytes'], q['files']) for q in quotas if 'id' not in q} == {'/': (20, 9), '/a': (10, 4), '/b': (10, 4)}

@@ -130,7 +130,6 @@ def test_an_archive_is_unpacked_in_the_cache_until_the_limit_is_near() -> None:
         c.run('tar', '-xf', c.dir / 'tree.tar', '-C', mnt / 'far', check=True)
         c.run('sync', '-f', mnt, check=True)
         seconds, sent = time.monotonic() - begin, requests(c, mnt)['engines'] - before
-        print(f'{sent} requests in {seconds:.1f} s')
         assert sent <= 1.5 * (file_nr + dir_nr) + 100 * max(seconds - 1, 0), 'batches and reports also follow the clock'
         refused = [fails(errno.EDQUOT, (mnt / f'near/{nr}').write_bytes, bytes(size)) for nr in range(42)]
         assert refused == [False] * 40 + [True] * 2

@@ -5,8 +5,8 @@
  * directory's account outlives its quota, without limits, because unlinked open files may still be charged to ancestors through it.
  *
  * Most containers have no quotas, so mounts must not send requests to find out. A new mount sees quotas in the superblock version.
- * A running one gets a notice with the reply to its next change (cont_notice.h). Most see them before that, in a mark that the count
- * leaves in the entries of directories.
+ * A running one gets a notice with the reply to its next change (cont_notice.h). Most see them before that, in a mark that the
+ * count leaves in the entries of directories.
  */
 #include "dfs/quota/quota_charge.h"
 

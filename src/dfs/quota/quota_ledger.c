@@ -5,8 +5,9 @@
  * total. It does so when the changes exceed its allowance, when its copy is a second old, and before it refuses a call. The
  * allowance shrinks with the remaining quota, down to zero.
  *
- * The transaction that changes a charge also stores the difference in a new *usage row*, which conflicts with nothing. A report adds
- * such rows to the accounts and removes them, on the condition that they exist. So any client can report them, and each counts once.
+ * The transaction that changes a charge also stores the difference in a new *usage row*, which conflicts with nothing. A report
+ * adds such rows to the accounts and removes them, on the condition that they exist. So any client can report them, and each
+ * counts once.
  *
  * A recount of all files starts a new round. Usage that accounts, charges (quota_charge.c) and mounts hold for another round counts
  * as zero. A recount therefore does not have to stop any mount.
