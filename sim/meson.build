@@ -8,7 +8,7 @@ daos_sim = executable('daos_sim', sim_commit_h, 'sim_bugs.c', 'sim_cli.c', 'sim_
   'sim_scale_tree.c', 'sim_seal.c', 'sim_serial.c', 'sim_work.c',
   'sim_work_array.c', 'sim_work_bank.c', 'sim_work_files.c', 'sim_work_full.c', 'sim_work_keys.c',
   'sim_work_leases.c', 'sim_work_life.c', 'sim_work_map.c', 'sim_work_stripes.c', 'sim_world.c', 'sim_years.c',
-  'sim_mount.c', 'sim_tasks.c', 'sim_tree_model.c', 'sim_work_cached.c', 'sim_work_tree.c', 'sim_work_turns.c',
+  'sim_mount.c', 'sim_tasks.c', 'sim_tree_model.c', 'sim_work_cached.c', 'sim_work_sessions.c', 'sim_work_tree.c', 'sim_work_turns.c',
   'sim_arbiter.c', files('../src/control/server/pools/server_arbiter.c', '../src/control/server/sysdb/ms_db.c',
     '../src/control/server/sysdb/ms_codec.c'),
   'sim_census.c', 'sim_count_files.c', 'sim_counts.c', 'sim_disaster.c', 'sim_events.c', 'sim_hosts.c', 'sim_judge.c', 'sim_values.c',

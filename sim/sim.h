@@ -264,13 +264,13 @@ struct sim_work {
 };
 extern const struct sim_work sim_work_keys, sim_work_attr, sim_work_array, sim_work_files, sim_work_life, sim_work_bank,
 	sim_work_full, sim_work_map, sim_work_stripes, sim_work_leases, sim_work_turns, sim_work_tree, sim_work_cached,
-	sim_work_past;
-#define SIM_WORK_NR 14
+	sim_work_past, sim_work_sessions;
+#define SIM_WORK_NR 15
 /** Those that run unless asked for others: the first six. */
 #define SIM_WORK_DEFAULT 0x3fu
 #define SIM_WORK_FULL    0x7fu  /**< and that which fills the pool; map and leases: where asked for */
 #define SIM_WORK_EC      0x100u /**< besides, with erasure code */
-#define SIM_WORK_MOUNTS  0x1c00u /**< turns, tree and cached, which share a file system: sim_mount.h */
+#define SIM_WORK_MOUNTS  0x5c00u /**< turns, tree, cached and sessions, which share a file system: sim_mount.h */
 #define SIM_WORK_PAST    0x2000u
 extern const struct sim_work *const sim_works[SIM_WORK_NR];
 

@@ -67,14 +67,19 @@ ult_spin_unlock(uint32_t *lock)
 
 /* ---- waiters ---- */
 
-/** Stands for the caller as an owner: its ULT, or something unique to its thread. */
+/** Stands for the caller as an owner: its ULT, or an odd number. Simulated threads share the addresses of their variables. */
 static void *
 self_token(void)
 {
-	static _Thread_local char thread_token;
-	struct ult               *ult = ult_self();
+	static _Atomic uintptr_t        thread_nr;
+	static _Thread_local uintptr_t thread_token;
+	struct ult                    *ult = ult_self();
 
-	return ult != NULL ? (void *)ult : (void *)&thread_token;
+	if (ult != NULL)
+		return ult;
+	if (thread_token == 0)
+		thread_token = 2 * ++thread_nr + 1;
+	return (void *)thread_token;
 }
 
 /** Checks the first waiter of an object, if there is one. The caller holds the object's lock. */
