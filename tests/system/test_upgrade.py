@@ -46,8 +46,8 @@ def upgrade_under_load(c):
         wait_until('copies of everything', lambda: redundant(c), 120)
         print(f'host {i} is upgraded: a pause of {copier.pause_since(begin):.1f} s', flush=True)
         if i == 0: # clients of both releases, engines of both
-            other = c.mount(name='other')
-            (other / 'by a new client').write_text('new')
+            (c.dir / 'by a new client').write_text('new')
+            c.daos('fs', 'copy', '--src', c.dir / 'by a new client', '--dst', 'daos://tank/home', check=True)
             assert (root.parent / 'by a new client').read_text() == 'new'
     c.stop('agent', signal.SIGTERM)
     c.start_agent()
@@ -56,7 +56,9 @@ def upgrade_under_load(c):
     copier.stop()
     assert not copier.error, f'the program saw {copier.error}'
     check(root, copier)
-    check(other / 'files', copier)
+    c.umount(root.parent)
+    c.wait_closed('tank', 'home')
+    check(c.mount(name='other') / 'files', copier)
 
 
 def test_one_by_one():
@@ -155,15 +157,35 @@ def test_new_containers_between_releases():
         assert r.rc != 0 and 'layout version 3075; this library knows' in r.err + log.read_text(), r
         c.daos('cont', 'create', 'tank', 'shared', '--type', 'POSIX', env={'DFS_PLAIN_LAYOUT': '1'}, check=True)
         files = {'by_old': os.urandom(3 << 20), 'by_new': os.urandom(3 << 20)}
-        mounts = {name: c.mount(cont='shared', name=name, env=env) for name, env in (('by_new', None), ('by_old', old))}
-        for name, m in mounts.items():
+        for name, env in ('by_new', None), ('by_old', old):
+            m = c.mount(cont='shared', name=name, env=env)
             (m / name).write_bytes(files[name])
             stored_features.sync(m, m / name)
-        for m in mounts.values():
-            assert {name: (m / name).read_bytes() for name in files} == files
+            assert (m / 'by_new').read_bytes() == files['by_new']
             c.umount(m)
+            c.wait_closed('tank', 'shared')
         wait_until('the upgrade succeeds', lambda: 'is upgraded' in c.daos('fs', 'upgrade', 'tank', 'shared').out)
         assert {p.name: p.read_bytes() for p in c.mount(cont='shared').iterdir()} == files
+
+
+def test_mounts_between_releases():
+    """They would not see each other's locks, so the second one is refused, and a message names the host to upgrade."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with stored.new_cluster() as c:
+        old, refused, host = {'PATH': f'{OLD}:{os.environ["PATH"]}'}, c.dir / 'refused', os.uname().nodename.split('.')[0]
+        refused.mkdir()
+        c.up()
+        c.pool(size='100MB')
+        c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', env=old, check=True)
+        m = c.mount(env=old)
+        r = c.run('dfuse', refused, 'tank', 'home')
+        assert r.rc != 0 and 'earlier release' in r.err and f"'{host}" in r.err, r
+        c.umount(m)
+        c.wait_closed('tank', 'home')
+        (c.mount() / 'file').write_text('new')
+        assert c.run('dfuse', refused, 'tank', 'home', env=old).rc != 0 and f"upgrade host '{host}" in c.logs()
+        assert (c.mount('tank', 'home', '--read-only', name='reader', env=old) / 'file').read_text() == 'new'
 
 
 def test_all_at_once():
