@@ -118,6 +118,8 @@ static void
 complain(const char *what, const char *name, int err)
 {
 	fprintf(stderr, "dfuse: %s %s: %s\n", what, name, strerror(err));
+	if (err == EPROTONOSUPPORT)
+		fprintf(stderr, "dfuse: clients of an earlier release write to it; upgrade the hosts that the log names\n");
 }
 
 static int

@@ -179,7 +179,7 @@ def test_mounts_between_releases():
         c.pool(size='100MB')
         c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', env=old, check=True)
         m = c.mount(env=old)
-        r = c.run('dfuse', refused, 'tank', 'home')
+        r = c.run('dfuse', refused, 'tank', 'home', env={'D_LOG_FILE': ''})
         assert r.rc != 0 and 'earlier release' in r.err and f"'{host}" in r.err, r
         c.umount(m)
         c.wait_closed('tank', 'home')

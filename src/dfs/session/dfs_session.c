@@ -160,7 +160,7 @@ join_replied(const struct cont_session_out *out, void *arg)
 {
 	struct dfs_session *session = arg;
 
-	if (out->rc == -DER_MISMATCH && session->state != SESSION_REFUSED)
+	if (out->rc == -DER_MISMATCH && session->refusal != -DER_MISMATCH)
 		D_ERROR("clients of an earlier release write to this container, and would ignore the locks of this one. Stop or "
 			"upgrade them on these hosts:%.*s. If a host is gone, run `dmg system cleanup HOST`\n",
 			(int)out->text.iov_len, (const char *)out->text.iov_buf);
@@ -196,8 +196,10 @@ session_join(struct dfs_session *session)
 static void
 state_update(struct dfs_session *session, int rc)
 {
-	if (rc == -DER_UNREG && session->state != SESSION_REFUSED)
+	if (rc == -DER_UNREG && session->refusal != rc)
 		D_ERROR("the pool service runs an earlier release, so file locks fail; upgrade all servers\n");
+	if (rc == 0 || rc == -DER_MISMATCH || rc == -DER_UNREG)
+		session->refusal = rc;
 	if (rc == 0)
 		session->state = SESSION_ACTIVE;
 	else if (rc == -DER_NO_HDL || rc == -DER_NONEXIST)
@@ -331,7 +333,7 @@ dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf)
 	if (session->keeper == NULL)
 		rc = session_launch(session);
 	ult_mutex_unlock(&session->start_lock);
-	return rc == 0 && session->state == SESSION_REFUSED ? EPROTONOSUPPORT : rc;
+	return rc == 0 && session->refusal == -DER_MISMATCH ? EPROTONOSUPPORT : rc;
 }
 
 /** Leaving also makes the service reply to the keeper. If it fails, the session ends with its handle, or expires. */

@@ -37,7 +37,8 @@ struct dfs_session_conf {
 int dfs_session_prepare(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CHECK;
 /**
  * Does nothing if the mount has a session. A thread renews the session until dfs_umount(). A container handle can have only one.
- * EPROTONOSUPPORT: an earlier release is in the way, and the log says where. The thread keeps trying, and locks fail meanwhile.
+ * EPROTONOSUPPORT: clients of an earlier release are in the way, and the log names their hosts. The thread keeps trying, and locks
+ * fail meanwhile. They also fail while the servers are of an earlier release.
  */
 int dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CHECK;
 /** For dfs_umount(). */
