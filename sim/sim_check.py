@@ -49,6 +49,10 @@ planted += [(73, mounted('turns', f'{splits} --faults none --seconds 5'))]
 planted += [(63, mounted('cached', '--nodes 3 --rf 0 --faults storm --only kill,pause --seconds 40')),
             (64, mounted('cached', '--nodes 3 --rf 1 --faults storm --only pause --seconds 40')),
             (65, mounted('cached', '--nodes 2 --rf 1 --faults none --seconds 5')), (66, mounted('cached', calm))]
+# Of sessions.
+stormy = '--nodes 3 --rf 1 --faults storm --seconds 60'
+planted += [(bug, mounted('sessions', stormy)) for bug in (80, 82)]
+planted += [(bug, mounted('sessions', '--nodes 1 --faults none --seconds 30')) for bug in (81, 83, 84)]
 # Of replicated objects.
 planted += [(15, replicated('--clients 8 --faults network --only leader --work map,keys')),
             (16, replicated('--clients 8 --faults network --only leader --work map,keys')),
@@ -238,6 +242,9 @@ for options in ('--faults none --seconds 10 --seeds 1..4', '--faults storm --sec
                 f'{splits} --faults storm --seconds 30 --seeds 1..12'):
     code, out = sim(*mounted('turns,tree,cached', f'--clients 4 {options}'), '--jobs', jobs)
     say(code == 0, f'mounts share one tree, and read leases keep their promise, {options}: {last(out)}', out[-3000:])
+for options in '--faults none --seconds 20 --seeds 1..4', f'{stormy} --seeds 1..20':
+    code, out = sim(*mounted('sessions', options), '--jobs', jobs)
+    say(code == 0, f'locks exclude, lost ones are fenced, and open files stay, {options}: {last(out)}', out[-3000:])
 for options in '--nodes 3 --seeds 1..10', '--ec 2 --seeds 1..4':
     code, out = sim(*past, '--faults', 'storm', *options.split(), '--jobs', jobs)
     say(code == 0, f'moments, rollbacks and lists of changes match their model, {options}: {last(out)}', out[-3000:])

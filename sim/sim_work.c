@@ -13,10 +13,10 @@
 #define THINK_NS           (400 * SIM_MS)
 #define RETRY_NS           (500 * SIM_MS)
 
-const struct sim_work *const sim_works[SIM_WORK_NR] = {
-	&sim_work_keys, &sim_work_attr,    &sim_work_array,  &sim_work_files, &sim_work_life, &sim_work_bank,   &sim_work_full,
-	&sim_work_map,  &sim_work_stripes, &sim_work_leases, &sim_work_turns, &sim_work_tree, &sim_work_cached, &sim_work_past,
-	&sim_work_sessions};
+const struct sim_work *const sim_works[SIM_WORK_NR] = {&sim_work_keys,    &sim_work_attr,   &sim_work_array,   &sim_work_files,
+						       &sim_work_life,    &sim_work_bank,   &sim_work_full,    &sim_work_map,
+						       &sim_work_stripes, &sim_work_leases, &sim_work_turns,   &sim_work_tree,
+						       &sim_work_cached,  &sim_work_past,   &sim_work_sessions};
 
 static struct sim_worker workers[SIM_CLIENT_MAX * WORKERS_PER_CLIENT];
 static uint32_t          worker_nr;

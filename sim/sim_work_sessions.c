@@ -72,7 +72,8 @@ counter_read(struct sim_mount *mount, dfs_obj_t *file, const struct counter *cou
 	sim_call_begin(mount->w, "reading a counter");
 	err = sim_mount_read(mount, file, ret_value, sizeof(*ret_value), &bytes);
 	(void)sim_mount_call_end(mount, err);
-	SIM_CHECK(err != 0 || *ret_value >= acked, "worker %u reads %u from a counter that was %u", mount->w->id, *ret_value, acked);
+	SIM_CHECK(err != 0 || *ret_value >= acked, "worker %u reads %u from a counter that was %u", mount->w->id, *ret_value,
+		  acked);
 	return err == 0;
 }
 

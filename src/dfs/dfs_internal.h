@@ -75,6 +75,7 @@ struct dfs_obj {
 	daos_obj_id_t    perm_dir;                        /**< where the last one was made */
 
 	_Atomic uint64_t named_at; /**< when it was last seen to have a name: dfs_session_now() */
+	_Atomic bool     is_kept;  /**< dfs_keep_open() has pinned it */
 
 	_Atomic uint64_t findable_ns; /**< A diff from a state before this time can find the file's name: diff/diff_hint.h. */
 

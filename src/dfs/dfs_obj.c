@@ -235,6 +235,8 @@ dfs_release(dfs_obj_t *obj)
 		return EINVAL;
 	if (obj->unsettled != DFS_SETTLED && dfs_may_have_quotas(obj->dfs))
 		dfs_quota_settle(obj);
+	if (obj->is_kept)
+		dfs_session_unpin(obj);
 	wb_obj_detach(obj);
 	dfs_trail_put(obj->trail);
 	rc = dfs_obj_close_handle(obj);

@@ -3,7 +3,7 @@ dfs_sources = files('dfs_check.c', 'dfs_class.c', 'dfs_connect.c', 'dfs_dir.c', 
   'dfs_format.c', 'dfs_mount.c', 'dfs_names.c', 'dfs_obj.c', 'dfs_open.c', 'dfs_rename.c', 'dfs_reopen.c', 'dfs_repair.c',
   'dfs_scan.c', 'dfs_share.c', 'dfs_snap.c', 'dfs_stat.c', 'dfs_sys.c', 'dfs_tree.c', 'dfs_walk.c', 'dfs_xattr.c')
 dfs_sources += files('dfs_listing.c', 'dfs_mtime.c', 'dfs_progressive.c')
-dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_lock.c', 'dfs_place.c', 'dfs_table.c', 'dfs_types.c')
+dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_place.c', 'dfs_table.c', 'dfs_types.c')
 dfs_sources += files('dfs_confirm.c', 'dfs_feature.c', 'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_intent.c', 'quota/quota_ledger.c')
 dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_files.c', 'writeback/wb_lease.c',
   'writeback/wb_conflict.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_quota.c', 'writeback/wb_space.c')

@@ -38,7 +38,6 @@
 #include "dfuse/dfuse_caching.h"
 #include "dfuse/dfuse_direct.h"
 #include "dfuse/dfuse_gate.h"
-#include "dfuse/dfuse_holder.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_prefetch.h"

@@ -2,7 +2,7 @@
 dfuse_sources = files('dfuse_args.c', 'dfuse_caching.c', 'dfuse_cont.c', 'dfuse_dirs.c', 'dfuse_files.c', 'dfuse_handles.c',
   'dfuse_inode.c', 'dfuse_interrupt.c', 'dfuse_io.c', 'dfuse_ioctl.c', 'dfuse_itable.c', 'dfuse_loop.c', 'dfuse_names.c', 'dfuse_pages.c', 'dfuse_quota.c', 'dfuse_session.c',
   'dfuse_moment.c', 'dfuse_snap.c', 'dfuse_space.c', 'dfuse_xattrs.c')
-dfuse_sources += files('dfuse_acl.c', 'dfuse_copy.c', 'dfuse_export.c', 'dfuse_groups.c', 'dfuse_holder.c', 'dfuse_leases.c',
+dfuse_sources += files('dfuse_acl.c', 'dfuse_copy.c', 'dfuse_export.c', 'dfuse_groups.c', 'dfuse_leases.c',
   'dfuse_locks.c', 'dfuse_marks.c', 'dfuse_ring.c', 'dfuse_subdirs.c', 'dfuse_tmpfile.c')
 dfuse_sources += files('dfuse_behind.c', 'dfuse_direct.c', 'dfuse_gate.c', 'dfuse_prefetch.c', 'dfuse_readdir.c', 'dfuse_stale.c',
   'dfuse_permit.c', 'dfuse_prune.c', 'dfuse_reopen.c', 'dfuse_rollback.c', 'dfuse_wal.c', 'dfuse_writeback.c')

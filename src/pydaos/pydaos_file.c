@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Open files. A new file has no name while it is written, so that readers see all of it or nothing. */
+#include <daos_fs_session.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -55,6 +56,23 @@ file_alloc(const struct pydaos_mount *fs)
 	return file;
 }
 
+/**
+ * Opens the file so that it outlives its name. If that is not possible, a later removal makes reads fail with ESTALE.
+ * Workers that share a handle take no session, because they end without closing it, and would then count as silent.
+ */
+static int
+lookup_and_keep(const struct pydaos_mount *fs, const char *path, struct pydaos_file *file)
+{
+	for (;;) {
+		int rc = dfs_lookup(fs->dfs, path, O_RDONLY, &file->obj, NULL, &file->st);
+
+		if (rc != 0 || !daos_handle_is_valid(fs->coh) || dfs_keep_open(file->obj) != ESTALE)
+			return rc;
+		(void)dfs_release(file->obj);
+		file->obj = NULL;
+	}
+}
+
 int
 pydaos_file_open(struct pydaos_mount *fs, const char *path, struct pydaos_file **ret_file, struct pydaos_stat *ret_st)
 {
@@ -63,7 +81,7 @@ pydaos_file_open(struct pydaos_mount *fs, const char *path, struct pydaos_file *
 
 	if (file == NULL)
 		return ENOMEM;
-	rc = dfs_lookup(fs->dfs, path, O_RDONLY, &file->obj, NULL, &file->st);
+	rc = lookup_and_keep(fs, path, file);
 	if (rc == 0 && S_ISREG(file->st.st_mode)) /* Nobody reads a file that seems empty. */
 		rc = dfs_loss_check_end(file->obj);
 	return finish_open(file, rc, ret_file, ret_st);

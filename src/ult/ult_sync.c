@@ -71,7 +71,7 @@ ult_spin_unlock(uint32_t *lock)
 static void *
 self_token(void)
 {
-	static _Atomic uintptr_t        thread_nr;
+	static _Atomic uintptr_t       thread_nr;
 	static _Thread_local uintptr_t thread_token;
 	struct ult                    *ult = ult_self();
 

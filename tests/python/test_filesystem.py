@@ -55,15 +55,12 @@ def test_a_transaction_publishes_at_its_end(daos, folder):
     assert daos.cat(f'{folder}/*') == {f'{folder}/a': b'1'}
 
 
-def test_a_replaced_file_reads_as_it_was_or_fails(daos, folder):
+def test_a_replaced_file_reads_as_it_was(daos, folder):
     daos.pipe(f'{folder}/f', DATA)
     with daos.open(f'{folder}/f', cache_type='none') as f:
         assert f.read(10) == DATA[:10]
         daos.pipe(f'{folder}/f', DATA[::-1])
-        try:
-            assert f.read() == DATA[10:]
-        except OSError as e:
-            assert e.errno == errno.ESTALE and e.filename == f'daos://{folder}/f'
+        assert f.read() == DATA[10:]
 
 
 def test_ranges_are_read_concurrently(daos, folder, monkeypatch):

@@ -184,7 +184,8 @@ def test_mounts_between_releases():
         c.umount(m)
         c.wait_closed('tank', 'home')
         (c.mount() / 'file').write_text('new')
-        assert c.run('dfuse', refused, 'tank', 'home', env=old).rc != 0 and f"upgrade host '{host}" in c.logs()
+        assert c.run('dfuse', refused, 'tank', 'home', env=old).rc != 0
+        assert any(f"upgrade host '{host}" in log.read_text() for log in c.dir.glob('*.log'))
         assert (c.mount('tank', 'home', '--read-only', name='reader', env=old) / 'file').read_text() == 'new'
 
 

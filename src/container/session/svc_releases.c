@@ -85,7 +85,7 @@ cont_sessions_admit_hdl(struct rdb_tx *tx, const struct cont_hdl_df *hdl)
 	int               rc = is_old_writer(hdl) ? rdb_tx_iterate(tx, &path, row_refuse_if_open, tx) : 0;
 
 	if (rc == -DER_NOTSUPPORTED && svc_hdl_ident(tx, hdl, &ident) == 0) {
-		D_WARN("container " DF_UUID " is mounted by this release, so a client of an earlier one cannot write to it; "
+		D_ERROR("container " DF_UUID " is mounted by this release, so a client of an earlier one cannot write to it; "
 		       "upgrade host '%s'",
 		       DP_UUID(hdl->cont), ident->machine);
 		free(ident);

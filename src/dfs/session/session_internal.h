@@ -39,7 +39,7 @@ struct dfs_session {
 	struct ult_eventual        stop;
 	struct dc_fence            fence;
 	_Atomic enum session_state state;
-	_Atomic int refusal; /**< why the state is SESSION_REFUSED, or 0 */
+	_Atomic int                refusal; /**< why the state is SESSION_REFUSED, or 0 */
 	_Atomic uint64_t           token, generation, serial;
 	_Atomic uint64_t           valid_ns; /**< Delegations may be used until this time of plat_boot_ns(). */
 

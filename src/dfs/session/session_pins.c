@@ -7,6 +7,8 @@
  */
 #include "dfs/session/session_internal.h"
 
+#include <daos_fs_session.h>
+#include <stdatomic.h>
 #include "base/planted.h"
 #include "dfs/orphans/orphan_reaper.h"
 
@@ -109,6 +111,19 @@ dfs_session_pin(dfs_obj_t *file)
 	rc = pin_count(session, dfs_oid2ino(file->oid), may_be_freed(session, file));
 	pthread_mutex_unlock(&session->lock);
 	return rc == EAGAIN ? pin_confirm(session, file) : rc;
+}
+
+int
+dfs_keep_open(dfs_obj_t *file)
+{
+	int rc = file == NULL || !S_ISREG(file->mode) ? EINVAL : dfs_session_start(file->dfs, &(struct dfs_session_conf){0});
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_session_pin(file);
+	if (rc == 0 && atomic_exchange(&file->is_kept, true))
+		dfs_session_unpin(file);
+	return rc == ENOENT ? ESTALE : rc;
 }
 
 int
