@@ -24,6 +24,8 @@ struct client_array {
 	bool             is_progressive; /* @oid and @oh are its head: client_array_tail.c */
 	_Atomic bool     is_spread;      /* the head is known to have the spread mark */
 	_Atomic uint64_t tail_cookie;    /* of the handle of the tail; 0: it is not open yet */
+
+	_Atomic(struct client_array_receipt *) receipt; /**< of the next append, or NULL */
 };
 
 /** With a reference; NULL: no such handle. */

@@ -10,11 +10,15 @@
  * then append behind it, and an ordinary write fills the gap.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
+#include <endian.h>
+#include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <daos_api.h>
 #include <daos_errno.h>
 #include "base/log.h"
 #include "client/client_array.h"
+#include "client/client_array_receipt.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 
@@ -67,6 +71,58 @@ wait_a_little(unsigned try_nr)
 	return client_run(pause_task, &args, sizeof(args), NULL);
 }
 
+/* ---- receipts: one single value for each writer, in the chunk where its record begins ---- */
+
+struct receipt_value {
+	char     akey[24];
+	uint64_t serial;
+	d_iov_t  iov;
+};
+
+static void
+receipt_describe(const struct client_array_receipt *receipt, struct receipt_value *value, daos_iod_t *ret_iod, d_sg_list_t *ret_sgl)
+{
+	*ret_iod = (daos_iod_t){.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(value->serial), .iod_nr = 1};
+	*ret_sgl = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &value->iov};
+	d_iov_set(&ret_iod->iod_name, value->akey,
+		  (size_t)snprintf(value->akey, sizeof(value->akey), "r%016jx", (uintmax_t)receipt->writer));
+	d_iov_set(&value->iov, &value->serial, sizeof(value->serial));
+	value->serial = htole64(receipt->serial);
+}
+
+/** NONEXIST */
+static int
+receipt_find(struct client_array *array, const struct client_array_receipt *receipt)
+{
+	uint64_t             dkey_nr = receipt->off / array->chunk_cells + 1;
+	struct receipt_value value;
+	daos_iod_t           iod;
+	d_sg_list_t          sgl;
+	d_iov_t              dkey;
+	daos_handle_t        oh;
+	int                  rc = array_chunk_object(array, dkey_nr, &oh);
+
+	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
+	receipt_describe(receipt, &value, &iod, &sgl);
+	if (rc == 0)
+		rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
+	return rc == 0 && (iod.iod_size == 0 || le64toh(value.serial) != receipt->serial) ? -DER_NONEXIST : rc;
+}
+
+void
+client_array_receipt_set(daos_handle_t oh, struct client_array_receipt *old, struct client_array_receipt *receipt)
+{
+	struct client_array *array = client_array_get(client_current(), oh);
+
+	if (array == NULL)
+		return;
+	if (receipt != NULL)
+		array->receipt = receipt;
+	else
+		atomic_compare_exchange_strong(&array->receipt, &old, NULL);
+	client_array_put(array);
+}
+
 /* ---- pieces: the parts of a record in one chunk ---- */
 
 /** The length of the piece that begins at byte @from of the record. */
@@ -84,18 +140,25 @@ piece_write(const struct append *a, daos_handle_t th, size_t from)
 {
 	uint64_t      chunk_cells = a->array->chunk_cells, dkey_nr = (a->off + from) / chunk_cells + 1;
 	daos_recx_t   recx = {.rx_idx = (a->off + from) % chunk_cells, .rx_nr = piece_bytes(a, from)};
-	daos_iod_t    iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
+	daos_iod_t                   iods[2] = {{.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx}};
 	d_iov_t       dkey, iov;
-	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	daos_obj_rw_t args = {.th = th, .dkey = &dkey, .nr = 1, .iods = &iod, .sgls = &sgl};
+	d_sg_list_t                  sgls[2] = {{.sg_nr = 1, .sg_iovs = &iov}};
+	struct receipt_value         value;
+	struct client_array_receipt *receipt = from < piece_bytes(a, 0) ? a->array->receipt : NULL;
+	daos_obj_rw_t                args = {.th = th, .dkey = &dkey, .nr = 1, .iods = iods, .sgls = sgls};
 	int           rc = array_chunk_prepare(a->array, dkey_nr, &args.oh);
 
 	if (rc != 0)
 		return rc;
 	args.flags = from >= piece_bytes(a, 0) ? DAOS_COND_AKEY_INSERT : 0;
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
-	client_array_akey(&iod.iod_name);
+	client_array_akey(&iods[0].iod_name);
 	d_iov_set(&iov, (void *)(a->buf + from), recx.rx_nr);
+	if (receipt != NULL) {
+		receipt->off = a->off;
+		receipt_describe(receipt, &value, &iods[1], &sgls[1]);
+		args.nr = 2;
+	}
 	return client_run(daos_handle_is_valid(th) ? dc_obj_update_task : dc_obj_update_at_end_task, &args, sizeof(args), NULL);
 }
 
@@ -226,6 +289,22 @@ client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *o
 	}
 	client_array_put(a.array);
 	*off = a.off;
+	return rc;
+}
+
+int
+client_array_receipt_redeem(daos_handle_t oh, const struct client_array_receipt *receipt, const void *buf, size_t bytes)
+{
+	struct append a = {
+		.array = client_array_get(client_current(), oh), .oh = oh, .buf = buf, .bytes = bytes, .off = receipt->off};
+	int rc;
+
+	if (a.array == NULL)
+		return -DER_NO_HDL;
+	rc = receipt_find(a.array, receipt);
+	if (rc == 0 && !fits_one_tx(&a))
+		rc = gap_fill(&a);
+	client_array_put(a.array);
 	return rc;
 }
 

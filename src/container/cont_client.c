@@ -8,6 +8,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "container/cont_client_eviction.h"
 #include "container/cont_client_calendar.h"
 #include "container/cont_client_creation.h"
 #include "container/cont_client_int.h"
@@ -316,8 +317,26 @@ cont_make_in(struct dc_pool *pool, uint64_t flags, struct dc_cont **ret_cont)
 	return 0;
 }
 
+/** Both halves change alike, because their difference names the user: crt_handle_make(). */
+static void
+handle_choose(uuid_t hdl, uint64_t first_half)
+{
+	uint64_t halves[2];
+
+	memcpy(halves, hdl, sizeof(halves));
+	halves[1] ^= halves[0] ^ first_half;
+	halves[0] = first_half;
+	memcpy(hdl, halves, sizeof(halves));
+}
+
 int
 dc_cont_open(tse_task_t *task)
+{
+	return dc_cont_open_as(task, 0);
+}
+
+int
+dc_cont_open_as(tse_task_t *task, uint64_t first_half)
 {
 	const daos_cont_open_t *args = dc_task_get_args(task);
 	struct cont_open_in     in = {.flags = args->flags, .seal_version = SEAL_CONF_VERSION, .knows_copies = true};
@@ -328,6 +347,8 @@ dc_cont_open(tse_task_t *task)
 		rc = cont_make(dc_task2client(task), args->poh, args->flags, &cont);
 	if (rc != 0)
 		return cont_task_fail(task, rc);
+	if (first_half != 0)
+		handle_choose(cont->dc_hdl, first_half);
 	cont_name_fill(args->cont, &in.label, in.cont.b);
 	uuid_copy(in.cont_hdl.b, cont->dc_hdl);
 	in.knows_sessions = true;

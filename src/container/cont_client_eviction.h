@@ -28,6 +28,9 @@ bool dc_cont_was_refused(struct client *cl, daos_handle_t coh);
 /** Returns the epoch of the last rollback before the handle was opened, or 0. */
 daos_epoch_t dc_cont_last_rollback(struct client *cl, daos_handle_t coh);
 
+/** dc_cont_open() for the successor of an evicted handle. The UUID of the new handle begins with @first_half, unless that is 0. */
+int dc_cont_open_as(tse_task_t *task, uint64_t first_half);
+
 struct dc_cont_eviction_args {
 	daos_handle_t coh;
 	bool         *ret_is_rolled_back; /**< False means that the handle is still open. */

@@ -40,14 +40,15 @@ enum cont_session_step {
 };
 
 enum cont_session_flag {
-	CONT_JOIN_RESUMABLE = 1 << 0, /**< Another process may continue the session with another handle. */
-	CONT_JOIN_INHERITS = 1 << 1,  /**< A new session may reclaim locks, which a mount of an earlier release has taken. */
-	CONT_RENEW_REPORTS = 1 << 2,  /**< @report is valid. */
-	CONT_CLAIM_TESTS = 1 << 3,    /**< @want is not taken. */
-	CONT_CLAIM_WAITS = 1 << 4,    /**< @want joins the queue if it is not granted. The reply's @serial is its ticket. */
-	CONT_CLAIM_ENDS = 1 << 5,     /**< The session has closed the file. */
-	CONT_LEAVE_LOCKED = 1 << 6,   /**< Writes under a lock may still be on their way, so the session is fenced first. */
-	CONT_SESSION_FLAG_MASK = (1 << 7) - 1,
+	CONT_JOIN_RESUMABLE = 1 << 0,     /**< Another process may continue the session with another handle. */
+	CONT_JOIN_INHERITS = 1 << 1,      /**< A new session may reclaim locks, which a mount of an earlier release has taken. */
+	CONT_RENEW_REPORTS = 1 << 2,      /**< @report is valid. */
+	CONT_CLAIM_TESTS = 1 << 3,        /**< @want is not taken. */
+	CONT_CLAIM_WAITS = 1 << 4,        /**< @want joins the queue if it is not granted. The reply's @serial is its ticket. */
+	CONT_CLAIM_ENDS = 1 << 5,         /**< The session has closed the file. */
+	CONT_LEAVE_LOCKED = 1 << 6,       /**< Writes under a lock may still be on their way, so the session is fenced first. */
+	CONT_LEAVE_TO_SUCCESSOR = 1 << 7, /**< The session stays, as if it had joined with CONT_JOIN_RESUMABLE. */
+	CONT_SESSION_FLAG_MASK = (1 << 8) - 1,
 };
 
 enum cont_verdict {

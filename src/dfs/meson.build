@@ -7,13 +7,14 @@ dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_place.c', 'dfs_table.c', 'd
 dfs_sources += files('dfs_confirm.c', 'dfs_feature.c', 'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_intent.c', 'quota/quota_ledger.c')
 dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_files.c', 'writeback/wb_lease.c',
   'writeback/wb_conflict.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_quota.c', 'writeback/wb_space.c')
+dfs_sources += files('writeback/wb_journal.c', 'writeback/wb_replay.c')
 dfs_sources += files('undo/undo_attrs.c', 'undo/undo_file.c', 'undo/undo_install.c', 'undo/undo_moment.c', 'undo/undo_node.c',
   'undo/undo_object.c', 'undo/undo_run.c', 'undo/undo_space.c', 'undo/undo_tree.c')
 dfs_sources += files('session/read_leases.c', 'session/read_memo.c')
 dfs_sources += files('dfs_bucket.c', 'dfs_sorted.c', 'undo/undo_bucket.c')
 dfs_sources += files('orphans/orphan_list.c', 'orphans/orphan_reaper.c')
 dfs_sources += files('dfs_item.c', 'dfs_path_lease.c', 'dfs_txn.c')
-dfs_sources += files('dfs_chunks.c', 'dfs_damage.c', 'dfs_health.c', 'dfs_loss.c', 'dfs_record.c', 'dfs_split.c')
+dfs_sources += files('dfs_chunks.c', 'dfs_damage.c', 'dfs_health.c', 'dfs_loss.c', 'dfs_receipt.c', 'dfs_record.c', 'dfs_split.c')
 dfs_sources += files('diff/diff_catalog.c', 'diff/diff_collect.c', 'diff/diff_compare.c', 'diff/diff_cursor.c', 'diff/diff_graph.c',
   'diff/diff_hint.c', 'diff/diff_locate.c', 'diff/diff_moment.c', 'diff/diff_report.c')
 dfs_sources += files('session/dfs_session.c', 'session/session_admin.c', 'session/session_locks.c', 'session/session_pins.c')

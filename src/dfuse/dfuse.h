@@ -2,8 +2,8 @@
 /**
  * What the files of dfuse share.
  *
- * A node of the kernel is a struct dfuse_inode; its number is the struct's address, but for the root,
- * which is FUSE_ROOT_ID, with --export (dfuse_export.c), and with --supervise (restart/README.md).
+ * A node of the kernel is a struct dfuse_inode; its number is the offset of its saved record (restart/README.md), or else
+ * the struct's address. The root is FUSE_ROOT_ID, and --export has numbers of its own (dfuse_export.c).
  * The kernel's lookups are references of the inode, and so are open files.
  *
  * Invariants, checked by dfuse_inode_check_invariants():
@@ -33,11 +33,13 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "dfs/dfs_ext.h"
+#include "dfs/writeback/wb_journal.h"
 #include "dfuse/dfuse_args.h"
 #include "dfuse/dfuse_behind.h"
 #include "dfuse/dfuse_caching.h"
 #include "dfuse/dfuse_direct.h"
 #include "dfuse/dfuse_gate.h"
+#include "dfuse/dfuse_guard.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_prefetch.h"
@@ -54,6 +56,12 @@ struct dfuse_pool {
 	struct dfuse_pool *next;
 	daos_handle_t      poh;
 	uuid_t             uuid;
+};
+
+/** What the next daemon learns of a container: restart/restart_dirty.c. All zeros if nothing is saved. */
+struct restart_cont {
+	struct restart_record *record;
+	struct dfs_journal     journal;
 };
 
 struct dfuse_cont {
@@ -77,6 +85,7 @@ struct dfuse_cont {
 	struct dfuse_moment *moment; /* NULL, unless it is a moment of dfuse_moment.h, which is not in the list of containers */
 
 	struct dfuse_rollback rollback;
+	struct restart_cont   saved;
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
@@ -120,7 +129,7 @@ struct dfuse {
 	struct dfuse_bypass_marks *marks; /* NULL: none */
 	int                        marks_id;
 
-	struct dfuse_restart *restart; /* NULL: the mount has no supervisor */
+	struct dfuse_restart *restart; /* NULL: no other daemon can take over */
 	struct dfuse_moments *moments; /* NULL until the first one is looked up */
 
 	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */
@@ -134,6 +143,7 @@ struct dfuse {
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
 
 	struct ult_rwlock        names_lock; /* dfuse_stale.c; taken before the lock of an inode */
+	struct dfuse_guard       guard;
 	struct dfuse_gate        gate;
 	_Atomic enum dfuse_phase phase;
 	_Atomic uint32_t         lent_nr;       /* requests that use the memory of a ring, and cannot be answered early */
@@ -205,7 +215,7 @@ struct dfuse_inode {
 	uint64_t         named_ns;      /* when it got its present name here */
 	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
 
-	struct dfuse_restart  *restart;              /* NULL, as the next two: the mount has no supervisor */
+	struct dfuse_restart  *restart;              /* NULL, as the next two: no other daemon can take over */
 	struct restart_record *record, *name_record; /* what the next daemon learns of it */
 	fuse_ino_t             node;                 /* with a record: its number for the kernel, */
 	uint32_t               generation;           /* and what tells it from earlier nodes of that number */
@@ -235,7 +245,7 @@ void dfuse_export_note(struct dfuse_inode *inode);
 MAY_YIELD int dfuse_export_lookup(struct dfuse *d, fuse_ino_t node, bool above, struct dfuse_inode **ret_inode,
 				  struct stat *ret_st) MUST_CHECK;
 
-/** Of an even node on a supervised mount. NULL: its container could not be opened after a restart. */
+/** Of an even node that is saved. NULL: its container could not be opened after a restart. */
 struct dfuse_inode *dfuse_saved_inode(struct dfuse *d, fuse_ino_t node);
 
 static inline struct dfuse *
@@ -493,6 +503,8 @@ void dfuse_file_reached(struct dfuse_inode *inode, off_t end);
 /** Without shared memory there are none. Ended after the inodes. */
 void dfuse_marks_init(struct dfuse *d);
 void dfuse_marks_fini(struct dfuse *d);
+/** Marks everything in the memory of a dead daemon, which programs may still read. */
+void dfuse_marks_retire(int id, uint64_t token);
 void dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode);
 /** It is freed. */
 void dfuse_mark_clear(struct dfuse_inode *inode);

@@ -416,9 +416,8 @@ static void
 features_derive(struct dfuse_args *a)
 {
 	a->read_leases = a->caching && a->snap[0] == '\0' && a->snap_epoch == 0; /* nobody changes a snapshot */
-	a->write_behind &= a->read_leases && !a->exported && !a->supervised && !has_option(a->fuse_opts, "sync");
+	a->write_behind &= a->read_leases && !a->exported && !has_option(a->fuse_opts, "sync");
 	a->leases = a->caching && !a->exported && !a->on_descriptor && strstr(a->fuse_opts, "sync") == NULL; /* also dirsync */
-	a->leases &= !a->supervised;                         /* a crash would lose what the daemon has acknowledged */
 	a->no_io_uring |= a->on_descriptor || a->supervised; /* the kernel does not repeat the requests of a ring */
 	a->atime |= a->no_dir_atime && !has_option(a->fuse_opts, "noatime");
 	a->suid &= !has_option(a->fuse_opts, "nosuid");
@@ -478,8 +477,8 @@ dfuse_args_usage(const char *program)
 	       "      --enable-local-flock   enforce file locks only within this mount, which is faster\n"
 	       "      --lock-timeout=SEC     how long file locks stay after this mount has crashed (default: 30)\n"
 	       "      --export               make file handles persistent, for NFS; disables write-back caching\n"
-	       "      --supervise            restart the daemon after a crash, while programs go on; disables write leases\n"
-	       "      --upgrade              replace the daemon of a supervised mount with the installed dfuse\n"
+	       "      --supervise            restart the daemon after a crash, while programs go on\n"
+	       "      --upgrade              replace the daemon of a mount with the installed dfuse\n"
 	       "      --enable-caching       cache attributes, names and data (default)\n"
 	       "      --disable-caching      disable all caching\n"
 	       "      --enable-wb-cache      cache writes until fsync or close (default)\n"

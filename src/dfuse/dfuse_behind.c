@@ -25,6 +25,7 @@
 
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define AGE_NS          NSEC_PER_SEC
@@ -47,6 +48,8 @@ struct extent {
 	off_t                from;
 	size_t               bytes, room;
 	char                *buf;
+
+	struct restart_record *record; /* its copy for the next daemon, or NULL */
 };
 
 /** The extents of one window that are stored together, in the order of their offsets. */
@@ -70,6 +73,8 @@ struct behind_failure {
 	uint64_t  fh_nr; /* the last file that was opened before; later ones get the error only if no fsync has got it */
 	uint64_t *told;  /* the handles whose fsync has got it */
 	size_t    told_nr;
+
+	struct restart_record *record;
 };
 
 struct dfuse_behind {
@@ -162,6 +167,7 @@ dfuse_behind_free(struct dfuse_inode *inode)
 	if (file == NULL)
 		return;
 	D_ASSERT(file->extent_nr == 0);
+	restart_extent_free(inode, file->failure.record);
 	free(file->failure.told);
 	free(file);
 }
@@ -233,7 +239,7 @@ write_at(struct dfuse_inode *inode, const void *buf, size_t bytes, off_t off)
 
 /** The caller holds the lock. */
 static void
-failure_record(struct dfuse_behind *file, int error)
+failure_record(struct dfuse_behind *file, int error, uint64_t fh_nr)
 {
 	if (file->state == BEHIND_BUFFERS)
 		D_WARN("cannot store data that a program wrote to inode %ju: %s\n", (uintmax_t)dfs_oid2ino(file->inode->ie.oid),
@@ -242,8 +248,9 @@ failure_record(struct dfuse_behind *file, int error)
 		file->d->lost_pages = true;
 	file->state = BEHIND_FAILS;
 	file->failure.error = error;
-	file->failure.fh_nr = file->d->fh_nr;
+	file->failure.fh_nr = fh_nr;
 	file->failure.told_nr = 0;
+	restart_write_error_save(file->inode, &file->failure.record, error, fh_nr);
 }
 
 /**
@@ -323,9 +330,10 @@ batch_run(void *arg)
 	readlease_change_count(inode, -(int)batch->nr); /* each extent counts as one change */
 	ult_mutex_lock(&file->lock);
 	if (rc != 0)
-		failure_record(file, rc);
+		failure_record(file, rc, file->d->fh_nr);
 	for (uint32_t i = 0; i < batch->nr; i++) {
 		d_list_del(&batch->extents[i]->link);
+		restart_extent_free(inode, batch->extents[i]->record);
 		extent_buf_free(batch->extents[i]);
 		free(batch->extents[i]);
 	}
@@ -401,7 +409,7 @@ timer_run(void *arg)
 
 	ult_mutex_lock(&file->lock);
 	while (file->extent_nr > 0) {
-		bool     is_ending = file->d->phase != DFUSE_SERVING || dfuse_has_ended();
+		bool     is_ending = file->d->phase != DFUSE_SERVING || dfuse_has_ended() || restart_is_handing_over(file->d);
 		uint64_t now_ns = plat_now_ns();
 
 		d_list_for_each(extent, &file->extents, link)
@@ -589,6 +597,8 @@ piece_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t fro
 	at = (size_t)(from - extent->from);
 	memcpy(extent->buf + at, buf, bytes);
 	extent->bytes = MAX_OF(extent->bytes, at + bytes);
+	restart_extent_save(file->inode, &extent->record,
+			    &(struct restart_extent){extent->from, extent->bytes, extent->room, extent->buf}, at, bytes);
 	if (extent_end(extent) % DFUSE_IO_BYTES == 0)
 		extent_send(extent);
 	if (file->dirty_nr > DIRTY_NR_MAX)
@@ -732,6 +742,31 @@ dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh)
 		file->state = BEHIND_PROBES;
 	ult_mutex_unlock(&file->lock);
 	return rc;
+}
+
+/* ---- what an earlier daemon has left ---- */
+
+MAY_YIELD int
+dfuse_behind_fail(struct dfuse *d, struct dfuse_inode *inode, int error, uint64_t fh_nr)
+{
+	struct dfuse_behind *file = behind_get(d, inode);
+
+	if (file == NULL)
+		return ENOMEM;
+	ult_mutex_lock(&file->lock);
+	failure_record(file, error, fh_nr);
+	ult_mutex_unlock(&file->lock);
+	return 0;
+}
+
+MAY_YIELD int
+dfuse_behind_replay(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t bytes, off_t off)
+{
+	int rc = dfuse_locks_check(inode);
+
+	if (rc == 0)
+		rc = write_at(inode, buf, bytes, off);
+	return rc == 0 || rc == ENOMEM || is_outage(rc) ? rc : dfuse_behind_fail(d, inode, rc, d->fh_nr);
 }
 
 /* ---- other requests: invariant 4 ---- */

@@ -25,6 +25,11 @@ MAY_YIELD int dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh) M
 /** A program is going to read the file without the mount, so its writes are not buffered any more. ENOMEM */
 MAY_YIELD int dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 
+/** Stores a write that an earlier daemon has buffered. Returns only errors that may pass: programs get the others. */
+MAY_YIELD int dfuse_behind_replay(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t bytes, off_t off) MUST_CHECK;
+/** A buffered write has failed when @fh_nr files had been opened. ENOMEM */
+MAY_YIELD int dfuse_behind_fail(struct dfuse *d, struct dfuse_inode *inode, int error, uint64_t fh_nr) MUST_CHECK;
+
 /** Can an answer of the engines lack a buffered write, if it was requested after @ticket was taken (readlease.h)? */
 bool dfuse_behind_overtakes(const struct dfuse_inode *inode, uint64_t ticket);
 /** Does the file have buffered writes now? */

@@ -28,11 +28,11 @@ cont_find(struct dfuse *d, const struct dfuse_pool *pool, const uuid_t uuid)
 	return c;
 }
 
-/** Inode numbers stay the same after a rollback. But the saved locks of a supervised mount find their container by its slot. */
+/** Inode numbers stay the same after a rollback. */
 static unsigned
 slot_choose(struct dfuse *d, const struct dfuse_cont *cont)
 {
-	for (const struct dfuse_cont *c = d->conts; c != NULL && d->restart == NULL; c = c->next)
+	for (const struct dfuse_cont *c = d->conts; c != NULL; c = c->next)
 		if (c->live == NULL && c->pool == cont->pool && uuid_compare(c->uuid, cont->uuid) == 0)
 			return c->slot;
 	return d->cont_nr++;
@@ -155,10 +155,10 @@ cont_open(struct dfuse *d, struct dfuse_pool *pool, const char *name, struct dfu
 
 	cont->read_only = d->args.read_only;
 	if (!cont->read_only)
-		rc = daos_cont_open(pool->poh, name, DAOS_COO_RW, &cont->coh, &info, NULL);
+		rc = restart_cont_open(d, pool, name, DAOS_COO_RW, &cont->coh, &info);
 	if (rc == -DER_NO_PERM) { /* who may only read it reads it */
 		cont->read_only = true;
-		rc = daos_cont_open(pool->poh, name, DAOS_COO_RO, &cont->coh, &info, NULL);
+		rc = restart_cont_open(d, pool, name, DAOS_COO_RO, &cont->coh, &info);
 	}
 	if (rc != 0)
 		return daos_der2errno(rc);
@@ -200,6 +200,7 @@ dfuse_cont_get(struct dfuse *d, struct dfuse_pool *pool, const char *name,
 			cont->slot = slot_choose(d, cont);
 			cont->next = d->conts;
 			d->conts   = cont;
+			rc = restart_cont_add(d, cont);
 		}
 	}
 	ult_mutex_unlock(&d->lock);

@@ -29,7 +29,6 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
-#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "platform/platform.h"
@@ -137,16 +136,13 @@ dfuse_gate_check_invariants(const struct dfuse_gate *gate)
 }
 
 void
-dfuse_gate_init(struct dfuse_gate *gate, const char *mount_path)
+dfuse_gate_init(struct dfuse_gate *gate, dev_t mount_device)
 {
-	struct statx stx;
-
 	ult_mutex_init(&gate->lock);
 	ult_cond_init(&gate->closed);
-	/* Nobody serves requests yet. With these flags the kernel sends none. */
-	if (gate->helper_pid == 0 || statx(AT_FDCWD, mount_path, AT_STATX_DONT_SYNC, 0, &stx) != 0)
+	if (gate->helper_pid == 0 || mount_device == 0)
 		return;
-	gate->device = (uint32_t)makedev(stx.stx_dev_major, stx.stx_dev_minor);
+	gate->device = (uint32_t)mount_device;
 	gate->state = DFUSE_GATE_OPEN;
 }
 

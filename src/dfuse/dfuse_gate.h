@@ -33,7 +33,7 @@ void dfuse_gate_fork(struct dfuse_gate *gate, char **argv);
 /** Ends the helper, after the session with the kernel has ended. */
 void dfuse_gate_fini(struct dfuse_gate *gate);
 /** Call it after mounting on @mount_path, before the first request. */
-void dfuse_gate_init(struct dfuse_gate *gate, const char *mount_path);
+void dfuse_gate_init(struct dfuse_gate *gate, dev_t mount_device);
 /** The gate does not close again. */
 MAY_YIELD void dfuse_gate_stop(struct dfuse_gate *gate);
 /** Closes the gate if a request of this kind can leave a change in memory. True: call dfuse_gate_leave() after the reply. */

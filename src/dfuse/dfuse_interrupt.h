@@ -26,12 +26,12 @@ struct dfuse_running_req {
 
 	struct dfuse_cont *cont; /**< whose handle the request uses, or NULL: dfuse_rollback.c */
 
-	/* Only on a supervised mount: restart/restart_requests.c */
+	/* Only with dfuse.restart: restart/restart_requests.c */
 	const struct fuse_in_header *request;
 	struct dfuse_inode          *inodes[2]; /**< that it names; references */
 	struct restart_record       *intent;
 	struct restart_handle       *closed; /**< the handle that it releases */
-	bool                         is_counted;
+	bool                         waits_for_lock, has_reply;
 };
 
 struct dfuse_running {

@@ -69,10 +69,14 @@ dfuse_request_second_node(const struct fuse_buf *buf)
 static ssize_t
 io_read(int fd, void *buf, size_t bytes, void *userdata)
 {
-	ssize_t got = read(fd, buf, bytes);
+	struct dfuse *d = userdata;
+	ssize_t       got = restart_request_read(d, fd, buf, bytes);
 
-	if (got >= (ssize_t)sizeof(struct fuse_in_header))
-		dfuse_io_arrived(userdata, buf, (size_t)got);
+	if (got < (ssize_t)sizeof(struct fuse_in_header))
+		return got;
+	if (d->guard.last_unique != NULL && ((struct fuse_in_header *)buf)->unique > *d->guard.last_unique)
+		atomic_store_explicit(d->guard.last_unique, ((struct fuse_in_header *)buf)->unique, memory_order_relaxed);
+	dfuse_io_arrived(d, buf, (size_t)got);
 	return got;
 }
 

@@ -22,7 +22,7 @@ locks_save(void *arg, struct dfs_saved_locks *locks)
 {
 	struct dfuse_cont *cont = arg;
 
-	restart_locks_save(cont->restart, cont->slot, locks);
+	restart_locks_save(cont, locks);
 }
 
 int
@@ -35,6 +35,7 @@ dfuse_session_prepare(struct dfuse *d, struct dfuse_cont *cont)
 	if (d->restart != NULL) {
 		cont->restart = d->restart;
 		conf.id = restart_session_id(d->restart);
+		conf.ends_with_process = !restart_survives_crashes(d);
 		conf.save_locks = locks_save;
 	}
 	return dfs_session_prepare(cont->dfs, &conf);

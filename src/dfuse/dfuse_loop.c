@@ -375,6 +375,7 @@ interrupt_run(void *arg)
 	uint64_t                        unique = in->unique;
 
 	request_put(r);
+	restart_busy_add(w->loop->d, -1);
 	dfuse_interrupt_watch(w->loop->d, unique);
 	w->watch_nr--;
 	idle_check(w);
@@ -424,21 +425,10 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 }
 
 static MAY_YIELD void
-request_run(void *arg)
+request_serve(struct dfuse *d, struct request *r, bool changes)
 {
-	struct request              *r   = arg;
-	struct worker               *w   = r->worker;
-	struct dfuse                *d   = w->loop->d;
-	const struct fuse_in_header *hdr = r->buf.mem;
-	bool                         is_init = hdr->opcode == FUSE_INIT, changes = is_change(&r->buf), is_gated;
+	bool is_gated = dfuse_gate_enter(&d->gate, r->run.opcode);
 
-	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid, .task = ult_self()};
-	r->run.nodes[0] = hdr->nodeid;
-	r->run.nodes[1] = dfuse_request_second_node(&r->buf);
-	r->run.opcode = hdr->opcode;
-	r->run.has_effect = dfuse_request_has_effect(&r->buf);
-	dfuse_running_add(&d->running, &r->run);
-	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);
 	if (changes)
 		d->changing_nr++;
 	if (dfuse_abandoned_await(d, &r->run) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
@@ -448,9 +438,29 @@ request_run(void *arg)
 		restart_request_end(d, &r->run);
 	if (changes)
 		d->changing_nr--;
-	dfuse_running_del(&d->running, &r->run);
 	if (is_gated)
 		dfuse_gate_leave(&d->gate);
+}
+
+static MAY_YIELD void
+request_run(void *arg)
+{
+	struct request              *r   = arg;
+	struct worker               *w   = r->worker;
+	struct dfuse                *d   = w->loop->d;
+	const struct fuse_in_header *hdr = r->buf.mem;
+	bool                         is_init = hdr->opcode == FUSE_INIT, changes = is_change(&r->buf);
+
+	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid, .task = ult_self()};
+	r->run.nodes[0] = hdr->nodeid;
+	r->run.nodes[1] = dfuse_request_second_node(&r->buf);
+	r->run.opcode = hdr->opcode;
+	r->run.has_effect = dfuse_request_has_effect(&r->buf);
+	dfuse_running_add(&d->running, &r->run);
+	if (restart_request_admit(d, &r->run, &r->buf, changes))
+		request_serve(d, r, changes);
+	dfuse_running_del(&d->running, &r->run);
+	restart_busy_add(d, -1);
 	if (UNLIKELY(is_init))
 		loop_begin(w->loop);
 	request_put(r);
@@ -486,7 +496,10 @@ request_next(struct worker *w, struct request **ret_r)
 	r = request_get(w);
 	if (r == NULL)
 		return -EAGAIN;
+	restart_busy_add(w->loop->d, 1); /* until the request ends */
 	rc = fuse_session_receive_buf(w->loop->d->session, &r->from_device);
+	if (rc <= 0)
+		restart_busy_add(w->loop->d, -1);
 	r->buf = r->from_device;
 	r->entry = NULL;
 	if (rc > 0)
@@ -550,6 +563,7 @@ ring_request_take(void *arg, struct dfuse_ring_entry *entry)
 	r->buf = (struct fuse_buf){.mem = dfuse_ring_message(entry, r->from_ring, &r->run)};
 	r->buf.size = ((const struct fuse_in_header *)r->buf.mem)->len;
 	dfuse_io_arrived(w->loop->d, r->buf.mem, r->buf.size);
+	restart_busy_add(w->loop->d, 1);
 	w->running_nr++;
 	return true;
 }
@@ -582,7 +596,7 @@ static void
 transport_log(const struct dfuse *d, int error)
 {
 	if (d->args.no_io_uring)
-		D_NOTE("requests come through /dev/fuse, as the options say\n");
+		D_NOTE("requests come through /dev/fuse, as the options say, or because /sys/fs/fuse/connections is not mounted\n");
 	else if (!(d->init_wants & DFUSE_OVER_IO_URING))
 		D_NOTE("requests come through /dev/fuse: io_uring needs Linux 6.14 and fuse.enable_uring=Y\n");
 	else if (error != 0)

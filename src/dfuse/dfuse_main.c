@@ -374,6 +374,25 @@ run(struct dfuse *d, struct readiness *readiness)
 	return rc;
 }
 
+/** @param inherited  NULL: there is no supervisor. Returns an exit status. */
+static MAY_YIELD int
+daemon_run(struct dfuse *d, char **argv, const struct restart_inherited *inherited, struct readiness *readiness)
+{
+	int status = 1;
+
+	if (d->args.leases && !d->args.read_only)
+		dfuse_gate_fork(&d->gate, argv);
+	if (inherited == NULL) {
+		dfuse_guard_fork(&d->guard, argv);
+		restart_begin_alone(d, argv);
+	}
+	if (inherited == NULL || restart_attach(d, inherited) == 0)
+		status = run(d, readiness);
+	dfuse_guard_stop(&d->guard);
+	dfuse_gate_fini(&d->gate);
+	return status;
+}
+
 /** Becomes the daemon, the supervisor, or the supervisor's daemon. Returns an exit status. */
 static MAY_YIELD int
 process_run(struct dfuse *d, char **argv)
@@ -382,20 +401,15 @@ process_run(struct dfuse *d, char **argv)
 	struct restart_inherited inherited;
 	int                      rc;
 
-	if (d->args.supervised && restart_inherited_take(&inherited))
-		return restart_attach(d, &inherited) != 0 ? 1 : run(d, &readiness);
+	if (restart_inherited_take(&inherited))
+		return inherited.program != NULL ? restart_supervise_mounted(argv, &inherited)
+						 : daemon_run(d, argv, &inherited, &readiness);
 	rc = d->args.foreground ? 0 : background(&readiness.fd);
 	if (rc != 0) {
 		fprintf(stderr, "dfuse: cannot start: %s\n", strerror(rc));
 		return 1;
 	}
-	if (d->args.supervised)
-		return restart_supervise(argv, say_ready, &readiness);
-	if (d->args.leases && !d->args.read_only)
-		dfuse_gate_fork(&d->gate, argv);
-	rc = run(d, &readiness);
-	dfuse_gate_fini(&d->gate);
-	return rc;
+	return d->args.supervised ? restart_supervise(argv, say_ready, &readiness) : daemon_run(d, argv, NULL, &readiness);
 }
 
 int

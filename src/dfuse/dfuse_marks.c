@@ -40,6 +40,22 @@ dfuse_marks_fini(struct dfuse *d)
 }
 
 void
+dfuse_marks_retire(int id, uint64_t token)
+{
+	struct dfuse_bypass_marks *marks;
+	struct shmid_ds            segment;
+
+	if (shmctl(id, IPC_STAT, &segment) != 0 || segment.shm_segsz != sizeof(*marks))
+		return;
+	marks = shmat(id, NULL, 0);
+	if ((intptr_t)marks == -1)
+		return;
+	for (uint32_t i = 0; marks->token == token && i < DFUSE_BYPASS_MARK_NR; i++)
+		atomic_store_explicit(&marks->counts[i], 1, memory_order_relaxed);
+	(void)shmdt(marks);
+}
+
+void
 dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode)
 {
 	_Atomic uint16_t *count, *none = NULL;

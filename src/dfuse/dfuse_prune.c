@@ -7,6 +7,7 @@
 
 #include <linux/fuse.h>
 #include <unistd.h>
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define NOTIFY_PRUNE 9 /* Linux 6.18 */
@@ -97,7 +98,9 @@ batch_prune(struct dfuse *d, const struct victim *victims, size_t nr)
 		job.message.nodes[job.message.nr] = dfuse_ino_of(d, inodes[job.message.nr]);
 		job.message.nr++;
 	}
+	restart_busy_add(d, 1);
 	rc = ult_offload(prune_send, &job);
+	restart_busy_add(d, -1);
 	for (uint32_t i = 0; i < job.message.nr; i++) {
 		/* An older kernel drops a name even if it is in use, which would break getcwd(3) below a directory. */
 		if (rc == EINVAL && !S_ISDIR(inodes[i]->st.st_mode) && !dfuse_has_ended())

@@ -212,6 +212,7 @@ cont_retire(struct dfuse *d, struct dfuse_cont *cont)
 {
 	D_WARN("container " DF_UUID " was closed for a rollback; programs must open their files again\n", DP_UUID(cont->uuid));
 	cont->rollback.state = DFUSE_CONT_DROPPING;
+	restart_cont_retire(cont);
 	dfs_leases_stop(cont->dfs);
 	dfs_reaper_stop(cont->dfs);
 	readlease_retire(cont);

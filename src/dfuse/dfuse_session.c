@@ -127,9 +127,11 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	if (rc == 0)
 		rc = restart_mounted(d);
 	if (rc == 0) {
-		if (d->restart == NULL) /* programs would go on trusting the marks of a dead daemon */
-			dfuse_marks_init(d);
-		dfuse_gate_init(&d->gate, d->mount_path);
+		dfuse_marks_init(d);
+		restart_marks_save(d);
+		dfuse_gate_init(&d->gate, d->device);
+		if (!dfuse_guard_arm(&d->guard, fuse_session_fd(d->session), d->device))
+			d->args.no_io_uring = true;
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
 		if (d->gate.is_unavailable)
@@ -233,6 +235,7 @@ dfuse_session_unmount(struct dfuse *d)
 {
 	struct pollfd device = {.fd = fuse_session_fd(d->session)};
 
+	dfuse_guard_stop(&d->guard); /* an unmount needs the device to be closed */
 	if (d->args.no_symfollow && poll(&device, 1, 0) == 0 && mount_point_device(d) == d->device)
 		(void)umount2(d->mount_path, MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
 	fuse_session_unmount(d->session);

@@ -6,9 +6,9 @@ dfuse_sources += files('dfuse_acl.c', 'dfuse_copy.c', 'dfuse_export.c', 'dfuse_g
   'dfuse_locks.c', 'dfuse_marks.c', 'dfuse_ring.c', 'dfuse_subdirs.c', 'dfuse_tmpfile.c')
 dfuse_sources += files('dfuse_behind.c', 'dfuse_direct.c', 'dfuse_gate.c', 'dfuse_prefetch.c', 'dfuse_readdir.c', 'dfuse_stale.c',
   'dfuse_permit.c', 'dfuse_prune.c', 'dfuse_reopen.c', 'dfuse_rollback.c', 'dfuse_wal.c', 'dfuse_writeback.c')
-dfuse_sources += files('dfuse_early.c', 'dfuse_squash.c', 'dfuse_top.c', 'dfuse_unsaved.c')
+dfuse_sources += files('dfuse_early.c', 'dfuse_guard.c', 'dfuse_squash.c', 'dfuse_top.c', 'dfuse_unsaved.c')
 dfuse_sources += files('restart/restart_intents.c', 'restart/restart_requests.c', 'restart/restart_resume.c', 'restart/restart_save.c',
-  'restart/restart_state.c', 'restart/restart_supervisor.c', 'restart/restart_upgrade.c')
+  'restart/restart_dirty.c', 'restart/restart_state.c', 'restart/restart_supervisor.c', 'restart/restart_upgrade.c')
 dfuse_sources += files('readlease/readlease_cache.c', 'readlease/readlease_kernel.c', 'readlease/readlease_names.c',
   'readlease/readlease_pages.c', 'readlease/readlease_sessions.c')
 

@@ -12,7 +12,7 @@ foreach dep : ['pool_client_dep', 'container_client_dep']
 endforeach
 object_client_lib = static_library('daos_object_client', 'csum/csum_client.c', 'ec/ec_client.c',
   'obj_client.c', 'obj_client_cond.c', 'obj_client_draft.c', 'obj_client_enum.c', 'obj_client_io.c',
-  'obj_client_changes.c', 'obj_client_lease.c', 'obj_client_read_lease.c', 'obj_client_split.c',
+  'obj_client_changes.c', 'obj_client_lease.c', 'obj_client_holder.c', 'obj_client_read_lease.c', 'obj_client_split.c',
   'obj_client_keys.c', 'obj_client_map.c', 'obj_client_members.c', 'obj_client_own.c', 'obj_client_pipe.c', 'obj_client_tx.c',
   'obj_client_survey.c', 'obj_op.c', 'obj_place.c', include_directories: inc, pic: true, dependencies: object_client_deps)
 object_client_dep = declare_dependency(link_with: object_client_lib, dependencies: object_client_deps)

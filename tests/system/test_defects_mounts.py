@@ -236,7 +236,6 @@ def test_o_append_by_fcntl_keeps_all_records(c, mount, name):
         expect_right((c.plain / name).read_bytes() == b'record' * 4, 'a record has overwritten another one')
 
 
-@pytest.mark.known_defect('restart-mistakes-an-append')
 @pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, name, stack):
     def append_until(is_over, path):
@@ -244,11 +243,11 @@ def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, nam
         with unbuffered(path, 'ab') as file:
             done_nr = 0
             while not is_over.is_set():
-                done_nr += outcome(file.write, b'x') == 1
+                done_nr += file.write(b'x')
             return done_nr
-    m = stack.enter_context(Supervised(c, 'supervised', 'tank', 'home'))
+    m = stack.enter_context(Supervised(c, 'supervised', 'tank', 'home', '--disable-caching'))  # no lease delays the other
     pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))
-    for nr in attempts():
+    for nr in range(int(os.environ.get('RESTART_ROUNDS', 3))):
         path, is_over, daemon = c.plain / f'{name}{nr}', threading.Event(), m.daemon()
         path.touch()
         stack.callback(is_over.set)
@@ -260,7 +259,7 @@ def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, nam
             wait_until('the daemon is dead', lambda: not text_of(f'/proc/{daemon}/cmdline'))
             with unbuffered(path, 'ab') as file:
                 file.write(b'x')
-        expect_right(appended.result() + 1 <= path.stat().st_size, 'an acknowledged append is missing')
+        assert appended.result() + 1 == path.stat().st_size
 
 
 # ---- locks ----

@@ -101,7 +101,7 @@ def is_in_call_on(task, fd):
 
 def gate_of(process):
     children = pathlib.Path(f'/proc/{process.pid}/task/{process.pid}/children').read_text().split()
-    return int(children[0]) if children else None
+    return next((int(pid) for pid in children if pathlib.Path(f'/proc/{pid}/comm').read_text() == 'dfuse-gate\n'), None)
 
 
 # ---- unmounting and stopping ----

@@ -200,6 +200,15 @@ def test_what_others_change_during_a_restart_is_seen(here, there, m):
         assert [(here / name).read_bytes() for name in ('open', 'closed')] == [b'new'] * 2
 
 
+def test_a_mapping_sees_other_clients_after_a_restart(here, there, restart):
+    (there / 'f').write_bytes(b'old')
+    with open(here / 'f', 'rb') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as memory, open(there / 'f', 'r+b', 0) as theirs:
+        assert memory[:] == b'old'
+        restart()
+        theirs.write(b'new')
+        wait_until('the mapping has the new bytes', lambda: memory[:] == b'new')
+
+
 def test_other_containers_and_snapshots_go_on(c):
     for name in ('kept', 'destroyed'):
         c.cont('tank', name)
@@ -404,8 +413,9 @@ def test_an_upgrade_runs_the_installed_program_or_falls_back(c, there):
     assert (there / 'f').read_text() == 'text'
 
 
-def test_an_upgrade_needs_a_supervisor(c, other):
-    assert 'no supervisor' in c.run('dfuse', '--upgrade', other).err
+def test_an_upgrade_says_why_it_is_refused(c):
+    with c.mounted(sharing=['--dump-handles', c.dir / 'handles']) as mounts:
+        assert 'shares its handles' in c.run('dfuse', '--upgrade', mounts['sharing']).err
     assert 'not a dfuse mount' in c.run('dfuse', '--upgrade', c.dir).err
 
 

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A mount can show only a subdirectory, and can give root the rights of the user nobody."""
-import contextlib, errno, os, pathlib, stat, struct, subprocess
+import contextlib, errno, fcntl, os, pathlib, stat, struct, subprocess
 import pytest
 import cluster
 from configurations import System
 from test_mount_restart import errno_of
 from test_names_and_users import ANN, as_user, exchange, make, needs_users
 
-NOBODY = 65534
+NOBODY, IOCTL_IL = 65534, 0x8040a3c1
 
 
 @cluster.shared
@@ -50,6 +50,17 @@ def test_nothing_leads_out_of_a_subdirectory(c):
         top.rename(c.whole / 'renamed')
         (red / 'later').mkdir()
         assert (c.whole / 'renamed/later').is_dir()
+
+
+def test_a_confined_mount_tells_no_program_how_to_bypass_it(c):
+    def error_in(dir):
+        with open(dir / 'f') as f:
+            return errno_of(fcntl.ioctl, f, IOCTL_IL, bytes(256))
+
+    (c.whole / 'blue').mkdir()
+    (c.whole / 'blue/f').touch()
+    with c.mounted(blue=['-o', 'subdir=blue'], squashed=['-o', 'root_squash']) as mounts:
+        assert [error_in(dir) for dir in (c.whole / 'blue', mounts['blue'], mounts['squashed'] / 'blue')] == [0] + [errno.ENOTTY] * 2
 
 
 @pytest.mark.parametrize('options, text', [('subdir=missing', 'No such file'), ('subdir=symlink', 'Not a directory'),

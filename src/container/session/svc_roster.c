@@ -538,6 +538,12 @@ svc_session_leave(struct svc_request *req)
 
 	if (session == NULL || uuid_compare(session->df.hdl, req->in->cont_hdl.b) != 0)
 		return 0;
+	if (req->in->flags & CONT_LEAVE_TO_SUCCESSOR) {
+		struct svc_session_df df = session->df;
+
+		df.is_resumable = true;
+		return session_store(req->roster, session, &df);
+	}
 	rc = req->in->flags & CONT_LEAVE_LOCKED ? session_fence(req->roster, session) : 0;
 	return rc != 0 ? rc : session_remove(req->roster, session);
 }

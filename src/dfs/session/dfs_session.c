@@ -275,7 +275,7 @@ session_create(dfs_t *dfs, const struct dfs_session_conf *conf)
 	session->conf.program = strdup(conf->program != NULL ? conf->program : program_invocation_short_name);
 	session->conf.timeout_s = conf->timeout_s != 0 ? conf->timeout_s : CONT_SESSION_TIMEOUT_S;
 	session->id = conf->id != 0 ? conf->id : plat_random() | 1;
-	session->join_flags = conf->id != 0 ? CONT_JOIN_RESUMABLE : 0;
+	session->join_flags = conf->id != 0 && !conf->ends_with_process ? CONT_JOIN_RESUMABLE : 0;
 	session->pid = getpid();
 	session->state = dfs->snap != 0 ? SESSION_LOCAL : SESSION_NEW;
 	session->fence.check = fence_check;
@@ -334,6 +334,23 @@ dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf)
 		rc = session_launch(session);
 	ult_mutex_unlock(&session->start_lock);
 	return rc == 0 && session->refusal == -DER_MISMATCH ? EPROTONOSUPPORT : rc;
+}
+
+/** An active session has no join in flight, which could undo this with the old flags. */
+int
+dfs_session_make_resumable(dfs_t *dfs)
+{
+	struct dfs_session    *session = dfs->session;
+	struct cont_session_in in = {.step = CONT_SESSION_LEAVE, .flags = CONT_LEAVE_TO_SUCCESSOR};
+	enum session_state     state;
+
+	if (session == NULL || !session->conf.ends_with_process)
+		return 0;
+	session->join_flags |= CONT_JOIN_RESUMABLE;
+	state = session->state;
+	if (state != SESSION_ACTIVE)
+		return state == SESSION_JOINING ? EAGAIN : 0;
+	return daos_der2errno(session_call(dfs, &in, NULL, NULL));
 }
 
 /** Leaving also makes the service reply to the keeper. If it fails, the session ends with its handle, or expires. */

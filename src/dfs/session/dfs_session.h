@@ -25,6 +25,7 @@ struct dfs_session_conf {
 	uint32_t    timeout_s; /**< A silent session keeps all its rights for so long. */
 	/** Not 0: the session outlives this process. Another one continues it with the same ID, once this handle is closed. */
 	uint64_t id;
+	bool     ends_with_process; /**< Even with an ID, the session does so until dfs_session_make_resumable(). */
 	bool shares_context; /**< The first thread of the client makes no more calls, so the session uses its network context. */
 	/** Is called before a new lock is reported, and before the service hears of a release. It may replace locks->record. */
 	void (*save_locks)(void *arg, struct dfs_saved_locks *locks);
@@ -41,6 +42,8 @@ int dfs_session_prepare(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CH
  * fail meanwhile. They also fail while the servers are of an earlier release.
  */
 int dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CHECK;
+/** From now on the session outlives this process. EAGAIN: it is joining a new leader */
+int dfs_session_make_resumable(dfs_t *dfs) MUST_CHECK;
 /** For dfs_umount(). */
 void dfs_session_end(dfs_t *dfs);
 

@@ -625,6 +625,7 @@ dfs_read_leases_create(dfs_t *dfs, const struct dfs_read_leases_conf *conf, stru
 	if (leases == NULL)
 		return ENOMEM;
 	leases->dfs = dfs;
+	leases->serial = plat_boot_ns(); /* higher than those of a dead process whose sessions ours replace */
 	leases->conf = *conf;
 	leases->watch = (struct dc_read_watch){.on_read = on_read, .on_change = on_change};
 	pthread_mutex_init(&leases->lock, NULL);

@@ -33,7 +33,7 @@ struct dfs_session {
 	struct dfs_session_conf    conf; /**< It owns the text. */
 	uint64_t                   id;
 	pid_t                      pid;
-	uint32_t                   join_flags;
+	_Atomic uint32_t           join_flags;
 	struct ult_mutex           start_lock;
 	struct plat_thread        *keeper;
 	struct ult_eventual        stop;

@@ -588,6 +588,7 @@ batch_end(struct batch_tx *s, int rc)
 		dir->mtime_state = WB_MTIME_UNKNOWN;
 		wb_lease_end(wb, dir->lease);
 	}
+	wb_journal_done(wb, dir);
 	while ((file = d_list_first(&dir->batch_unlinked, struct wb_file, link)) != NULL) {
 		file->has_data |= !lease_valid && S_ISREG(file->mode); /* another client may have written to the file */
 		unlink_finish(wb, file,
@@ -640,6 +641,7 @@ batch_store(struct batch_tx *s)
 	s->merge = (struct wb_merge){.dir = dir, .dir_obj = &s->obj};
 	s->record = record_choose(dir);
 	dir->batch_state = WB_BATCH_COMMITTING;
+	wb_journal_commit(wb, dir);
 	wb_unlock(wb);
 	rc = names_store(s);
 	if (rc == 0)
@@ -765,5 +767,6 @@ wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
 	}
 	dir->mtime_flushing = false;
+	wb_journal_dir(wb, dir);
 	ult_cond_broadcast(&wb->changed);
 }

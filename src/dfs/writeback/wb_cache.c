@@ -5,6 +5,7 @@
 #include "base/hlc.h"
 #include "base/invariants.h"
 #include "dc/dc.h"
+#include "dfs/writeback/wb_records.h"
 #include "platform/platform.h"
 
 #define DIRTY_NR_MAX 32768u
@@ -333,6 +334,7 @@ wb_dir_evict(struct wb_cache *wb, struct wb_dir *dir)
 	dir->entry = NULL;
 	dir->lease = NULL;
 	dir->mtime_state = WB_MTIME_UNKNOWN;
+	dir->record = wb_journal_free(wb, dir->record);
 	d_hash_remove(&wb->dirs, &dir->node);
 	if (wb->watch != NULL)
 		wb->watch(wb->watch_arg, dfs_oid2ino(dir->oid), false);
@@ -429,6 +431,8 @@ wb_name_set_claim(struct wb_name *name, bool is_claim)
 {
 	name->dir->lease->claim_nr += is_claim - name->is_claim;
 	name->is_claim = is_claim;
+	if (name->record != NULL)
+		name->record->is_claim = is_claim;
 }
 
 void
@@ -477,6 +481,9 @@ wb_file_drop_data(struct wb_cache *wb, struct wb_file *file, enum wb_data_state 
 {
 	D_ASSERT(data != WB_DATA_DIRTY && data != WB_DATA_FLUSHING && wb->dirty_bytes >= file->capacity);
 	wb->dirty_bytes -= file->capacity;
+	if (data == WB_DATA_LOST) /* for the next process, whose every fsync of the file must fail too */
+		(void)wb_journal_loss(wb, NULL, file->oid, WB_LOSS_ORPHAN, 0);
+	file->data_record = wb_journal_free(wb, file->data_record);
 	free(file->buf);
 	file->buf = NULL;
 	file->capacity = 0;

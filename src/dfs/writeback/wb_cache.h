@@ -131,6 +131,8 @@ struct wb_dir {
 	enum wb_mtime_state mtime_state;
 	struct timespec     mtime;
 	bool                mtime_flushing; /**< a task is storing an mtime; the cached one can change meanwhile */
+
+	struct wb_dir_record *record; /**< in the journal, or NULL */
 };
 
 /** What the cache knows about a name. */
@@ -154,6 +156,8 @@ enum wb_fate {
 
 /** A name in a cached directory. The record can also say that the name does not exist. */
 struct wb_name {
+	struct wb_name_record *record; /**< in the journal, or NULL */
+
 	struct d_hash_node node;
 	d_list_t           link; /**< in wb_dir.dirty or .batch; empty: the name is clean */
 	struct wb_dir     *dir;
@@ -222,6 +226,9 @@ struct wb_file {
 	struct dfs_entry last_entry; /**< of an unlinked regular file */
 	bool             was_plain;  /**< that entry has no extended attributes */
 	struct dfs_gone  gone;       /**< of an unlinked object, for the reaper */
+
+	struct wb_data_record   *data_record; /**< in the journal, or NULL; so is the next */
+	struct wb_unlink_record *unlink_record;
 };
 
 /** State shared by all directories whose IDs hash to this slot, whether they are cached or not. */
@@ -262,6 +269,8 @@ struct wb_cache {
 	d_list_t         lost_claims; /**< wb_loss.c */
 	dfs_unsaved_cb_t on_unsaved;  /**< may be NULL */
 	void            *unsaved_arg;
+
+	struct dfs_journal *journal; /**< may be NULL */
 };
 
 /* ---- questions about states. These need the lock. ---- */
@@ -420,9 +429,28 @@ void wb_losses_fini(struct wb_cache *wb);
 void wb_loss_record(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds);
 /** Another client has @name, which is a claim. From now on dfs_leases_admit() refuses its creator. */
 void wb_claim_lose(struct wb_cache *wb, const struct wb_name *name);
+void wb_lost_claim_add(struct wb_cache *wb, daos_obj_id_t dir, uid_t uid);
 bool wb_is_orphan(struct wb_cache *wb, daos_obj_id_t dir);
 /** Must an fsync of @obj fail? Losses that are reported only once are cleared. */
 bool wb_loss_report(struct wb_cache *wb, const dfs_obj_t *obj);
+
+/* ---- wb_journal.c. Call these after a change, before the lock is dropped. Without a journal they do nothing. ---- */
+
+/** Saves the directory's own fields and its lease. @dir may be NULL. */
+void wb_journal_dir(struct wb_cache *wb, struct wb_dir *dir);
+/** Saves one change of dirty names, with the unlink that belongs to it. @second is in the same directory, or is NULL. */
+void wb_journal_names(struct wb_cache *wb, struct wb_name *name, struct wb_name *second);
+/** Saves the size of @file, and the @bytes at @at. */
+void wb_journal_data(struct wb_cache *wb, struct wb_file *file, size_t at, size_t bytes);
+/** The batch of @dir has stored its data, and is about to send its names. */
+void wb_journal_commit(struct wb_cache *wb, struct wb_dir *dir);
+/** The batch of @dir is stored or lost. */
+void wb_journal_done(struct wb_cache *wb, struct wb_dir *dir);
+/** Returns the record that replaces @old, which may be NULL. */
+struct wb_loss_record *wb_journal_loss(struct wb_cache *wb, struct wb_loss_record *old, daos_obj_id_t oid, unsigned kinds,
+				       uid_t uid);
+/** Takes NULL, and returns NULL. */
+void *wb_journal_free(struct wb_cache *wb, void *record);
 
 /* ---- wb_space.c: does the pool have free space for dirty data? These need the lock. ---- */
 
@@ -438,6 +466,8 @@ void wb_dir_queue(struct wb_cache *wb, struct wb_dir *dir, bool now);
 void wb_batch_start_if_due(struct wb_cache *wb, struct wb_dir *dir);
 /** Queues @file to be destroyed. Takes over the caller's reference. */
 void wb_delete_queue(struct wb_cache *wb, struct wb_file *file);
+/** Takes over the lease of a dead process, only to flush and return it. Returns its directory, or NULL if there is no memory. */
+struct wb_dir *wb_lease_adopt(struct wb_cache *wb, const struct wb_dir_record *record);
 /** Starts to end @lease: a background task flushes its directories and returns it. */
 void wb_lease_end(struct wb_cache *wb, struct wb_lease *lease);
 /** Flushes the expired leases that have claims. Drops the lock meanwhile. */

@@ -5,6 +5,7 @@
 #include "dfs/writeback/wb_cache.h"
 
 #include "client/client_array.h"
+#include "dfs/writeback/wb_journal.h"
 #include "platform/platform.h"
 
 #define DIR_BYTES 4096u
@@ -105,6 +106,33 @@ file_uncache(struct wb_cache *wb, struct wb_file *file)
 		wb_file_copy_mtime(file); /* the file was renamed, and a program may have set its mtime */
 	if (rc == 0)
 		wb_file_drop_data(wb, file, WB_DATA_UNCACHED);
+	return rc;
+}
+
+static int
+unnamed_find(struct d_hash_node *node, void *ret_file)
+{
+	struct wb_file *file = *(struct wb_file **)ret_file = CONTAINER_OF(node, struct wb_file, node);
+
+	return file->name == NULL && file->data < WB_DATA_CLEAN;
+}
+
+MAY_YIELD int
+dfs_leases_flush_unnamed(dfs_t *dfs)
+{
+	struct wb_cache *wb = dfs->wb;
+	struct wb_file  *file = NULL;
+	int              rc = 0;
+
+	if (wb == NULL)
+		return 0;
+	wb_lock(wb);
+	while (rc == 0 && d_hash_foreach(&wb->files, unnamed_find, &file) != 0) {
+		file->refs++;
+		rc = file_store(wb, file);
+		wb_file_put(wb, file);
+	}
+	wb_unlock(wb);
 	return rc;
 }
 
@@ -248,6 +276,7 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 		memcpy(file->buf + at, iov->iov_buf, iov->iov_len);
 		file->size = MAX_OF(file->size, at + iov->iov_len);
 		file->mtime = wb_now(obj);
+		wb_journal_data(wb, file, at, iov->iov_len);
 		*off = at;
 	} else {
 		rc = file_bypass(wb, file);
@@ -269,6 +298,7 @@ wb_truncate(dfs_obj_t *obj, daos_size_t size)
 	if (file_reserve(wb, file, size, 0) && wb_quota_resize(wb, file, size)) {
 		file->size = size;
 		file->mtime = wb_now(obj);
+		wb_journal_data(wb, file, 0, 0);
 	} else {
 		rc = file_bypass(wb, file);
 	}

@@ -11,6 +11,7 @@
 
 #include "client/client_array.h"
 #include "dfs/orphans/orphan_reaper.h"
+#include "dfs/writeback/wb_records.h"
 #include "object/obj_client.h"
 #include "object/obj_lease_step.h"
 #include "platform/platform.h"
@@ -60,6 +61,7 @@ lease_step(struct wb_cache *wb, struct wb_lease *lease, enum obj_lease_step step
 	dc_obj_lease_t args = {.oh = lease->oh, .step = step, .serial = lease->serial, .ret_recalled = &recalled};
 	int            rc;
 
+	wb_journal_dir(wb, d_list_first(&lease->dirs, struct wb_dir, link));
 	wb_unlock(wb);
 	rc = client_run(dc_obj_lease_task, &args, sizeof(args), NULL);
 	wb_lock(wb);
@@ -417,6 +419,24 @@ lease_new(struct wb_cache *wb, const dfs_obj_t *obj)
 	d_list_add_tail(&lease->link, &wb->leases);
 	wb->lease_nr++;
 	return lease;
+}
+
+struct wb_dir *
+wb_lease_adopt(struct wb_cache *wb, const struct wb_dir_record *record)
+{
+	dfs_obj_t        obj = {.oid = record->oid, .parent_oid = record->place.dir};
+	struct wb_lease *lease;
+
+	strcpy(obj.name, record->place.name);
+	lease = lease_new(wb, &obj);
+	if (lease == NULL || wb->spawn(renewer_run, lease) != 0)
+		return NULL;
+	lease->refs++;
+	lease->serial = wb->serial = record->lease_serial;
+	lease->until_ns = record->until_ns;
+	lease->requested = true;
+	lease->state = WB_LEASE_ENDING;
+	return d_list_first(&lease->dirs, struct wb_dir, link);
 }
 
 static MAY_YIELD void

@@ -13,6 +13,8 @@ struct loss_record {
 	struct d_hash_node node; /* in wb_cache.losses */
 	daos_obj_id_t      oid;
 	unsigned           kinds; /* set of enum wb_loss, never empty */
+
+	struct wb_loss_record *saved; /* in the journal, or NULL */
 };
 
 struct lost_claim {
@@ -20,6 +22,8 @@ struct lost_claim {
 	daos_obj_id_t dir;
 	uid_t         uid;
 	bool          is_reported; /* a change in the directory has failed */
+
+	struct wb_loss_record *saved;
 };
 
 /** Forgets the lost claims in @dir, or all of them if that is the root. Returns whether there were any. */
@@ -32,6 +36,7 @@ claims_forget(struct wb_cache *wb, daos_obj_id_t dir)
 	d_list_for_each_safe(claim, next, &wb->lost_claims, link) {
 		if (dfs_same_oid(claim->dir, dir) || dfs_is_root(wb->dfs, dir)) {
 			d_list_del(&claim->link);
+			(void)wb_journal_free(wb, claim->saved);
 			free(claim);
 			found = true;
 		}
@@ -50,12 +55,19 @@ wb_claim_lose(struct wb_cache *wb, const struct wb_name *name)
 	D_ERROR("\"%s\" in directory \"%s\" may be a lock, which another client has now. Changes of user %u fail with EIO. Stop the"
 		" program that has created it, and then run `sync MOUNTPOINT`\n",
 		name->text, name->dir->name, name->creator);
-	claim = malloc(sizeof(*claim));
+	wb_lost_claim_add(wb, name->dir->oid, name->creator);
+}
+
+void
+wb_lost_claim_add(struct wb_cache *wb, daos_obj_id_t dir, uid_t uid)
+{
+	struct lost_claim *claim = malloc(sizeof(*claim));
+
 	if (claim == NULL) {
 		wb->loss_unrecorded = true;
 		return;
 	}
-	*claim = (struct lost_claim){.dir = name->dir->oid, .uid = name->creator};
+	*claim = (struct lost_claim){.dir = dir, .uid = uid, .saved = wb_journal_loss(wb, NULL, dir, 0, uid)};
 	d_list_add_tail(&claim->link, &wb->lost_claims);
 }
 
@@ -145,11 +157,12 @@ wb_loss_record(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds)
 	wb->loss_nr++;
 	if (record != NULL) {
 		record->kinds |= kinds;
+		record->saved = wb_journal_loss(wb, record->saved, oid, record->kinds, 0);
 		return;
 	}
 	record = malloc(sizeof(*record));
 	if (record != NULL)
-		*record = (struct loss_record){.oid = oid, .kinds = kinds};
+		*record = (struct loss_record){.oid = oid, .kinds = kinds, .saved = wb_journal_loss(wb, NULL, oid, kinds, 0)};
 	if (record == NULL || d_hash_insert(&wb->losses, &record->node, &record->oid, sizeof(record->oid)) != 0) {
 		D_ERROR("no memory to record which files lost changes: every fsync fails until the next mount\n");
 		wb->loss_unrecorded = true;
@@ -174,6 +187,8 @@ record_report(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds)
 	if (record == NULL || !(record->kinds & kinds))
 		return false;
 	record->kinds &= ~kinds | WB_LOSS_ORPHAN;
+	record->saved =
+		record->kinds == 0 ? wb_journal_free(wb, record->saved) : wb_journal_loss(wb, record->saved, oid, record->kinds, 0);
 	if (record->kinds == 0)
 		(void)record_free(&record->node, &wb->losses);
 	return true;

@@ -396,6 +396,7 @@ wb_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *entry)
 		name->plain = true;
 		name->creator = entry->uid;
 		wb_name_set_claim(name, true);
+		wb_journal_names(wb, name, NULL);
 		value = NULL;
 		rc = 0;
 	}
@@ -485,6 +486,8 @@ wb_unlink(dfs_obj_t *parent, const char *text, mode_t type, const struct dfs_per
 	else if (name != NULL && name_can_unlink(name, type) && name_is_permitted(name, permit) &&
 		 name_unlink(wb, parent, name, ret_gone))
 		rc = 0;
+	if (rc == 0)
+		wb_journal_names(wb, name, NULL);
 	wb_unlock(wb);
 	return rc;
 }
@@ -525,6 +528,7 @@ wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, const struc
 	    name_is_permitted(to, &permits[1]) &&
 	    (to->state == WB_NAME_MISSING || (name_can_unlink(to, 0) && name_unlink(wb, parent, to, ret_gone)))) {
 		name_move(wb, parent, from, to);
+		wb_journal_names(wb, from, to);
 		*ret_oid = to->entry.oid;
 		rc = 0;
 	}
@@ -621,6 +625,7 @@ wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how
 		name->entry.atime = entry->atime;
 		name->entry.has_atime = entry->has_atime;
 		name->entry.ctime = entry->ctime;
+		wb_journal_names(wb, name, NULL);
 		rc = 0;
 	}
 	wb_unlock(wb);
@@ -701,6 +706,7 @@ wb_bypass_end(dfs_t *dfs, daos_obj_id_t oid, enum dfs_use use, int rc)
 	dir = use == DFS_USE_NAME && rc == 0 ? wb_dir_find(wb, oid) : NULL;
 	if (dir != NULL) /* the epoch of this change is now the directory's mtime */
 		dir->mtime_state = WB_MTIME_UNKNOWN;
+	wb_journal_dir(wb, dir);
 	wb_unlock(wb);
 }
 

@@ -68,6 +68,8 @@ struct readlease_inode {
 
 /** Gives @cont read leases if the options allow them. ENOMEM */
 int readlease_init(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
+/** Requests the leases without waiting for a request of the kernel. That ends those of an earlier daemon. */
+MAY_YIELD void readlease_begin(struct dfuse_cont *cont);
 /** Ends the leases of a container that is stale after a rollback. */
 MAY_YIELD void readlease_retire(struct dfuse_cont *cont);
 /** After the inodes were freed, and before the container is closed. */
@@ -157,3 +159,5 @@ bool readlease_dir_was_searched(struct dfuse_inode *dir);
 MAY_YIELD void readlease_pages_lease(struct dfuse_inode *inode);
 /** The file was opened or written. If it has no lease, a task gets one soon. */
 void readlease_pages_used(struct dfuse_inode *inode);
+/** No lease covers the pages that an earlier daemon has filled. This starts to drop them if the file is open. */
+void readlease_pages_inherit(struct dfuse_inode *inode);

@@ -197,6 +197,21 @@ dropper_run(void *arg)
 	readlease_unlock(rl);
 }
 
+void
+readlease_pages_inherit(struct dfuse_inode *inode)
+{
+	struct readlease *rl = readlease_of(inode);
+
+	if (rl == NULL || !inode->may_be_mapped)
+		return;
+	readlease_pages_used(inode);
+	readlease_lock(rl);
+	readlease_pages_recall(rl, inode);
+	if (rl->dropper_nr < HELPER_NR_MAX && dfuse_aside(dropper_run, rl) == 0)
+		rl->dropper_nr++;
+	readlease_unlock(rl);
+}
+
 /** The kernel cannot drop a page that is being read or written. That request may wait for a client which waits for our recall. */
 static bool
 drop_may_deadlock(const struct readlease_inode *lease)

@@ -115,6 +115,13 @@ readlease_init(struct dfuse *d, struct dfuse_cont *cont)
 }
 
 MAY_YIELD void
+readlease_begin(struct dfuse_cont *cont)
+{
+	if (cont->readlease != NULL)
+		sessions_await(cont->readlease);
+}
+
+MAY_YIELD void
 readlease_retire(struct dfuse_cont *cont)
 {
 	struct readlease *rl = cont->readlease;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * What the rest of dfuse calls so that another daemon can continue the mount. README.md in this folder explains the design.
- * On a mount without a supervisor, dfuse.restart is NULL. The functions that save something then do nothing.
+ * dfuse.restart is NULL if no daemon can follow. The functions that save something then do nothing.
  */
 #pragma once
 
@@ -23,12 +23,17 @@ struct restart_upgrade_result {
 
 /** Sets d->restart. Returns an errno, which it has logged. */
 int restart_attach(struct dfuse *d, const struct restart_inherited *inherited) MUST_CHECK;
+/** The same without a supervisor, for a later upgrade. Leaves d->restart NULL if there can be none. */
+void restart_begin_alone(struct dfuse *d, char **argv);
 /** True if an earlier daemon has begun the session. */
 bool restart_is_resuming(const struct dfuse *d);
+bool restart_survives_crashes(const struct dfuse *d);
 /** The FUSE device of a daemon that resumes. */
 int restart_device_fd(const struct dfuse *d);
 /** The first daemon has mounted: the supervisor gets the device. Returns an errno. */
 int restart_mounted(struct dfuse *d) MUST_CHECK;
+/** d->marks replace those of the last daemon. */
+void restart_marks_save(struct dfuse *d);
 /** No daemon is to follow this one. */
 void restart_end(struct dfuse *d);
 
@@ -47,10 +52,34 @@ void restart_node_count(const struct dfuse_inode *inode, int64_t by);
 void restart_node_retire(const struct dfuse_inode *inode);
 void restart_node_remove(struct dfuse_inode *inode);
 struct dfs_saved_locks;
-/** Replaces the record of the locks on a file of the container in @slot. */
-void restart_locks_save(struct dfuse_restart *restart, uint32_t slot, struct dfs_saved_locks *locks);
+/** Replaces the record of the locks on a file of @cont. */
+void restart_locks_save(const struct dfuse_cont *cont, struct dfs_saved_locks *locks);
 /** The ID that all daemons of the mount give to their sessions. */
 uint64_t restart_session_id(struct dfuse_restart *restart);
+
+/* ---- changes that are not stored yet: restart_dirty.c ---- */
+
+/** daos_cont_open() that inherits the leases of the last daemon. */
+int restart_cont_open(struct dfuse *d, const struct dfuse_pool *pool, const char *name, unsigned flags, daos_handle_t *ret_coh,
+		      daos_cont_info_t *ret_info) MUST_CHECK;
+/** The mount is going to use @cont, which is not a snapshot. */
+MAY_YIELD int restart_cont_add(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
+/** It is stale after a rollback, so no daemon may store its changes. */
+void restart_cont_retire(struct dfuse_cont *cont);
+
+/** A write-behind buffer. */
+struct restart_extent {
+	off_t       from;
+	size_t      bytes, room;
+	const char *buf;
+};
+/** The @bytes at index @at of @extent have changed. *@record is its copy, and is NULL at first. */
+void restart_extent_save(struct dfuse_inode *inode, struct restart_record **record, const struct restart_extent *extent, size_t at,
+			 size_t bytes);
+/** Saves the arguments for dfuse_behind_fail(). */
+void restart_write_error_save(struct dfuse_inode *inode, struct restart_record **record, int error, uint64_t fh_nr);
+/** For the records of both functions. Takes NULL. */
+void restart_extent_free(struct dfuse_inode *inode, struct restart_record *record);
 
 /* ---- resuming: restart_resume.c ---- */
 
@@ -61,7 +90,7 @@ MAY_YIELD void restart_resume(struct dfuse *d);
 
 /* ---- requests and replies: restart_requests.c ---- */
 
-/** Sees a request before libfuse does, and may rewrite it. False: the request is answered, or is left for the next daemon. */
+/** Sees a request before libfuse does, and may rewrite it. False: the request is answered. */
 MAY_YIELD bool restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf, bool is_change);
 /** Follows each restart_request_begin(). */
 void restart_request_end(struct dfuse *d, struct dfuse_running_req *run);
@@ -70,6 +99,13 @@ ssize_t restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_
 
 /* ---- upgrading: restart_upgrade.c ---- */
 
+/** A request, or a call on the FUSE device, begins (@by is 1) or ends (-1). Never returns once the daemon has handed over. */
+void restart_busy_add(struct dfuse *d, int by);
+/** Like read(2) of the device, but first returns the requests that the last daemon has left. */
+ssize_t restart_request_read(struct dfuse *d, int fd, void *buf, size_t bytes);
+/** Sees a request first, and delays it during a hand-over. False: its program was killed meanwhile. */
+MAY_YIELD bool restart_request_admit(struct dfuse *d, struct dfuse_running_req *run, const struct fuse_buf *buf, bool is_change);
+bool restart_is_handing_over(const struct dfuse *d);
 /** Serves DFUSE_IOCTL_UPGRADE; call it before the handler first yields. */
 MAY_YIELD void restart_upgrade_serve(fuse_req_t req);
 /** The command `dfuse --upgrade`. Returns an exit status. */

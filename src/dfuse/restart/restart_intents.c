@@ -5,14 +5,13 @@
  * Most requests can simply run again. The others are those that change a name, append, or create or remove an extended attribute.
  * Before such a request runs, the daemon saves its *intent*: what was true before it. The next daemon compares that with what the
  * engines have. If the request took effect, it only gets its reply. If the comparison cannot tell, it fails with EIO.
+ * Other clients can append the same bytes, so an append stores a *receipt* together with its bytes.
  */
 #include "dfuse/restart/restart_internal.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/xattr.h>
-
-#define SEARCH_BYTES_MAX (64u << 20) /* that other clients may have appended, for a repeated append to be decided */
 
 static bool
 is_same_oid(daos_obj_id_t a, daos_obj_id_t b)
@@ -142,7 +141,9 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 	intent->opcode = run->request->opcode;
 	switch (intent->opcode) {
 	case FUSE_WRITE:
-		return dfs_get_size(inode->cont->dfs, inode->obj, &intent->before);
+		intent->receipt.writer = ((struct saved_cont *)(void *)inode->cont->saved.record->data)->writer;
+		intent->receipt.serial = run->unique & ~RESTART_RESENT;
+		return dfs_receipt_attach(inode->obj, &intent->receipt);
 	case FUSE_SETXATTR:
 	case FUSE_REMOVEXATTR:
 		rc = xattr_find(inode, xattr_name_of(d, run), NULL, 0, &exists);
@@ -289,69 +290,26 @@ restart_intent_resolve(struct dfuse *d, struct saved_intent *intent)
 
 /* ---- when a request comes again ---- */
 
-/**
- * Says how many of the @bytes of @data the dead daemon has appended at @from, given the @tail_bytes that the file has there.
- * An append that crosses the border of a chunk is two writes. EIO: another client has appended too, and the bytes may be its own.
- */
-static int
-appended_count(const struct dfuse_inode *inode, const char *tail, size_t tail_bytes, const char *data, size_t bytes, uint64_t from,
-	       size_t *ret_done)
-{
-	daos_size_t chunk_bytes = 1;
-
-	(void)dfs_get_chunk_size(inode->obj, &chunk_bytes);
-	*ret_done = 0;
-	if (tail_bytes <= bytes && memcmp(tail, data, tail_bytes) == 0 &&
-	    (tail_bytes == bytes || (from + tail_bytes) % chunk_bytes == 0))
-		*ret_done = tail_bytes;
-	return *ret_done == 0 && memmem(tail, tail_bytes, data, bytes) != NULL ? EIO : 0;
-}
-
-static int
-appended_find(const struct dfuse_inode *inode, uint64_t from, const char *data, size_t bytes, size_t *ret_done)
-{
-	daos_size_t size = 0, got = 0;
-	d_iov_t     tail;
-	int         rc = dfs_get_size(inode->cont->dfs, inode->obj, &size);
-
-	*ret_done = 0;
-	if (rc != 0 || size == from)
-		return rc;
-	if (size < from || size - from > SEARCH_BYTES_MAX)
-		return EIO;
-	d_iov_set(&tail, malloc(size - from), size - from);
-	if (tail.iov_buf == NULL)
-		return ENOMEM;
-	rc = dfs_read(inode->cont->dfs, inode->obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &tail}, from, &got, NULL);
-	if (rc == 0)
-		rc = appended_count(inode, tail.iov_buf, got, data, bytes, from, ret_done);
-	free(tail.iov_buf);
-	return rc;
-}
-
-/** Finishes and answers an append that has begun. False: it has not, and must run again. */
+/** Answers an append that has taken effect. False: it has not, and must run again. */
 static MAY_YIELD bool
 append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct saved_intent *intent)
 {
 	const struct fuse_write_in *in = body_of(run);
-	const char                 *data = (const char *)(in + 1);
 	struct dfuse_inode         *inode = run->inodes[0];
-	daos_off_t                  rest_at = 0;
-	size_t                      done, rest = 0;
-	int                         rc = appended_find(inode, intent->before, data, in->size, &done);
+	int rc = run->intent->bytes < sizeof(*intent) ? EIO : dfs_receipt_redeem(inode->obj, &intent->receipt, in + 1, in->size);
 
+	if (rc == ENOENT)
+		return false;
 	if (rc != 0) {
 		restart_reply_send(d, run->unique, dfuse_errno(rc), NULL, 0);
 		return true;
 	}
-	if (done == 0)
-		return false;
-	if (done < in->size && dfs_append(inode->cont->dfs, inode->obj, data + done, in->size - done, &rest_at, &rest) != 0)
-		rest = 0; /* a short write */
-	dfuse_file_wrote(inode, done + rest);
-	dfuse_pages_passed(d, inode, (off_t)in->offset, (off_t)intent->before, done + rest);
-	restart_reply_send(d, run->unique, 0, &(struct fuse_write_out){.size = (uint32_t)(done + rest)},
-			   sizeof(struct fuse_write_out));
+	dfuse_file_wrote(inode, in->size);
+	if (in->fh & DFUSE_FH_PAST)
+		dfuse_pages_passed(d, inode, (off_t)in->offset, (off_t)intent->receipt.off, in->size);
+	else /* the kernel keeps a page locked until it has the reply */
+		dfuse_pages_misplaced(d, inode);
+	restart_reply_send(d, run->unique, 0, &(struct fuse_write_out){.size = in->size}, sizeof(struct fuse_write_out));
 	return true;
 }
 
@@ -438,4 +396,12 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 	if (rc != 0)
 		restart_reply_send(d, run->unique, rc, NULL, 0);
 	return rc == 0;
+}
+
+void
+restart_intent_end(struct dfuse *d, struct dfuse_running_req *run)
+{
+	if (run->intent != NULL && run->opcode == FUSE_WRITE)
+		dfs_receipt_detach(run->inodes[0]->obj, &((struct saved_intent *)(void *)run->intent->data)->receipt);
+	restart_record_free(&d->restart->state, run->intent);
 }

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The records of a supervised mount, and what the files of this folder share. A change of a struct `saved_*' is a change of the
+ * The records of a mount, and what the files of this folder share. A change of a struct `saved_*' is a change of the
  * format: raise RESTART_STATE_VERSION, and update docs/internals/formats/dfuse-state.md.
  */
 #pragma once
 
 #include <linux/fuse.h>
 #include "base/hash.h"
+#include "dfs/dfs_receipt.h"
+#include "dfuse/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/restart/restart_state.h"
 #include "dfs/session/dfs_session.h"
@@ -17,8 +19,13 @@ enum saved_kind {
 	SAVED_NODE,        /**< struct saved_node; its offset is the node number, and `live' is the inode */
 	SAVED_NAME,        /**< struct saved_name; the key is the node number, and the newest one counts */
 	SAVED_HANDLE,      /**< struct saved_handle; the key is the kernel's fh */
-	SAVED_LOCKS,       /**< struct saved_locks; the newest one of a file counts */
+	SAVED_LOCKS,       /**< struct saved_locks; the key is as for SAVED_JOURNAL, or 0; the newest one of a file counts */
 	SAVED_INTENT,      /**< struct saved_intent; the key is the number of the request */
+	SAVED_CONT,        /**< struct saved_cont; the key is its dc_lease_holder(), and `live' is the container */
+	SAVED_JOURNAL,     /**< dfs/writeback/wb_records.h; the key is the serial number of the container's record */
+	SAVED_EXTENT,      /**< struct saved_extent; the key is the node number */
+	SAVED_WRITE_ERROR, /**< struct saved_write_error; the same */
+	SAVED_REQUEST,     /**< an unanswered request, as it came; the key is its number */
 
 	SAVED_CLIENT = 16, /**< no data; the key is restart_session_id() */
 };
@@ -32,6 +39,26 @@ struct saved_session {
 /** A connection that the next daemon must close, so that the engines refuse late requests of this one. */
 struct saved_pool {
 	uuid_t pool, handle;
+};
+
+#define SAVED_STALE DAOS_EPOCH_MAX /* in place of the last rollback: the mount has noticed another one */
+
+struct saved_cont {
+	uuid_t   pool, cont;
+	uint64_t last_rollback;
+	uint64_t writer; /**< names this mount in the receipts of its appends */
+};
+
+/** Updated in place. A write that a crash has cut short had no reply, and runs again. */
+struct saved_extent {
+	int64_t          from;
+	_Atomic uint64_t bytes;
+	char             data[];
+};
+
+struct saved_write_error {
+	int32_t  error;
+	uint64_t fh_nr;
 };
 
 enum saved_node_type { SAVED_FILE, SAVED_DIR_OF_POOLS, SAVED_DIR_OF_CONTS, SAVED_DIR_OF_SNAPS, SAVED_DIR_OF_TELL };
@@ -102,9 +129,11 @@ struct saved_intent {
 	uint32_t           opcode, flags;
 	_Atomic uint32_t   outcome; /**< enum saved_outcome */
 	int32_t            error;
-	uint64_t           before; /**< of an append: the size. Of an extended attribute: whether it existed */
+	uint64_t           before; /**< of an extended attribute: whether it existed */
 	daos_obj_id_t      mark;   /**< of a create: dfs_oid_mark() */
 	struct saved_place from, to;
+
+	struct client_array_receipt receipt; /**< of an append; the records of version 1 end before it */
 };
 
 /** An open file or directory. */
@@ -114,7 +143,7 @@ struct restart_handle {
 	uint64_t               own_fh; /**< of a directory: the fh that dfuse_dirs.c knows */
 };
 
-/** What a daemon that hands over leaves for the next one. */
+/** Which new requests wait, while the daemon hands over. */
 enum restart_hold { RESTART_HOLD_NONE, RESTART_HOLD_CHANGES, RESTART_HOLD_ALL };
 
 struct dfuse_restart {
@@ -126,8 +155,40 @@ struct dfuse_restart {
 	bool                      replays_init, setxattr_is_extended;
 	uint32_t                  lost_slot; /**< plus 1, of the last container that was not found; saves a request for each node */
 	_Atomic enum restart_hold hold;
-	_Atomic uint32_t          serving_nr; /**< requests in flight, but for those that wait for a lock */
+	_Atomic int32_t           busy_nr; /**< restart_busy_add(); parked requests and waits for locks do not count */
+	bool survives_crashes;             /**< false: only a hand-over can follow, which needs no intents and no journal */
+
+	_Atomic(struct restart_record *) requests; /**< that the last daemon has left, linked by `live'; changes under the lock */
+	uint64_t                         last_saved_unique;
+
+	fuse_ino_t         *cached_nodes; /**< that the kernel had from the last daemon, and a 0 */
+	struct ult_eventual attrs_dropped;
+
+	char **argv;              /**< without a supervisor, as the next */
+	char   program[PATH_MAX]; /**< as it is installed */
 };
+
+/** The rings end with their process, and the kernel does not go back to the device. So no other daemon can follow. */
+static inline bool
+restart_has_rings(const struct dfuse *d)
+{
+	return d->has_rings && (d->init_wants & DFUSE_OVER_IO_URING);
+}
+
+/* ---- restart_resume.c, and its steps in other files. All return an errno. ---- */
+
+/** The published records of one kind, oldest first. The caller frees `v'. */
+struct restart_list {
+	struct restart_record **v;
+	size_t                  nr;
+};
+int restart_records_list(struct dfuse *d, enum saved_kind kind, struct restart_list *ret_list) MUST_CHECK;
+
+/** @param record  of a container */
+MAY_YIELD int restart_journal_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;
+MAY_YIELD int restart_extent_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;
+MAY_YIELD int restart_write_error_restore(struct dfuse *d, struct restart_record *record) MUST_CHECK;
+int restart_request_restore(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 
 /* ---- restart_save.c ---- */
 
@@ -141,6 +202,8 @@ struct dfuse_inode *restart_inode_find(struct dfuse *d, uint64_t node);
 void restart_handles_init(struct dfuse_restart *restart);
 /** Registers the handle that @record describes. ENOMEM */
 int restart_handle_insert(struct dfuse_restart *restart, struct restart_record *record, uint64_t own_fh) MUST_CHECK;
+/** Like read(2). */
+ssize_t restart_device_read(const struct dfuse *d, int fd, void *buf, size_t bytes);
 /** Answers a request that libfuse does not see. */
 void restart_reply_send(struct dfuse *d, uint64_t unique, int error, const void *body, size_t bytes);
 
@@ -148,5 +211,7 @@ void restart_reply_send(struct dfuse *d, uint64_t unique, int error, const void 
 
 /** Saves the intent of a request, or finishes a request that an earlier daemon has carried out. False: it is answered. */
 MAY_YIELD bool restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf) MUST_CHECK;
+/** The request has its reply. */
+void restart_intent_end(struct dfuse *d, struct dfuse_running_req *run);
 /** After a restart: finds out whether a change of names took effect, and makes the inodes follow it. Returns an errno. */
 MAY_YIELD int restart_intent_resolve(struct dfuse *d, struct saved_intent *intent) MUST_CHECK;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Requests and replies of a supervised mount, as they pass between the kernel and libfuse. This file keeps the records of open
+ * Requests and replies, as they pass between the kernel and libfuse. This file keeps the records of open
  * files and directories, and keeps from libfuse the requests that it must not see.
  */
 #include "dfuse/restart/restart_internal.h"
 
 #include <signal.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 /* ---- open files and directories ---- */
@@ -177,8 +178,8 @@ open_reply_write(struct dfuse *d, const struct fuse_in_header *request, int fd, 
 	return written;
 }
 
-ssize_t
-restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
+static ssize_t
+reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 {
 	const struct fuse_out_header *out = iov[0].iov_base;
 	struct dfuse_running_req     *run;
@@ -186,9 +187,10 @@ restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 
 	if (d->restart->replays_init)
 		return out->len;
-	run = out->unique == 0 ? NULL : dfuse_running_get(&d->running, out->unique);
+	run = out->unique == 0 || restart_has_rings(d) ? NULL : dfuse_running_get(&d->running, out->unique);
 	if (run == NULL)
 		return writev(fd, iov, iov_nr);
+	run->has_reply = true;
 	if (run->intent != NULL && run->request->opcode != FUSE_WRITE) { /* the reply to an append says more than that it is done */
 		struct saved_intent *intent = (void *)run->intent->data;
 
@@ -206,7 +208,43 @@ restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 	return written;
 }
 
+/** A thread that waits in a notification would keep the process from being replaced. */
+ssize_t
+restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
+{
+	ssize_t written;
+
+	restart_busy_add(d, 1);
+	written = reply_write(d, fd, iov, iov_nr);
+	restart_busy_add(d, -1);
+	return written;
+}
+
 /* ---- requests ---- */
+
+/**
+ * The kernel gives a dying process no new page. If it needs one to copy a request, it fails that request with EIO instead of
+ * keeping it. So each worker reads into memory that is always present.
+ */
+ssize_t
+restart_device_read(const struct dfuse *d, int fd, void *buf, size_t bytes)
+{
+	static _Thread_local void *present = MAP_FAILED;
+	ssize_t                    got;
+
+	if (present == MAP_FAILED && restart_survives_crashes(d)) {
+		present =
+			mmap(NULL, DFUSE_MESSAGE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+		if (present != MAP_FAILED)
+			(void)mlock(present, DFUSE_MESSAGE_BYTES);
+	}
+	if (present == MAP_FAILED)
+		return read(fd, buf, bytes);
+	got = read(fd, present, MIN_OF(bytes, (size_t)DFUSE_MESSAGE_BYTES));
+	if (got > 0)
+		memcpy(buf, present, (size_t)got);
+	return got;
+}
 
 /** Returns the second node that a request names, or 0. */
 static uint64_t
@@ -251,7 +289,7 @@ handle_translate(struct dfuse *d, struct dfuse_running_req *run, uint64_t *fh)
 	bool                   releases = opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
 	struct restart_handle *handle;
 
-	if (!releases && opcode != FUSE_READDIR && opcode != FUSE_READDIRPLUS)
+	if (!releases && opcode != FUSE_READDIR && opcode != FUSE_READDIRPLUS && opcode != FUSE_FSYNCDIR)
 		return 0;
 	handle = handle_find(d->restart, *fh);
 	if (handle == NULL)
@@ -272,29 +310,14 @@ needs_no_node(const struct fuse_in_header *request)
 	       (request->opcode == FUSE_LOOKUP && strcmp(name, ".") == 0);
 }
 
-static bool
-is_left_for_next_daemon(struct dfuse *d, const struct fuse_in_header *request, bool is_change)
-{
-	enum restart_hold hold = d->restart->hold;
-
-	if (hold == RESTART_HOLD_NONE)
-		return false;
-	return hold == RESTART_HOLD_ALL || is_change || request->opcode == FUSE_IOCTL;
-}
-
 MAY_YIELD bool
 restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf, bool is_change)
 {
 	struct fuse_in_header *request = buf->mem;
 	int                    rc;
 
-	run->request = request;
-	run->is_counted = request->opcode != FUSE_SETLKW;
-	d->restart->serving_nr += run->is_counted;
-	if (needs_no_node(request))
+	if (needs_no_node(request) || restart_has_rings(d))
 		return true;
-	if (is_left_for_next_daemon(d, request, is_change))
-		return false;
 	rc = handle_translate(d, run, (uint64_t *)(request + 1));
 	if (rc == 0)
 		rc = inodes_hold(d, run);
@@ -304,15 +327,19 @@ restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fus
 	}
 	if ((request->unique & RESTART_RESENT) && is_open_request(request->opcode))
 		unanswered_open_close(d, request->unique);
-	return !is_change || restart_intent_begin(d, run, buf);
+	run->waits_for_lock = request->opcode == FUSE_SETLKW;
+	if (run->waits_for_lock)
+		restart_busy_add(d, -1);
+	return !is_change || !d->restart->survives_crashes || restart_intent_begin(d, run, buf);
 }
 
 void
 restart_request_end(struct dfuse *d, struct dfuse_running_req *run)
 {
-	restart_record_free(&d->restart->state, run->intent);
+	if (run->waits_for_lock)
+		restart_busy_add(d, 1);
+	restart_intent_end(d, run);
 	for (size_t i = 0; i < ARRAY_NR(run->inodes); i++)
 		if (run->inodes[i] != NULL)
 			dfuse_inode_put(d, run->inodes[i], 1);
-	d->restart->serving_nr -= run->is_counted;
 }

@@ -11,13 +11,8 @@
 #include <unistd.h>
 #include "dc/dc_call.h"
 #include "dfuse/dfuse_snap.h"
+#include "object/obj_read_lease_step.h"
 #include "pool/pool_client.h"
-
-/** The published records of one kind, oldest first. */
-struct record_list {
-	struct restart_record **v;
-	size_t                  nr;
-};
 
 static int
 serials_compare(const void *a, const void *b)
@@ -27,15 +22,15 @@ serials_compare(const void *a, const void *b)
 	return (first > second) - (first < second);
 }
 
-static int
-records_list(struct dfuse *d, enum saved_kind kind, struct record_list *ret_list)
+int
+restart_records_list(struct dfuse *d, enum saved_kind kind, struct restart_list *ret_list)
 {
 	const struct restart_state *state = &d->restart->state;
 	size_t                      nr = 0;
 
 	for (struct restart_record *r = NULL; (r = restart_record_next(state, r, kind)) != NULL;)
 		nr++;
-	*ret_list = (struct record_list){.v = calloc(nr + 1, sizeof(*ret_list->v))};
+	*ret_list = (struct restart_list){.v = calloc(nr + 1, sizeof(*ret_list->v))};
 	if (ret_list->v == NULL)
 		return ENOMEM;
 	for (struct restart_record *r = NULL; (r = restart_record_next(state, r, kind)) != NULL;)
@@ -48,8 +43,8 @@ records_list(struct dfuse *d, enum saved_kind kind, struct record_list *ret_list
 static MAY_YIELD int
 records_each(struct dfuse *d, enum saved_kind kind, bool newest_first, int (*fn)(struct dfuse *d, struct restart_record *record))
 {
-	struct record_list list;
-	int                rc = records_list(d, kind, &list);
+	struct restart_list list;
+	int                 rc = restart_records_list(d, kind, &list);
 
 	for (size_t i = 0; rc == 0 && i < list.nr; i++)
 		rc = fn(d, list.v[newest_first ? list.nr - 1 - i : i]);
@@ -127,6 +122,79 @@ pool_fence(struct dfuse *d, struct restart_record *record)
 	if (rc == 0)
 		restart_record_free(&d->restart->state, record);
 	return rc;
+}
+
+/* ---- containers and their leases ---- */
+
+/** The kernel may have forgotten all nodes of a container that has changes to store. */
+static MAY_YIELD int
+cont_restore(struct dfuse *d, struct restart_record *record)
+{
+	struct saved_cont *saved = (void *)record->data;
+	char               name[DAOS_UUID_STR_SIZE];
+	struct dfuse_pool *pool;
+	struct dfuse_cont *cont;
+	int                rc = saved->last_rollback == SAVED_STALE ? ENOENT : pool_by_uuid(d, saved->pool, &pool);
+
+	uuid_unparse_lower(saved->cont, name);
+	if (rc == 0)
+		rc = dfuse_cont_get(d, pool, name, &cont);
+	if (!is_lasting_error(rc))
+		return rc;
+	saved->last_rollback = SAVED_STALE;
+	return 0;
+}
+
+static int
+attrs_drop_run(void *arg)
+{
+	struct dfuse *d = arg;
+
+	for (const fuse_ino_t *node = d->restart->cached_nodes; *node != 0; node++)
+		(void)fuse_lowlevel_notify_inval_inode(d->session, *node, -1, 0);
+	return 0;
+}
+
+static MAY_YIELD void
+attrs_drop_task(void *arg)
+{
+	struct dfuse *d = arg;
+
+	if (ult_offload(attrs_drop_run, d) == 0)
+		ult_eventual_set(&d->restart->attrs_dropped, 0);
+	free(d->restart->cached_nodes);
+}
+
+/**
+ * The kernel must forget what it has cached under the old leases, before this daemon returns them. That can wait for a request,
+ * and none is served yet. But the kernel uses no attributes for longer than a lease lasts.
+ */
+static MAY_YIELD int
+kernel_attrs_drop(struct dfuse *d, struct restart_record *session)
+{
+	fuse_ino_t         *nodes = NULL;
+	size_t              nr = 0;
+	struct restart_list list;
+
+	if (restart_records_list(d, SAVED_NODE, &list) == 0)
+		nodes = d->restart->cached_nodes = calloc(list.nr + 1, sizeof(*nodes));
+	for (size_t i = 0; nodes != NULL && i < list.nr; i++)
+		nodes[nr++] = list.v[i]->live != NULL ? dfuse_ino_of(d, list.v[i]->live)
+						      : restart_record_offset(&d->restart->state, list.v[i]);
+	free(list.v);
+	ult_eventual_init(&d->restart->attrs_dropped);
+	if (nodes == NULL || dfuse_aside(attrs_drop_task, d) != 0)
+		return ENOMEM;
+	(void)!ult_eventual_timedwait(&d->restart->attrs_dropped, OBJ_READ_LEASE_NS, &(int){0});
+	return 0;
+}
+
+static MAY_YIELD int
+read_leases_begin(struct dfuse *d, struct restart_record *record)
+{
+	if (record->live != NULL)
+		readlease_begin(record->live);
+	return 0;
 }
 
 /* ---- nodes ---- */
@@ -227,6 +295,7 @@ file_reopen(struct dfuse *d, const struct saved_node *saved, const struct saved_
 	(*ret_inode)->lost_name = saved->flags & SAVED_LOST_NAME;
 	(*ret_inode)->kernel_size = saved->kernel_size;
 	(*ret_inode)->seen_at = (*ret_inode)->pages_at = saved->pages_at;
+	(*ret_inode)->pages_doubted = true;
 	(*ret_inode)->set_at = saved->set_at;
 	return 0;
 }
@@ -331,8 +400,10 @@ node_mark_gone(struct dfuse *d, struct restart_record *record)
 static int
 node_release(struct dfuse *d, struct restart_record *record)
 {
-	if (record->live != NULL)
-		dfuse_inode_put(d, record->live, 1);
+	if (record->live == NULL)
+		return 0;
+	readlease_pages_inherit(record->live);
+	dfuse_inode_put(d, record->live, 1);
 	return 0;
 }
 
@@ -415,6 +486,8 @@ locks_restore(struct dfuse *d, struct restart_record *record)
 	locks.set = (struct cont_lockset){saved->locks, (uint32_t)((record->bytes - sizeof(*saved)) / sizeof(*saved->locks))};
 	while (cont != NULL && cont->slot != saved->slot)
 		cont = cont->next;
+	if (cont != NULL && record->key != 0 && record->key != cont->saved.record->serial) /* from before a rollback */
+		cont = NULL;
 	rc = cont == NULL ? ENOENT : dfuse_session_prepare(d, cont);
 	if (rc == 0)
 		rc = dfs_lock_restore(cont->dfs, &locks);
@@ -473,9 +546,19 @@ restart_resume(struct dfuse *d)
 		bool            newest_first;
 		int (*fn)(struct dfuse *d, struct restart_record *record);
 	} steps[] = {
-		{SAVED_SESSION, false, session_restore},  {SAVED_HANDLE, false, handle_restore},
-		{SAVED_NODE, false, node_mark_gone},      {SAVED_LOCKS, true, locks_restore},
-		{SAVED_CLIENT, false, sessions_continue}, {SAVED_INTENT, false, intent_restore},
+		{SAVED_CONT, false, cont_restore},
+		{SAVED_SESSION, false, session_restore},
+		{SAVED_SESSION, false, kernel_attrs_drop},
+		{SAVED_HANDLE, false, handle_restore},
+		{SAVED_NODE, false, node_mark_gone},
+		{SAVED_LOCKS, true, locks_restore},
+		{SAVED_CLIENT, false, sessions_continue},
+		{SAVED_CONT, false, read_leases_begin},
+		{SAVED_CONT, false, restart_journal_replay},
+		{SAVED_WRITE_ERROR, false, restart_write_error_restore},
+		{SAVED_EXTENT, false, restart_extent_replay},
+		{SAVED_INTENT, false, intent_restore},
+		{SAVED_REQUEST, false, restart_request_restore},
 		{SAVED_NODE, false, node_release},
 	};
 	struct restart_header *header = d->restart->state.header;
@@ -490,6 +573,8 @@ restart_resume(struct dfuse *d)
 		_exit(1); /* freeing the inodes would free their records */
 	}
 	header->generation++;
+	header->version = RESTART_STATE_VERSION;
+	header->has_saved_requests = false;
 	header->phase = RESTART_SERVING;
 	D_NOTE("resumed the mount on %s, with %ju open files\n", header->mount_path, (uintmax_t)d->open_nr);
 }

@@ -2,9 +2,12 @@
 /** Writes what the next daemon needs into the shared state, while this one serves. */
 #include "dfuse/restart/restart_internal.h"
 
+#include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 #include "dc/dc_call.h"
+#include "dfuse/dfuse_bypass.h"
 #include "pool/pool_client.h"
 #include "platform/platform.h"
 
@@ -28,7 +31,7 @@ restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 
 	header = mmap(NULL, RESTART_STATE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, inherited->state_fd, 0);
 	rc = header == MAP_FAILED ? errno : restart_state_attach(&restart.state, header, RESTART_STATE_BYTES);
-	close(inherited->state_fd);
+	(void)fcntl(inherited->state_fd, F_SETFD, FD_CLOEXEC);
 	if (rc == 0 && has_kernel_write_back(&restart.state))
 		rc = EPROTO;
 	if (rc == EPROTO)
@@ -41,6 +44,8 @@ restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 		return rc;
 	(void)madvise(header, RESTART_STATE_BYTES, MADV_DONTDUMP);
 	restart.inherited = *inherited;
+	restart.survives_crashes = header->supervisor_pid != 0 && restart_kernel_can_resend();
+	d->args.no_io_uring |= header->supervisor_pid != 0;
 	pthread_mutex_init(&restart.lock, NULL);
 	restart_handles_init(&restart);
 	d->restart = &restart;
@@ -51,10 +56,32 @@ restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 	return 0;
 }
 
+/** Other mounts depend on shared handles. Under a limit of the address space, the daemon needs all of that for itself. */
+void
+restart_begin_alone(struct dfuse *d, char **argv)
+{
+	struct restart_inherited own = {.socket_fd = -1, .device_fd = -1};
+	char                     program[PATH_MAX] = "";
+	struct rlimit            limit;
+
+	if (d->args.dump_handles[0] != '\0' || d->args.read_handles[0] != '\0' || getrlimit(RLIMIT_AS, &limit) != 0 ||
+	    limit.rlim_cur < 4 * RESTART_STATE_BYTES || readlink("/proc/self/exe", program, sizeof(program) - 1) < 0 ||
+	    restart_state_file_create(&own.state_fd) != 0 || restart_attach(d, &own) != 0)
+		return;
+	d->restart->argv = argv;
+	strcpy(d->restart->program, program);
+}
+
 bool
 restart_is_resuming(const struct dfuse *d)
 {
 	return d->restart != NULL && d->restart->inherited.device_fd >= 0;
+}
+
+bool
+restart_survives_crashes(const struct dfuse *d)
+{
+	return d->restart != NULL && d->restart->survives_crashes;
 }
 
 int
@@ -76,12 +103,25 @@ restart_mounted(struct dfuse *d)
 	header->device = d->device;
 	if (d->root != NULL)
 		header->root_node = d->root->node;
-	if (d->restart->inherited.socket_fd < 0) /* dfuse_early_mount() has sent the device */
+	if (d->restart->inherited.socket_fd < 0) /* there is no supervisor, or dfuse_early_mount() has sent the device */
 		return 0;
 	rc = restart_device_send(d->restart->inherited.socket_fd, fuse_session_fd(d->session));
 	close(d->restart->inherited.socket_fd);
 	d->restart->inherited.socket_fd = -1;
 	return rc;
+}
+
+void
+restart_marks_save(struct dfuse *d)
+{
+	struct restart_header *header = d->restart == NULL ? NULL : d->restart->state.header;
+
+	if (header == NULL)
+		return;
+	if (header->marks_token != 0)
+		dfuse_marks_retire(header->marks_id, header->marks_token);
+	header->marks_id = d->marks_id;
+	header->marks_token = d->marks == NULL ? 0 : d->marks->token;
 }
 
 void
@@ -259,7 +299,7 @@ void
 restart_node_retire(const struct dfuse_inode *inode)
 {
 	if (inode->record != NULL)
-		saved_node_of(inode)->last_rollback = DAOS_EPOCH_MAX;
+		saved_node_of(inode)->last_rollback = SAVED_STALE;
 }
 
 void
@@ -274,15 +314,17 @@ restart_node_remove(struct dfuse_inode *inode)
 /* ---- locks ---- */
 
 void
-restart_locks_save(struct dfuse_restart *restart, uint32_t slot, struct dfs_saved_locks *locks)
+restart_locks_save(const struct dfuse_cont *cont, struct dfs_saved_locks *locks)
 {
+	struct dfuse_restart  *restart = cont->restart;
 	struct restart_record *record = NULL;
 	struct saved_locks    *saved;
 
 	if (locks->set.nr > 0) {
-		record = restart_record_make(restart, 0, sizeof(*saved) + locks->set.nr * sizeof(*saved->locks));
+		record = restart_record_make(restart, cont->saved.record == NULL ? 0 : cont->saved.record->serial,
+					     sizeof(*saved) + locks->set.nr * sizeof(*saved->locks));
 		saved = (void *)record->data;
-		*saved = (struct saved_locks){.slot = slot, .holder_now = locks->is_lost};
+		*saved = (struct saved_locks){.slot = cont->slot, .holder_now = locks->is_lost};
 		saved->oid = (daos_obj_id_t){.lo = locks->ino >> 32, .hi = (uint32_t)locks->ino};
 		for (uint32_t i = 0; i < locks->set.nr; i++)
 			saved->locks[i] = locks->set.v[i];

@@ -47,7 +47,7 @@ restart_state_format(void *memory)
 	struct restart_header *header = memory;
 
 	header->magic = STATE_MAGIC;
-	header->version = RESTART_STATE_VERSION;
+	header->version = header->supervisor_version = RESTART_STATE_VERSION;
 	header->end = RESTART_HEADER_BYTES;
 }
 
@@ -73,7 +73,8 @@ restart_state_attach(struct restart_state *state, void *memory, uint64_t bytes)
 	struct restart_header *header = memory;
 	struct restart_record *record;
 
-	if (bytes < RESTART_HEADER_BYTES || header->magic != STATE_MAGIC || header->version != RESTART_STATE_VERSION)
+	if (bytes < RESTART_HEADER_BYTES || header->magic != STATE_MAGIC || header->version == 0 ||
+	    header->version > RESTART_STATE_VERSION)
 		return EPROTO;
 	if (header->end < RESTART_HEADER_BYTES || header->end > bytes)
 		return EIO;

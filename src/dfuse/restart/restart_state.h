@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The state of a supervised mount: records in shared memory that outlives the daemon. This file knows nothing of their meaning.
+ * The state of a mount: records in shared memory that outlives the daemon. This file knows nothing of their meaning.
  * docs/internals/formats/dfuse-state.md describes the bytes.
  *
  * A daemon can be killed between any two instructions. So it fills a record first, and then publishes it with one store.
@@ -17,7 +17,7 @@
 #include <stdatomic.h>
 #include "base/util.h"
 
-#define RESTART_STATE_VERSION  1             /* another one when the layout or the meaning of a record changes */
+#define RESTART_STATE_VERSION  2             /* another one when the layout or the meaning of a record changes */
 #define RESTART_STATE_BYTES    (16ULL << 30) /* address space; only the part in use takes memory */
 #define RESTART_HEADER_BYTES   8192
 #define RESTART_RECORD_ALIGN   64
@@ -37,7 +37,7 @@ struct restart_header {
 	uint64_t         magic;
 	uint32_t         version;
 	_Atomic uint32_t phase; /**< enum restart_phase */
-	int32_t          supervisor_pid;
+	int32_t          supervisor_pid; /**< 0: the mount has none yet */
 	uint32_t         is_fallback; /**< the daemon runs the supervisor's own program, because the installed one did not start */
 	uint64_t         device;      /**< of the mount */
 	char             mount_path[PATH_MAX];
@@ -47,8 +47,16 @@ struct restart_header {
 	uint32_t         generation;                         /**< the number of daemons that have resumed the session */
 	_Atomic uint64_t helpers[RESTART_DEAD_HELPER_NR];    /**< only earlier releases use it */
 	_Atomic uint64_t resizing_node, resizing_from_bytes; /**< likewise */
+
+	/* Since version 2. The supervisor uses the first two, so they must stay in place. */
+	uint32_t         supervisor_version; /**< the version when the mount began; 0 stands for 1 */
+	_Atomic uint32_t has_saved_requests; /**< all unanswered requests have records, so the kernel must not repeat them */
+	uint64_t         upgrade_unique;     /**< the request for the last upgrade */
+	uint64_t         marks_token;        /**< of dfuse_marks.c; 0: the last daemon had no marks */
+	int32_t          marks_id;
 };
 _Static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");
+_Static_assert(offsetof(struct restart_header, has_saved_requests) == 4236, "older supervisors read it");
 
 struct restart_record {
 	_Atomic uint32_t kind; /**< 0: not published */
@@ -70,7 +78,7 @@ struct restart_state {
 
 /** Makes an empty state of zeroed memory. */
 void restart_state_format(void *memory);
-/** EPROTO: another version has written it | EIO: it is damaged */
+/** EPROTO: a later version has written it | EIO: it is damaged */
 int restart_state_attach(struct restart_state *state, void *memory, uint64_t bytes) MUST_CHECK;
 /** Returns a record with @bytes of zeroed data, which is not published yet. NULL: the memory is full */
 struct restart_record *restart_record_new(struct restart_state *state, uint64_t key, size_t bytes);

@@ -21,6 +21,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -33,6 +34,7 @@
 #include "platform/platform.h"
 
 #define INHERITED_ENV   "DFUSE_SUPERVISOR_FDS"
+#define PROGRAM_ENV     "DFUSE_SUPERVISE_PROGRAM"
 #define OWN_PROGRAM     "/proc/self/exe"
 #define NOTIFY_RESEND   7 /* Linux 6.9; younger than Debian 12's headers */
 #define TICK_MS         250
@@ -73,6 +75,7 @@ restart_inherited_take(struct restart_inherited *ret_inherited)
 	if (!found)
 		return false;
 	(void)unsetenv(INHERITED_ENV);
+	ret_inherited->program = getenv(PROGRAM_ENV);
 	(void)prctl(PR_SET_NAME, "dfuse"); /* it may have been started as OWN_PROGRAM */
 	(void)fcntl(ret_inherited->socket_fd, F_SETFD, FD_CLOEXEC);
 	(void)fcntl(ret_inherited->device_fd, F_SETFD, FD_CLOEXEC);
@@ -91,18 +94,26 @@ restart_device_send(int socket_fd, int device_fd)
 	return sendmsg(socket_fd, &message, MSG_NOSIGNAL) == 1 ? 0 : errno;
 }
 
-static void
-device_receive(struct supervisor *s)
+int
+restart_device_receive(int socket_fd)
 {
+	int                  fd = -1;
 	union device_control control = {0};
 	char                 byte;
 	struct iovec         iov = {&byte, 1};
 	struct msghdr message = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control)};
 
-	if (recvmsg(s->socket_fd, &message, MSG_CMSG_CLOEXEC) == 1 && control.header.cmsg_len == CMSG_LEN(sizeof(int))) {
-		memcpy(&s->device_fd, control.room + CMSG_LEN(0), sizeof(int));
+	if (recvmsg(socket_fd, &message, MSG_CMSG_CLOEXEC) == 1 && control.header.cmsg_len == CMSG_LEN(sizeof(int)))
+		memcpy(&fd, control.room + CMSG_LEN(0), sizeof(int));
+	return fd;
+}
+
+static void
+device_receive(struct supervisor *s)
+{
+	s->device_fd = restart_device_receive(s->socket_fd);
+	if (s->device_fd >= 0)
 		s->ready(s->ready_arg);
-	}
 	close(s->socket_fd);
 	s->socket_fd = -1;
 }
@@ -110,19 +121,38 @@ device_receive(struct supervisor *s)
 /* ---- running a daemon ---- */
 
 static void
-daemon_exec(const struct supervisor *s, int socket_fd)
+program_exec(const char *program, char **argv, const struct restart_inherited *inherited)
 {
-	const int fds[] = {s->state_fd, socket_fd, s->device_fd};
+	const int fds[] = {inherited->state_fd, inherited->socket_fd, inherited->device_fd};
 	char      text[64];
-	sigset_t  none;
 
 	for (size_t i = 0; i < ARRAY_NR(fds); i++)
 		(void)fcntl(fds[i], F_SETFD, 0);
 	snprintf(text, sizeof(text), "%d,%d,%d", fds[0], fds[1], fds[2]);
+	if (setenv(INHERITED_ENV, text, 1) == 0)
+		execv(program, argv);
+	D_ERROR("cannot run %s: %s\n", program, strerror(errno));
+}
+
+static void
+daemon_exec(const struct supervisor *s, int socket_fd)
+{
+	sigset_t none;
+
 	sigemptyset(&none);
-	if (setenv(INHERITED_ENV, text, 1) == 0 && sigprocmask(SIG_SETMASK, &none, NULL) == 0)
-		execv(s->header->is_fallback ? OWN_PROGRAM : s->program, s->argv);
-	D_ERROR("cannot run %s: %s\n", s->program, strerror(errno));
+	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	program_exec(s->header->is_fallback ? OWN_PROGRAM : s->program, s->argv,
+		     &(struct restart_inherited){s->state_fd, socket_fd, s->device_fd});
+}
+
+/** The supervisor is the old program, which is known to work. The network libraries do not mark all their sockets. */
+void
+restart_supervisor_exec(char **argv, const struct restart_inherited *inherited)
+{
+	(void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+	(void)unsetenv("D_LOG_TRUNCATE");
+	if (setenv(PROGRAM_ENV, inherited->program, 1) == 0)
+		program_exec(OWN_PROGRAM, argv, inherited);
 }
 
 /** Leaves s->daemon 0 if there is no process. */
@@ -142,16 +172,16 @@ daemon_start(struct supervisor *s, int socket_fd)
 	s->stop_sent = false;
 }
 
-/** Does the status file of thread @tid of the daemon contain @text? */
+/** Does the status file in directory @name of @dir_fd contain @text? */
 static bool
-status_has(const struct supervisor *s, const char *tid, const char *text)
+status_has(int dir_fd, const char *name, const char *text)
 {
 	char    path[NAME_MAX + 64], status[4096];
 	ssize_t got;
 	int     fd;
 
-	snprintf(path, sizeof(path), "/proc/%d/task/%s/status", (int)s->daemon, tid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	snprintf(path, sizeof(path), "%s/status", name);
+	fd = openat(dir_fd, path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return false;
 	got = read(fd, status, sizeof(status) - 1);
@@ -160,26 +190,40 @@ status_has(const struct supervisor *s, const char *tid, const char *text)
 	return strstr(status, text) != NULL;
 }
 
-/** True if the daemon is dying, and all its remaining threads wait in the kernel. None of them returns to its program. */
-static bool
-daemon_is_stuck_dying(const struct supervisor *s)
+bool
+restart_is_stuck_dying(int proc_fd)
 {
 	struct dirent *task;
-	char           text[64];
 	bool           is_quiet = true;
 	DIR           *tasks;
+	int            fd;
 
-	snprintf(text, sizeof(text), "%d", (int)s->daemon);
-	if (!status_has(s, text, "\nState:\tZ") && !status_has(s, text, "\nCoreDumping:\t1"))
+	if (!status_has(proc_fd, ".", "\nState:\tZ") && !status_has(proc_fd, ".", "\nCoreDumping:\t1"))
 		return false;
-	snprintf(text, sizeof(text), "/proc/%d/task", (int)s->daemon);
-	tasks = opendir(text);
+	fd = openat(proc_fd, "task", O_RDONLY | O_CLOEXEC);
+	tasks = fd < 0 ? NULL : fdopendir(fd);
 	if (tasks == NULL)
 		return false;
 	while (is_quiet && (task = readdir(tasks)) != NULL)
-		is_quiet = task->d_name[0] == '.' || !status_has(s, task->d_name, "\nState:\tR");
+		is_quiet = task->d_name[0] == '.' || !status_has(fd, task->d_name, "\nState:\tR");
 	closedir(tasks);
 	return is_quiet;
+}
+
+static bool
+daemon_is_stuck_dying(const struct supervisor *s)
+{
+	char path[32];
+	bool is_stuck;
+	int  fd;
+
+	snprintf(path, sizeof(path), "/proc/%d", (int)s->daemon);
+	fd = open(path, O_PATH | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_stuck = restart_is_stuck_dying(fd);
+	close(fd);
+	return is_stuck;
 }
 
 /** Waits for one event, or one tick. Sets s->daemon to 0 when the daemon has died. */
@@ -257,7 +301,8 @@ requests_requeue(const struct supervisor *s)
 {
 	const struct fuse_out_header notice = {.len = sizeof(notice), .error = NOTIFY_RESEND};
 
-	return write(s->device_fd, &notice, sizeof(notice)) == sizeof(notice);
+	errno = ENOSYS; /* with an older version number, the daemon has saved too little */
+	return restart_kernel_can_resend() && write(s->device_fd, &notice, sizeof(notice)) == sizeof(notice);
 }
 
 static void
@@ -284,7 +329,7 @@ restart_prepare(struct supervisor *s)
 			s->header->mount_path);
 		return false;
 	}
-	if (!requests_requeue(s)) {
+	if (!s->header->has_saved_requests && !requests_requeue(s)) {
 		D_ERROR("the kernel cannot repeat requests, so %s is unmounted: %s\n", s->header->mount_path, strerror(errno));
 		return false;
 	}
@@ -322,8 +367,8 @@ mount_remove(struct supervisor *s)
 
 /* ---- from start to end ---- */
 
-static bool
-kernel_can_resend(void)
+bool
+restart_kernel_can_resend(void)
 {
 	struct utsname name;
 	unsigned       major = 0, minor = 0;
@@ -331,19 +376,32 @@ kernel_can_resend(void)
 	return uname(&name) == 0 && sscanf(name.release, "%u.%u", &major, &minor) == 2 && (major > 6 || (major == 6 && minor >= 9));
 }
 
-static int
-state_create(struct supervisor *s)
+int
+restart_state_file_create(int *ret_fd)
 {
-	void *memory;
+	struct restart_header header = {0};
+	struct rlimit         limit;
+	int                   rc;
 
-	s->state_fd = memfd_create("dfuse-state", MFD_CLOEXEC);
-	if (s->state_fd < 0 || ftruncate(s->state_fd, (off_t)RESTART_STATE_BYTES) != 0)
+	if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < RESTART_STATE_BYTES) /* SIGXFSZ would end the process */
+		return EFBIG;
+	*ret_fd = memfd_create("dfuse-state", MFD_CLOEXEC);
+	if (*ret_fd < 0)
 		return errno;
-	memory = mmap(NULL, RESTART_HEADER_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, s->state_fd, 0);
-	if (memory == MAP_FAILED)
+	restart_state_format(&header);
+	if (ftruncate(*ret_fd, (off_t)RESTART_STATE_BYTES) == 0 && write(*ret_fd, &header, sizeof(header)) == sizeof(header))
+		return 0;
+	rc = errno;
+	close(*ret_fd);
+	return rc;
+}
+
+static int
+header_map(struct supervisor *s)
+{
+	s->header = mmap(NULL, RESTART_HEADER_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, s->state_fd, 0);
+	if (s->header == MAP_FAILED)
 		return errno;
-	restart_state_format(memory);
-	s->header = memory;
 	s->header->supervisor_pid = getpid();
 	return 0;
 }
@@ -369,46 +427,60 @@ static int
 first_daemon_start(struct supervisor *s)
 {
 	int fds[2];
-	int rc = readlink(OWN_PROGRAM, s->program, sizeof(s->program) - 1) < 0 ? errno : state_create(s);
 
-	if (rc == 0)
-		rc = signals_block(s);
-	if (rc == 0 && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0)
-		rc = errno;
-	if (rc != 0)
-		return rc;
+	if (readlink(OWN_PROGRAM, s->program, sizeof(s->program) - 1) < 0 ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0)
+		return errno;
 	s->socket_fd = fds[0];
 	daemon_start(s, fds[1]);
 	close(fds[1]);
 	return 0;
 }
 
-int
-restart_supervise(char **argv, void (*ready)(void *arg), void *arg)
+static int
+supervisor_run(struct supervisor *s)
 {
-	struct supervisor s = {.argv = argv, .device_fd = -1, .ready = ready, .ready_arg = arg};
-	bool              has_log;
-	int               rc;
+	bool has_log = d_log_init() == 0;
+	int  rc = s->device_fd >= 0 ? 0 : restart_state_file_create(&s->state_fd);
 
-	if (!kernel_can_resend()) {
-		fprintf(stderr,
-			"dfuse: --supervise needs Linux 6.9 or later, which can repeat requests; mount without that option\n");
-		return 1;
-	}
 	(void)prctl(PR_SET_NAME, "dfuse-super");
-	has_log = d_log_init() == 0;
 	(void)unsetenv("D_LOG_TRUNCATE"); /* a daemon must not erase what the last one has logged */
-	rc = first_daemon_start(&s);
+	if (rc == 0)
+		rc = header_map(s);
+	if (rc == 0)
+		rc = signals_block(s);
+	if (rc == 0 && s->device_fd < 0)
+		rc = first_daemon_start(s);
 	if (rc != 0) {
 		fprintf(stderr, "dfuse: cannot start the supervisor: %s\n", strerror(rc));
 		return 1;
 	}
-	for (daemon_await(&s); restart_prepare(&s); daemon_await(&s))
-		daemon_start(&s, -1);
-	mount_remove(&s);
+	for (daemon_await(s); restart_prepare(s); daemon_await(s))
+		daemon_start(s, -1);
+	mount_remove(s);
 	if (has_log)
 		d_log_fini();
-	if (s.header->phase != RESTART_MOUNTING && s.header->phase != RESTART_ENDING)
+	if (s->header->phase != RESTART_MOUNTING && s->header->phase != RESTART_ENDING)
 		return 1;
-	return WIFEXITED(s.status) ? WEXITSTATUS(s.status) : 1;
+	return WIFEXITED(s->status) ? WEXITSTATUS(s->status) : 1;
+}
+
+int
+restart_supervise(char **argv, void (*ready)(void *arg), void *arg)
+{
+	if (restart_kernel_can_resend())
+		return supervisor_run(&(struct supervisor){.argv = argv, .device_fd = -1, .ready = ready, .ready_arg = arg});
+	fprintf(stderr, "dfuse: --supervise needs Linux 6.9 or later, which can repeat requests; mount without that option, "
+			"which `dfuse --upgrade` does not need\n");
+	return 1;
+}
+
+int
+restart_supervise_mounted(char **argv, const struct restart_inherited *inherited)
+{
+	struct supervisor s = {.argv = argv, .state_fd = inherited->state_fd, .device_fd = inherited->device_fd, .socket_fd = -1};
+
+	snprintf(s.program, sizeof(s.program), "%s", inherited->program);
+	(void)unsetenv(PROGRAM_ENV);
+	return supervisor_run(&s);
 }

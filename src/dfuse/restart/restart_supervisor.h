@@ -9,6 +9,8 @@ struct restart_inherited {
 	int state_fd;
 	int socket_fd; /**< the first daemon sends the FUSE device here; -1 for later ones */
 	int device_fd; /**< -1 for the first daemon */
+	/** Not NULL: this process has handed its mount over, and is to supervise daemons of this program. */
+	const char *program;
 };
 
 /** True if a supervisor has started this process. */
@@ -17,3 +19,16 @@ bool restart_inherited_take(struct restart_inherited *ret_inherited);
 int restart_device_send(int socket_fd, int device_fd) MUST_CHECK;
 /** Runs daemons with the arguments @argv until the mount ends, and calls @ready once it works. Returns an exit status. */
 int restart_supervise(char **argv, void (*ready)(void *arg), void *arg) MUST_CHECK;
+/** The same for the mount that this process served before restart_supervisor_exec(). */
+int restart_supervise_mounted(char **argv, const struct restart_inherited *inherited) MUST_CHECK;
+/** Replaces a daemon that has no supervisor by one. Returns only after an error, which it has logged. */
+void restart_supervisor_exec(char **argv, const struct restart_inherited *inherited);
+
+/** Returns the descriptor of restart_device_send(), or -1. */
+int restart_device_receive(int socket_fd);
+/** Makes the memory file of an empty state. Returns an errno. */
+int restart_state_file_create(int *ret_fd) MUST_CHECK;
+/** True if a process is dying, and all its remaining threads wait in the kernel. @param proc_fd  its directory in /proc */
+bool restart_is_stuck_dying(int proc_fd);
+/** True if the kernel can repeat the requests that a dead daemon has read. */
+bool restart_kernel_can_resend(void);

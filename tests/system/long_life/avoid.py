@@ -3,6 +3,5 @@
 
 AVOIDABLE = {
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
-    'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',
     'faults-leave-metadata': 'The container is destroyed before the metadata is measured.',
 }

@@ -224,8 +224,6 @@ class Dfuse(Service):
 
     def kill(self):
         os.kill(cluster.daemon_of(self.path), signal.SIGKILL)
-        if self.life.avoids('killed-dfuse-hangs'):
-            self.system.run('umount', '-f', self.path)  # This only aborts the calls, because the programs keep the mount busy.
 
 
 class Gateway(Service):

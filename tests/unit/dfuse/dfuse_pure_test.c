@@ -99,7 +99,7 @@ options_one_by_one(void **state)
 	assert_true(parse("/mnt -o no_read_leases", &a) == 0 && a.read_leases && a.write_behind);
 	assert_true(parse("/mnt -o sync", &a) == 0 && a.read_leases && !a.write_behind);
 	assert_true(parse("/mnt -o dirsync", &a) == 0 && a.write_behind && !a.leases);
-	assert_true(parse("/mnt -o supervise,read_leases", &a) == 0 && a.read_leases && !a.write_behind);
+	assert_true(parse("/mnt -o supervise,read_leases", &a) == 0 && a.read_leases && a.write_behind);
 	assert_int_equal(parse("--thread-count=3 --eq-count=1 --multi-user --read-only --sys-name=s /mnt", &a), 0);
 	assert_int_equal(a.thread_nr, 3);
 	assert_int_equal(parse("/mnt -o ro,multi_user,noexec,nosuid,allow_other", &a), 0);
@@ -114,7 +114,7 @@ options_one_by_one(void **state)
 	assert_true(parse("/mnt -o nodiratime", &a) == 0 && a.atime && a.no_dir_atime);
 	assert_true(parse("/mnt -o noatime,nodiratime", &a) == 0 && !a.atime);
 	assert_true(parse("/dev/fd/7", &a) == 0 && a.on_descriptor && !a.leases && a.no_io_uring);
-	assert_true(parse("/mnt -o supervise", &a) == 0 && a.supervised && a.read_leases && !a.leases && a.no_io_uring);
+	assert_true(parse("/mnt -o supervise", &a) == 0 && a.supervised && a.read_leases && a.leases && a.no_io_uring);
 	assert_true(parse("--upgrade /mnt", &a) == 0 && a.upgrade);
 	assert_true(parse("/dev/fd/7/dir", &a) == 0 && !a.on_descriptor);
 	assert_int_equal(parse("--help", &a), 0);

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Saves and restores what a daemon has acknowledged but not stored: the journal of each write-back cache, and the write-behind
+ * buffers. The next daemon also inherits the leases, so that other clients wait until it has stored all that.
+ */
+#include "dfuse/restart/restart_internal.h"
+
+#include "client/client_internal.h"
+#include "object/obj_client_holder.h"
+#include "platform/platform.h"
+
+/* ---- containers ---- */
+
+static struct dfuse_cont *
+cont_of_journal(struct dfs_journal *journal)
+{
+	return CONTAINER_OF(journal, struct dfuse_cont, saved.journal);
+}
+
+static struct restart_record *
+record_of_data(void *data)
+{
+	return (void *)((char *)data - offsetof(struct restart_record, data));
+}
+
+static void *
+journal_make(struct dfs_journal *journal, size_t bytes)
+{
+	return restart_record_make(cont_of_journal(journal)->restart, cont_of_journal(journal)->saved.record->serial, bytes)->data;
+}
+
+static void
+journal_publish(struct dfs_journal *journal, void *data)
+{
+	restart_record_publish(record_of_data(data), SAVED_JOURNAL);
+}
+
+static void
+journal_free(struct dfs_journal *journal, void *data)
+{
+	restart_record_free(&cont_of_journal(journal)->restart->state, record_of_data(data));
+}
+
+/** Returns the record that an earlier daemon has left of a container, or NULL. */
+static struct restart_record *
+cont_record_find(struct dfuse *d, const struct dfuse_pool *pool, const uuid_t uuid)
+{
+	struct restart_record *record = NULL;
+
+	while (restart_is_restoring(d) && (record = restart_record_next(&d->restart->state, record, SAVED_CONT)) != NULL) {
+		const struct saved_cont *saved = (void *)record->data;
+
+		if (saved->last_rollback != SAVED_STALE && uuid_compare(saved->pool, pool->uuid) == 0 &&
+		    uuid_compare(saved->cont, uuid) == 0)
+			break;
+	}
+	return record;
+}
+
+int
+restart_cont_open(struct dfuse *d, const struct dfuse_pool *pool, const char *name, unsigned flags, daos_handle_t *ret_coh,
+		  daos_cont_info_t *ret_info)
+{
+	uuid_t                       uuid;
+	const struct restart_record *record = uuid_parse(name, uuid) == 0 ? cont_record_find(d, pool, uuid) : NULL;
+	struct dc_holder_open_args   args = {{.poh = pool->poh, .cont = name, .flags = flags, .coh = ret_coh, .info = ret_info}};
+
+	if (record == NULL)
+		return daos_cont_open(pool->poh, name, flags, ret_coh, ret_info, NULL);
+	args.holder = record->key;
+	return client_run(dc_holder_open_task, &args, sizeof(args), NULL);
+}
+
+MAY_YIELD int
+restart_cont_add(struct dfuse *d, struct dfuse_cont *cont)
+{
+	struct restart_record *record = cont_record_find(d, cont->pool, cont->uuid);
+	struct saved_cont     *saved = record == NULL ? NULL : (void *)record->data;
+
+	if (d->restart == NULL)
+		return 0;
+	if (saved == NULL || saved->last_rollback != cont->rollback.last) {
+		if (saved != NULL)
+			saved->last_rollback = SAVED_STALE;
+		record = restart_record_make(d->restart, dc_lease_holder(client_current(), cont->coh), sizeof(*saved));
+		saved = (void *)record->data;
+		uuid_copy(saved->pool, cont->pool->uuid);
+		uuid_copy(saved->cont, cont->uuid);
+		saved->last_rollback = cont->rollback.last;
+		saved->writer = plat_random();
+		restart_record_publish(record, SAVED_CONT);
+	}
+	record->live = cont;
+	cont->saved = (struct restart_cont){record, {journal_make, journal_publish, journal_free, d->restart->survives_crashes}};
+	return cont->lent_to == NULL || restart_is_restoring(d) ? 0 : dfs_journal_start(cont->dfs, &cont->saved.journal, NULL, 0);
+}
+
+void
+restart_cont_retire(struct dfuse_cont *cont)
+{
+	if (cont->saved.record != NULL)
+		((struct saved_cont *)(void *)cont->saved.record->data)->last_rollback = SAVED_STALE;
+}
+
+MAY_YIELD int
+restart_journal_replay(struct dfuse *d, struct restart_record *record)
+{
+	struct dfuse_cont  *cont = record->live;
+	struct restart_list list;
+	bool                can_store = cont != NULL && cont->lent_to != NULL;
+	size_t              nr = 0;
+	int                 rc = restart_records_list(d, SAVED_JOURNAL, &list);
+	void              **own = rc != 0 ? NULL : calloc(list.nr + 1, sizeof(*own));
+
+	for (size_t i = 0; own != NULL && i < list.nr; i++)
+		if (list.v[i]->key == record->serial)
+			own[nr++] = list.v[i]->data;
+	free(list.v);
+	if (own == NULL)
+		return ENOMEM;
+	if (can_store)
+		rc = dfs_journal_start(cont->dfs, &cont->saved.journal, own, nr);
+	else if (nr > 0)
+		D_ERROR("container " DF_UUID
+			" was rolled back, or is not writable any more: changes that were not synced are lost\n",
+			DP_UUID(((struct saved_cont *)(void *)record->data)->cont));
+	while (!can_store && nr > 0)
+		restart_record_free(&d->restart->state, record_of_data(own[--nr]));
+	free(own);
+	return rc;
+}
+
+/* ---- write-behind buffers ---- */
+
+void
+restart_extent_save(struct dfuse_inode *inode, struct restart_record **record, const struct restart_extent *extent, size_t at,
+		    size_t bytes)
+{
+	struct restart_record *old = *record;
+	struct saved_extent   *saved;
+
+	if (inode->record == NULL || !inode->restart->survives_crashes)
+		return;
+	if (old == NULL || old->bytes < sizeof(*saved) + extent->bytes) {
+		*record = restart_record_make(inode->restart, inode->node, sizeof(*saved) + extent->room);
+		at = 0;
+		bytes = extent->bytes;
+	}
+	saved = (void *)(*record)->data;
+	memcpy(saved->data + at, extent->buf + at, bytes);
+	saved->from = extent->from;
+	saved->bytes = extent->bytes;
+	if (*record == old)
+		return;
+	restart_record_publish(*record, SAVED_EXTENT);
+	restart_extent_free(inode, old);
+}
+
+void
+restart_extent_free(struct dfuse_inode *inode, struct restart_record *record)
+{
+	if (record != NULL)
+		restart_record_free(&inode->restart->state, record);
+}
+
+MAY_YIELD int
+restart_extent_replay(struct dfuse *d, struct restart_record *record)
+{
+	const struct saved_extent *saved = (void *)record->data;
+	struct dfuse_inode        *inode = dfuse_saved_inode(d, record->key);
+	int                        rc = inode == NULL ? 0 : dfuse_behind_replay(d, inode, saved->data, saved->bytes, saved->from);
+
+	if (rc == 0)
+		restart_record_free(&d->restart->state, record);
+	return rc;
+}
+
+void
+restart_write_error_save(struct dfuse_inode *inode, struct restart_record **record, int error, uint64_t fh_nr)
+{
+	struct restart_record *old = *record;
+
+	if (inode->record == NULL)
+		return;
+	*record = restart_record_make(inode->restart, inode->node, sizeof(struct saved_write_error));
+	memcpy((*record)->data, &(struct saved_write_error){error, fh_nr}, sizeof(struct saved_write_error));
+	restart_record_publish(*record, SAVED_WRITE_ERROR);
+	restart_extent_free(inode, old);
+}
+
+MAY_YIELD int
+restart_write_error_restore(struct dfuse *d, struct restart_record *record)
+{
+	const struct saved_write_error *saved = (void *)record->data;
+	struct dfuse_inode             *inode = dfuse_saved_inode(d, record->key);
+	int                             rc = inode == NULL ? 0 : dfuse_behind_fail(d, inode, saved->error, saved->fh_nr);
+
+	d->fh_nr = MAX_OF(d->fh_nr, saved->fh_nr);
+	if (rc == 0)
+		restart_record_free(&d->restart->state, record);
+	return rc;
+}
