@@ -51,6 +51,43 @@ dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head)
 	return daos_der2errno(rc);
 }
 
+/** No condition of a punch says that a dkey is missing. So the transaction inserts the spread mark, which its punch removes. */
+static int
+unspread_head_punch(daos_handle_t oh, daos_handle_t th)
+{
+	uint64_t    mark = ARRAY_DKEY_MARK;
+	uint8_t     value = 1;
+	daos_recx_t recx = {.rx_nr = 1};
+	daos_iod_t  iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
+	d_iov_t     dkey, iov;
+	int         rc;
+
+	d_iov_set(&dkey, &mark, sizeof(mark));
+	d_iov_set(&iov, &value, sizeof(value));
+	client_array_akey(&iod.iod_name);
+	rc = daos_obj_update(oh, th, DAOS_COND_DKEY_INSERT, &dkey, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL);
+	if (rc == 0)
+		rc = daos_obj_punch(oh, th, 0, NULL);
+	return rc != 0 ? rc : daos_tx_commit(th, NULL);
+}
+
+int
+dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head)
+{
+	daos_handle_t oh, th;
+	int           rc = daos_obj_open(dfs->coh, head, DAOS_OO_RW, &oh, NULL);
+
+	if (rc != 0)
+		return daos_der2errno(rc);
+	rc = daos_tx_open(dfs->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL);
+	if (rc == 0) {
+		rc = unspread_head_punch(oh, th);
+		(void)daos_tx_close(th, NULL);
+	}
+	(void)daos_obj_close(oh, NULL);
+	return rc == -DER_EXIST || rc == -DER_NOSPACE ? dfs_head_destroy(dfs, head) : daos_der2errno(rc);
+}
+
 int
 dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail)
 {

@@ -27,3 +27,5 @@ void dfs_file_note_write(dfs_obj_t *file, daos_off_t off, daos_size_t bytes);
 void dfs_file_note_no_space(dfs_obj_t *file);
 /** Punches the head of a file, and its tail if the file is spread. */
 int dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;
+/** The same with one request less if the file is not spread, and with one more if it is. */
+int dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;

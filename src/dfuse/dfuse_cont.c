@@ -141,6 +141,8 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 		cont->read_only = true;
 	dfuse_quota_init(cont);
 	dfs_reaper_start(cont->dfs, reaper_spawn);
+	if (d->root == NULL && !restart_is_resuming(d))
+		dfs_reaper_peek(cont->dfs);
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
 	rc = dfuse_leases_init(d, cont);

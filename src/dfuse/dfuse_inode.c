@@ -244,7 +244,7 @@ inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const c
 	ult_rwlock_wrlock(&inode->lock);
 	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(obj));
 	dfs_obj_learn(inode->obj, obj);
-	if (inode->may_have_name) /* it has one */
+	if (inode->may_have_name || (S_ISREG(st->st_mode) && !inode->gone.found)) /* a cached removal can be lost */
 		inode->gone_set = inode->may_have_name = false;
 	if (name != NULL)
 		dfuse_inode_rename(inode, parent, name);
@@ -764,10 +764,6 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		rc = ESTALE;
 	else
 		count_open(inode, fh, 1);
-	if (rc == 0 && inode->gone_set && !inode->gone.found && (fh & DFUSE_FH_WRITES)) { /* it may have been freed already */
-		inode->gone.found = !inode->may_have_name;
-		inode->gone.kind = DFS_ORPHAN_NONE;
-	}
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0) {

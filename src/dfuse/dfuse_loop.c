@@ -713,7 +713,7 @@ worker_main(void *arg)
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_add(&loop->signals);
 	if (w == loop->workers)
-		dfuse_conts_each(loop->d, restart_is_resuming(loop->d) ? dfs_reaper_search_soon : dfs_reaper_search_first);
+		dfuse_conts_each(loop->d, dfs_reaper_search_soon);
 	worker_begin(w);
 	(void)ult_eventual_wait(&w->end);
 	w->ended = true;

@@ -116,3 +116,14 @@ dc_obj_read_lease_task(tse_task_t *task)
 
 	return obj_op_run(task, &read_lease_kind, args->oh, DAOS_TX_NONE, 0);
 }
+
+void
+dc_obj_read_unleased(struct client *cl, daos_handle_t oh)
+{
+	struct dc_obj *obj = dc_hdl2obj(cl, oh);
+
+	if (obj == NULL)
+		return;
+	obj->is_unleased = true;
+	dc_obj_put(obj);
+}

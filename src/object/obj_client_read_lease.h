@@ -53,3 +53,6 @@ typedef struct {
 	uint32_t                      own_lo;
 } dc_obj_read_lease_t;
 int dc_obj_read_lease_task(tse_task_t *task);
+
+/** Nobody caches what is read through @oh, so those reads take no lease. Call it before the first one. */
+void dc_obj_read_unleased(struct client *cl, daos_handle_t oh);

@@ -241,7 +241,7 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, uint64_t epoch, s
 		.settled = settled,
 		.epoch = epoch,
 	};
-	if (!op->kind->changes) /* it may have a lease */
+	if (!op->kind->changes && !op->obj->is_unleased) /* it may have a lease */
 		d_uuid_copy(hdr->dti.uuid, obj_client_of(op->obj->cl)->uuid);
 	if (op->draft != NULL)
 		obj_draft_put(op->draft, hdr);
@@ -311,7 +311,7 @@ read_lease_note(const struct obj_op *op, const crt_rpc_t *rpc)
 	const struct obj_hdr *hdr = rpc->cr_input;
 	struct dc_read        read = {.oid = op->obj->oid, .grp = hdr->oid.id_shard, .begin_ns = op->begin_ns};
 
-	if (watch == NULL || op->kind->changes || obj_opc_is_lease(op->kind->opc) ||
+	if (watch == NULL || op->obj->is_unleased || op->kind->changes || obj_opc_is_lease(op->kind->opc) ||
 	    (op->epoch != 0 && !(op->req_flags & OBJ_RF_TX)))
 		return;
 	pthread_mutex_lock(&op->obj->lock);

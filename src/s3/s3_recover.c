@@ -93,7 +93,7 @@ remove_dead_files(struct s3_bucket *b)
 {
 	dfs_obj_t *hidden;
 
-	if (dfs_lookup_rel(b->dfs, NULL, S3_HIDDEN, O_RDWR | O_NOFOLLOW, &hidden, NULL, NULL) != 0)
+	if (dfs_lookup(b->dfs, S3_HIDDEN, O_RDWR | O_NOFOLLOW, &hidden, NULL, NULL) != 0)
 		return;
 	(void)dfs_remove(b->dfs, hidden, "dead", true, NULL);
 	(void)dfs_release(hidden);

@@ -544,14 +544,16 @@ def test_a_file_whose_removal_is_lost_keeps_its_bytes():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
-        (other / 'open').write_text('open')
         with contextlib.ExitStack() as stack:
-            def open_and_unlink():
-                stack.enter_context(open(one / 'open'))
-                (one / 'open').unlink()
-            assert stalled(c, one, open_and_unlink, lambda: (other / 'open').chmod(0o600)) == errno.EIO
+            def open_and_unlink():  # the write-back cache has all of this file, so neither call needs the engine
+                stack.enter_context(open(one / 'kept'))
+                (one / 'kept').unlink()
+            assert stalled(c, one, open_and_unlink, lambda: (other / 'kept').chmod(0o600)) == errno.EIO
+        with open(one / 'kept', 'r+') as file:
+            assert file.read() == 'kept'
         unmount(c, one)
-        assert (other / 'open').read_text() == 'open'
+        c.daos('fs', 'check', 'tank', 'home', '--flags', 'remove', check=True)
+        assert (other / 'kept').read_text() == 'kept'
 
 
 def test_a_snapshot_has_what_programs_had_finished():

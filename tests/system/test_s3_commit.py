@@ -63,22 +63,23 @@ def versions_of(s3, bucket):
 
 # ---- costs and conflicts ----
 
-@pytest.fixture(scope='module')
-def counted(service):
-    with contextlib.closing(CountedGateway(service.c)) as gateway:
+@pytest.fixture
+def counted(service, b):
+    with contextlib.closing(CountedGateway(service.c, f'counted-{b}')) as gateway:
         yield gateway
 
 
 @pytest.mark.parametrize('folder', ['', 'folder/', 'a/b/c/d/'])
-def test_a_small_put_is_one_change_and_a_get_two_requests(s3, b, counted, folder):
+def test_a_small_put_is_one_change_and_a_get_two_requests(service, s3, b, counted, folder):
     """Besides, a gateway renews its path lease every 0.75 s, and looks up a folder that it reads from every 5 s."""
     nr, body, depth = 50, noise(4096), folder.count('/')
     make_public(s3, b)
     s3.must('PUT', f'/{b}/{folder}first', body)
-    with counted.holding(b):
+    with counted.holding(b), service.mounted(b) as mount, contextlib.ExitStack() as files:
         for read_nr in (1, 2):  # creating, and then replacing
             for i in range(nr):
                 assert counted.cost('PUT', f'/{b}/{folder}{i}', body) == {'tx': 1, 'rw': read_nr + depth}
+                files.enter_context(open(mount / f'{folder}{i}'))  # otherwise the gateway frees it during a later request
         begin, extra_nr = time.monotonic(), 0
         counted.cost('GET', f'/{b}/{folder}first')
         for i in range(nr):

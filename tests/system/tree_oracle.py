@@ -238,6 +238,8 @@ class Sequence:
         if error:
             return None
         self.successes[call] += 1
+        if call == 'open_file' and isinstance(client, Libdfs) and REMOVED_FILE in self.avoid:
+            assert client.lib.dfs_keep_open(theirs) == 0
         if call == 'describe':
             local = local[-len(theirs):]
         assert call.startswith('open') or theirs == local, f'{theirs}, but {local} in the local directory'
@@ -253,12 +255,6 @@ class Sequence:
             handles.append(handle)
         if len(handles) > 4:
             self.close(client, handles, self.rng.choice(handles[keep_nr:]))
-
-    def close_removed_files_of_libdfs(self):
-        """It has no session, unlike a mount."""
-        for client, files in self.files.items():
-            for file in [f for f in files if is_removed(f) and isinstance(client, Libdfs)]:
-                self.close(client, files, file)
 
     def file_step(self, client, file):
         call, *args = self.rng.choice([
@@ -288,8 +284,6 @@ class Sequence:
             self.compare(client, call, dir)
         elif call == 'file' and files:
             self.file_step(client, rng.choice(files))
-        if REMOVED_FILE in self.avoid:
-            self.close_removed_files_of_libdfs()
 
     def run(self, call_nr):
         try:

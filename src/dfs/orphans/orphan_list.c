@@ -7,6 +7,7 @@
 #include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"
 #include "object/obj_client.h"
+#include "object/obj_client_read_lease.h"
 #include "platform/platform.h"
 #include "pool/pool_losses.h"
 
@@ -78,6 +79,20 @@ is_as_created(const struct dfs_entry *entry)
 	       dfs_is_same_time(&entry->ctime, &entry->atime);
 }
 
+/** Intact files must stay removable while a part is lost. Sends no request. */
+static bool
+part_is_damaged(dfs_t *dfs, uint32_t part)
+{
+	struct pl_layout *layout;
+	bool              is_damaged;
+
+	if (client_obj_layout(dfs->coh, dfs_orphan_part_oid(dfs, part), &layout) != 0)
+		return false;
+	is_damaged = client_layout_damage(layout) >= DAOS_DAMAGE_WAITING;
+	free(layout);
+	return is_damaged;
+}
+
 int
 dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, const struct dfs_entry *entry,
 	       struct dfs_gone *ret_gone)
@@ -85,7 +100,7 @@ dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, 
 	struct adding adding = {dfs, DFS_ORPHAN_REMOVED, *entry, oh, is_as_created(entry) ? NULL : key};
 
 	*ret_gone = dfs_gone_of(entry);
-	if (plat_now_ns() < dfs->full_until_ns)
+	if (plat_now_ns() < dfs->full_until_ns || part_is_damaged(dfs, dfs_orphan_part(dfs_oid2ino(entry->oid))))
 		ret_gone->kind = DFS_ORPHAN_NONE;
 	adding.entry.ctime = dfs_now();
 	return dfs_intend_drop(dfs, th, entry->oid) ?: (ret_gone->kind == DFS_ORPHAN_NONE ? 0 : add_tx(th, &adding));
@@ -235,6 +250,7 @@ dfs_orphans_each(dfs_t *dfs, uint32_t part, int64_t timeout_us, dfs_orphan_cb_t 
 
 	if (rc != 0)
 		return rc;
+	dc_obj_read_unleased(client_current(), row.oh); /* otherwise removals on all mounts would wait for this one */
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t    nr = LIST_NR;
 		const char *at = buf;

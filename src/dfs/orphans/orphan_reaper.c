@@ -19,7 +19,7 @@
 #define LARGE_BYTES    (8u << 20)
 #define RETRY_NS_MAX   (64 * NSEC_PER_SEC)
 #define SEARCH_NS      (600 * NSEC_PER_SEC)
-#define FIRST_WAIT_NS  (2 * NSEC_PER_SEC)
+#define PEEK_US        2000000
 #define FULL_SEARCH_NS (5 * NSEC_PER_SEC)
 #define PATIENCE_US    5000000 /* a search must not hold up a write or an unmount for a rank that these do not need */
 
@@ -69,6 +69,13 @@ reaper_wait(struct dfs_reaper *r, uint64_t ns)
 
 /* ---- freeing ---- */
 
+/** The shortcut for small files needs some space, and would write for an empty one. */
+static bool
+is_small(const dfs_t *dfs, const struct dfs_gone *gone)
+{
+	return gone->kind != DFS_ORPHAN_NONE && gone->bytes > 0 && gone->bytes <= dfs->attr.da_chunk_size;
+}
+
 static int
 object_free(dfs_t *dfs, const struct dfs_gone *gone)
 {
@@ -82,7 +89,7 @@ object_free(dfs_t *dfs, const struct dfs_gone *gone)
 	if (rc != 0)
 		return rc;
 	if (client_array_is_head(gone->oid))
-		return dfs_head_destroy(dfs, gone->oid);
+		return is_small(dfs, gone) ? dfs_small_head_destroy(dfs, gone->oid) : dfs_head_destroy(dfs, gone->oid);
 	rc = daos_obj_open(dfs->coh, gone->oid, DAOS_OO_RW, &oh, NULL);
 	if (rc == 0) {
 		rc = daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL); /* shards without data have nothing to write */
@@ -293,7 +300,6 @@ search_run(struct dfs_reaper *r, int64_t timeout_us)
 		rc = dfs_orphans_each(r->dfs, part, timeout_us, search_visit, r) ?: rc;
 	reaper_lock(r);
 	r->wants_search = false;
-	ult_cond_broadcast(&r->changed);
 	return rc;
 }
 
@@ -359,30 +365,34 @@ dfs_reaper_search_soon(dfs_t *dfs)
 	ult_mutex_unlock(&r->lock);
 }
 
-void
-dfs_reaper_search_first(dfs_t *dfs)
+static int
+refuse_any(void *arg, const struct dfs_gone *gone)
 {
-	struct dfs_reaper *r = dfs->reaper;
+	return EEXIST;
+}
 
-	reaper_lock(r);
-	r->wants_search = search_is_due(r, SEARCH_NS);
-	task_wake(r);
-	if (r->has_task)
-		reaper_wait(r, FIRST_WAIT_NS);
-	ult_mutex_unlock(&r->lock);
+void
+dfs_reaper_peek(dfs_t *dfs)
+{
+	int rc = dfs_write_check(dfs);
+
+	for (uint32_t part = 0; rc == 0 && part < DFS_ORPHAN_PART_NR; part++)
+		rc = dfs_orphans_each(dfs, part, PEEK_US, refuse_any, NULL);
+	if (rc == 0)
+		dfs->reaper->searched_ns = plat_now_ns();
 }
 
 /* ---- callers ---- */
 
 /** Without a task, the next round may be far away. So a request for the size is worth its cost. */
 static bool
-is_urgent(const struct dfs_reaper *r, const struct dfs_gone *gone)
+is_urgent(const struct dfs_reaper *r, struct dfs_gone *gone)
 {
-	daos_size_t bytes = gone->bytes;
-
 	if (gone->kind == DFS_ORPHAN_NONE)
 		return true;
-	return (r->mode == REAPER_INLINE && dfs_get_size_by_oid(r->dfs, gone->oid, 0, &bytes) != 0) || bytes >= LARGE_BYTES;
+	if (r->mode == REAPER_INLINE && gone->bytes == 0 && dfs_get_size_by_oid(r->dfs, gone->oid, 0, &gone->bytes) != 0)
+		return true;
+	return gone->bytes >= LARGE_BYTES;
 }
 
 int
@@ -399,9 +409,9 @@ dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone)
 		return part_free(r, &own, 1);
 	if (!gone->stays_charged)
 		dfs_charge_drop(dfs, gone->oid);
-	is_due = is_urgent(r, gone);
+	is_due = is_urgent(r, &own);
 	reaper_lock(r);
-	rc = orphan_queue(r, gone, SOURCE_REMOVED);
+	rc = orphan_queue(r, &own, SOURCE_REMOVED);
 	if (is_due && !r->has_failed)
 		r->round_ns = MIN_OF(r->round_ns, plat_now_ns());
 	helps = !r->has_failed && (gone->stays_charged || r->fresh_nr >= 2 * ROUND_NR);

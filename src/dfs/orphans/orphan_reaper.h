@@ -17,8 +17,8 @@ void dfs_reaper_start(dfs_t *dfs, dfs_spawn_t spawn);
 void dfs_reaper_stop(dfs_t *dfs);
 /** The mount is in use. The task searches the list for what other clients have left, unless it has done so lately. */
 void dfs_reaper_search_soon(dfs_t *dfs);
-/** The same for a new mount. This waits for a search of the usual length, so that it does not slow the first calls. */
-void dfs_reaper_search_first(dfs_t *dfs);
+/** If the list is empty, that counts as a search. A new mount is then idle from its first moment. */
+void dfs_reaper_peek(dfs_t *dfs);
 
 /** Hands over what has lost its last name in a committed transaction. Anything but a regular file is freed at once. */
 int dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;

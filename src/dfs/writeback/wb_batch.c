@@ -360,15 +360,17 @@ orphans_add(const struct batch_tx *s)
 	d_list_for_each(file, &s->dir->batch_unlinked, link) {
 		const struct wb_name *old = wb_batch_old_name(s->dir, file->oid);
 		const char           *text = old != NULL && old->fate == WB_FATE_STORE ? old->text : NULL;
+		struct dfs_gone       gone;
 		bool                  is_orphan;
 
 		wb_lock(s->wb);
 		is_orphan = S_ISREG(file->mode) && (file->named ? text != NULL : file->has_data || !file->closed);
 		file->has_data |= is_orphan;
 		wb_unlock(s->wb);
-		if (is_orphan && err == 0)
-			err = dfs_orphan_add(s->wb->dfs, s->th, s->oh, file->was_plain ? NULL : text, &file->last_entry,
-					     &file->gone);
+		if (!is_orphan || err != 0)
+			continue;
+		err = dfs_orphan_add(s->wb->dfs, s->th, s->oh, file->was_plain ? NULL : text, &file->last_entry, &gone);
+		file->gone.kind = gone.kind;
 	}
 	return err == 0 ? 0 : read_der(err);
 }

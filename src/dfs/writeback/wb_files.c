@@ -209,6 +209,8 @@ wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone)
 		wb_file_drop_data(wb, file, WB_DATA_CLEAN);
 		file->size = 0;
 	}
+	if (file != NULL)
+		file->gone.bytes = gone->bytes;
 	if (file != NULL && file->unlink == WB_UNLINK_PENDING)
 		file->closed = true;
 	else if (file == NULL || ((file->has_data || file->named) && file->unlink != WB_UNLINK_LOST))

@@ -2,6 +2,7 @@
 /** Files without a name stay while a session has them open, and are freed afterwards. */
 #include "dfs_mounted.h"
 
+#include "client/client_array.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/session/dfs_session.h"
@@ -166,6 +167,20 @@ a_search_frees_what_a_crash_has_left_once_all_clients_respond(void **state)
 	assert_int_equal(stored_bytes(oid), 0);
 }
 
+static void
+a_file_that_was_taken_for_small_is_freed_whole(void **state)
+{
+	daos_obj_id_t   oid = file_make("f", 1u << 30);
+	struct dfs_gone gone;
+
+	assert_true(stored_bytes(client_array_tail_of(oid)) > 0);
+	OK(dfs_unlink(m.fs, NULL, "f", 0, &gone));
+	gone.bytes = 1;
+	OK(dfs_gone_destroy(m.fs, &gone));
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_true(stored_bytes(oid) == 0 && stored_bytes(client_array_tail_of(oid)) == 0);
+}
+
 /** The queue of a reaper is that wrong after a rollback. */
 static void
 only_a_file_on_the_list_is_freed(void **state)
@@ -272,6 +287,7 @@ main(void)
 		cmocka_unit_test(an_open_file_outlives_its_names),
 		cmocka_unit_test(small_files_share_a_request_and_a_large_one_does_not_wait),
 		cmocka_unit_test(a_search_frees_what_a_crash_has_left_once_all_clients_respond),
+		cmocka_unit_test(a_file_that_was_taken_for_small_is_freed_whole),
 		cmocka_unit_test(only_a_file_on_the_list_is_freed),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
 		cmocka_unit_test(a_new_file_is_either_named_or_freed),
