@@ -87,15 +87,16 @@ def test_mounts_with_no_read_leases_write_different_records(c, mount, name):
         expect_right((c.plain / name).read_bytes() == b'xx', 'a synced record is lost')
 
 
-def test_two_mounts_write_to_a_mapping_in_turn(c, name):
+@pytest.mark.parametrize('maker, size', [('plain', 60), ('one', 20000), ('one', 3 << 20)])
+def test_two_mounts_write_to_a_mapping_in_turn(c, name, maker, size):
     """The turns are so quick that the target refuses leases for a while."""
-    write_synced(c.plain / name, b'.' * 60)
+    (getattr(c, maker) / name).write_bytes(b'.' * size)
     with unbuffered(c.one / name) as one, unbuffered(c.two / name) as two, \
             mmap.mmap(one.fileno(), 0) as first, mmap.mmap(two.fileno(), 0) as second:
-        for at, mapping in enumerate((first, second) * 30):
+        for at, mapping in enumerate((first, second) * 30, size - 60):
             mapping[at] = ord('x')
             mapping.flush()
-    assert (c.plain / name).read_bytes() == b'x' * 60
+    assert (c.plain / name).read_bytes()[-60:] == b'x' * 60
 
 
 def test_sqlite_in_wal_mode_admits_one_mount_at_a_time(c, name):

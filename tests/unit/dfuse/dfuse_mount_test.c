@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -710,10 +711,25 @@ like_a_local_directory(void **state)
 	}
 }
 
+/** Before Linux 5.17, FUSE_INIT ends after its first word of flags. */
+static void
+old_kernel_gets_parallel_lookups(void **state)
+{
+	static struct dfuse d;
+	struct {
+		struct fuse_in_header header;
+		struct fuse_init_in   in;
+	} init = {{.opcode = FUSE_INIT}, {.flags = FUSE_PARALLEL_DIROPS, .flags2 = UINT32_MAX}};
+
+	dfuse_io_arrived(&d, &init, sizeof(init.header) + offsetof(struct fuse_init_in, flags2));
+	assert_int_equal(d.init_wants, FUSE_PARALLEL_DIROPS);
+}
+
 int
 main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(old_kernel_gets_parallel_lookups),
 		cmocka_unit_test(files),
 		cmocka_unit_test(unlinked_but_open),
 		cmocka_unit_test(listing),
