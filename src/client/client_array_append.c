@@ -257,13 +257,23 @@ is_overtaken(int rc)
 	return rc == -DER_EXIST || rc == -DER_NONEXIST || rc == -DER_TX_RESTART;
 }
 
+/** A record within one chunk. After a long outage the engines have forgotten the request, but its receipt tells the outcome. */
+static int
+inner_write(const struct append *a)
+{
+	const struct client_array_receipt *receipt = a->array->receipt;
+	int                                rc = piece_write(a, DAOS_TX_NONE, 0);
+
+	return rc == -DER_TX_UNCERTAIN && receipt != NULL ? receipt_find(a->array, receipt) : rc;
+}
+
 static int
 append_try(struct append *a)
 {
 	int rc;
 
 	if (piece_bytes(a, 0) == a->bytes)
-		return piece_write(a, DAOS_TX_NONE, 0);
+		return inner_write(a);
 	rc = crossing_write(a);
 	return rc != 0 || fits_one_tx(a) ? rc : gap_fill(a);
 }

@@ -80,6 +80,8 @@ struct dfs_obj {
 	_Atomic uint64_t findable_ns; /**< A diff from a state before this time can find the file's name: diff/diff_hint.h. */
 
 	bool         is_created; /**< the call that opened it has created it */
+	_Atomic bool is_polled;  /**< of a directory: its last stat got no read lease, and found no change */
+	_Atomic long mtime_nsec; /**< of a directory, at that stat */
 	_Atomic bool is_large;   /**< of a directory: it had too many names when its subdirectories were last counted */
 
 	_Atomic uint32_t end_checked_at; /**< the version of the pool map under which dfs_loss_check_end() has last succeeded */

@@ -331,7 +331,7 @@ dfs_listed_open(dfs_obj_t *dir, const struct dfs_listed *listed, int flags, dfs_
 	if (listed->has_usage) {
 		client_array_note_seen(obj->oh, listed->usage.newest);
 		dfs_entry_stat_with(dir->dfs, &listed->entry, &listed->usage, ret_st);
-	} else if (S_ISDIR(obj->mode)) {
+	} else if (S_ISDIR(obj->mode) && !listed->is_counted) {
 		rc = dfs_dir_stat(obj, &listed->entry, ret_st);
 	} else {
 		rc = dfs_entry_stat(dir->dfs, &listed->entry, obj->oh, ret_st);

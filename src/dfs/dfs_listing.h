@@ -17,6 +17,7 @@ struct dfs_listed {
 	bool                      has_duns;  /**< it has the extended attribute by which a directory stands for a container */
 	bool                      has_usage; /**< @usage is known */
 	bool                      is_leased; /**< a read lease covers @usage */
+	bool                      is_counted; /**< the caller sets this if it has the link count of this directory already */
 	struct client_array_usage usage;
 };
 

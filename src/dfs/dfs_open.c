@@ -215,7 +215,7 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 		rc = dfs_super_raise(a->dfs);
 	if (rc == 0)
 		rc = insert(a, &entry, &reservation, &is_cached);
-	if (rc == EEXIST && is_made_by_us(a, &entry))
+	if ((rc == EEXIST || rc == daos_der2errno(-DER_TX_UNCERTAIN)) && entry.oid.lo != 0 && is_made_by_us(a, &entry))
 		rc = 0;
 	if (rc == 0)
 		rc = dfs_obj_from_entry(a->dfs, a->parent->oid, a->name, a->flags, &entry, ret_obj);

@@ -233,6 +233,21 @@ may_be_removed(dfs_obj_t *obj, daos_epoch_t seen_before, const struct client_arr
 	       (seen_before != 0 || data->size == 0);
 }
 
+/** Without a lease, each path through @dir comes here. Its names are then listed only while it keeps changing. */
+static int
+dir_examine(dfs_obj_t *dir, const struct dfs_entry *entry, struct stat *ret_st)
+{
+	struct read_mark mark = read_mark_take(dir->dfs, dir->oid);
+	int              rc = dir->is_polled ? dfs_entry_stat(dir->dfs, entry, dir->oh, ret_st) : dfs_dir_stat(dir, entry, ret_st);
+
+	if (rc != 0)
+		return rc;
+	dir->is_polled =
+		dir->mtime_nsec == ret_st->st_mtim.tv_nsec && !read_mark_holds(dir->dfs, &mark, obj_read_lease_slot(dir->oid));
+	dir->mtime_nsec = ret_st->st_mtim.tv_nsec;
+	return 0;
+}
+
 /** A new name changes the times of its directory, but not the directory's entry, which a read lease keeps current. */
 static int
 leased_dir_stat(dfs_obj_t *dir, daos_handle_t oh, const char *key, struct stat *ret_st)
@@ -248,7 +263,7 @@ leased_dir_stat(dfs_obj_t *dir, daos_handle_t oh, const char *key, struct stat *
 		if (rc == 0)
 			read_memo_put_entry(dir->dfs, &mark, key, &entry);
 	}
-	return rc != 0 ? rc : dfs_dir_stat(dir, &entry, ret_st);
+	return rc != 0 ? rc : dir_examine(dir, &entry, ret_st);
 }
 
 static int

@@ -443,6 +443,16 @@ subdir_refresh(struct dfuse *d, struct dfuse_inode *parent, const char *name, st
 	return NULL;
 }
 
+static bool
+inode_exists(struct dfuse *d, const struct dfuse_cont *cont, daos_obj_id_t oid)
+{
+	struct dfuse_ientry *e = dfuse_itable_find(d->itable, cont, oid);
+
+	if (e != NULL)
+		dfuse_inode_put(d, CONTAINER_OF(e, struct dfuse_inode, ie), 1);
+	return e != NULL;
+}
+
 /** One request brings the entry, and the size of a small file that is on the same target. */
 static MAY_YIELD int
 lookup_surveyed(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode, struct stat *ret_st)
@@ -457,6 +467,8 @@ lookup_surveyed(struct dfuse *d, struct dfuse_inode *parent, const char *name, s
 	rc = dfuse_snap_is_dir(d, parent, name) ? ENOTSUP : dfs_listing_read_name(parent->obj, name, &page);
 	if (rc != 0 && rc != ENOTSUP)
 		return dfuse_moment_errno(parent, rc);
+	if (page != NULL && S_ISDIR(page->names[0].entry.mode))
+		page->names[0].is_counted = inode_exists(d, parent->cont, page->names[0].entry.oid);
 	rc = lookup_in_cont(d, parent, name, page == NULL ? NULL : page->names, ticket, ret_inode, ret_st);
 	dfs_listing_free(page);
 	return rc;

@@ -68,7 +68,8 @@ struct read_session {
 	uint64_t           acked_nr;                                     /**< recalls that the holder has acknowledged so far */
 	uint32_t           recall_nr, recalls[OBJ_READ_LEASE_RECALL_NR]; /**< the slots of later recalls, oldest first */
 	uint8_t            leased[OBJ_READ_LEASE_SLOT_NR / 8];
-	uint32_t           changed_slot; /**< of the holder's last change of a directory, until it has read that again */
+	uint32_t           changed_slot; /**< of the holder's last change of a directory */
+	uint64_t           changed_ns;
 
 	enum obj_read_lease_level level; /**< what follows is for OBJ_READ_LEASE_DKEYS */
 	uint32_t                  own_lo;
@@ -233,12 +234,18 @@ dkeys_grant(struct read_session *session, uint32_t slot)
 			session->taken[i].is_used = false;
 }
 
-/** A reader must not slow a writer down much. A client that writes too causes at most one recall for each of its changes. */
+static bool
+is_changing(const struct read_session *session, uint32_t slot)
+{
+	return session != NULL && session->changed_slot == slot && plat_boot_ns() < session->changed_ns + PERIOD_NS;
+}
+
+/** A reader must not slow a writer down much. A client that writes too is exempt, because it would send more requests. */
 static bool
 slot_is_too_busy(const struct read_session *session, const struct obj_read_traffic *traffic, uint32_t slot)
 {
 	return traffic->recall_nr >= PERIOD_RECALL_NR && plat_boot_ns() < traffic->period_ns && !slot_is_leased(session, slot) &&
-	       session->changed_slot != slot;
+	       !is_changing(session, slot);
 }
 
 void
@@ -262,8 +269,6 @@ obj_read_lease_grant(struct obj_call *call)
 		return;
 	if (traffic->changer != session->key.holder)
 		traffic->streak_nr = 0;
-	if (session->changed_slot == slot)
-		session->changed_slot = OBJ_READ_LEASE_SLOT_NR;
 	slot_grant(session, slot);
 	if (session->level == OBJ_READ_LEASE_DKEYS && !daos_is_array(call->in->oid.id_pub)) {
 		dkeys_grant(session, slot);
@@ -452,7 +457,7 @@ others_recall(struct obj_call *call)
 	return is_cached;
 }
 
-/** A write lease empties the caches that others have of its directory. A few changes are cheaper without it. */
+/** A write lease empties the caches that others have of its directory. It does not pay for a few changes, or for turns. */
 static bool
 write_lease_pays(const struct obj_call *call)
 {
@@ -461,12 +466,16 @@ write_lease_pays(const struct obj_call *call)
 	struct read_session     *session;
 	uint32_t                 slot = obj_read_lease_slot(call->in->oid.id_pub);
 	bool                     is_busy = traffic->changer == key.holder && traffic->streak_nr >= STREAK_NR;
+	bool                     has_changed = is_changing(session_find(call), slot);
 
 	traffic->streak_nr = 0;
-	d_list_for_each(session, &call->tls->read_leases.sessions, link)
-		if (is_same_cont(&session->key, &key) && session->key.holder != key.holder &&
-		    session->weights[slot % WEIGHT_NR] >= WEIGHT_HEAVY && slot_is_leased(session, obj_read_lease_dkeys_slot(slot)))
+	d_list_for_each(session, &call->tls->read_leases.sessions, link) {
+		if (!is_same_cont(&session->key, &key) || session->key.holder == key.holder)
+			continue;
+		if ((has_changed && is_changing(session, slot)) || (session->weights[slot % WEIGHT_NR] >= WEIGHT_HEAVY &&
+								    slot_is_leased(session, obj_read_lease_dkeys_slot(slot))))
 			return is_busy;
+	}
 	return true;
 }
 
@@ -498,8 +507,10 @@ obj_read_lease_change_begin(struct obj_call *call)
 	bool                     may_hold = call->tls->read_leases.table.node_nr > 0 && !daos_is_array(call->in->oid.id_pub);
 	struct read_session     *session = may_hold ? session_find(call) : NULL;
 
-	if (session != NULL)
+	if (session != NULL) {
 		session->changed_slot = obj_read_lease_slot(call->in->oid.id_pub);
+		session->changed_ns = plat_boot_ns();
+	}
 	traffic->streak_nr = traffic->changer == holder ? MIN_OF(traffic->streak_nr + 1, STREAK_NR) : 1;
 	traffic->changer = traffic->change_nr == 0 || traffic->changer == holder ? holder : 0;
 	traffic->change_nr++;
@@ -581,7 +592,6 @@ session_take(struct obj_call *call, const struct obj_read_lease_in *in)
 	session->serial = in->serial;
 	session->level = MIN_OF(in->level, (uint32_t)OBJ_READ_LEASE_DKEYS);
 	session->own_lo = in->own_lo;
-	session->changed_slot = OBJ_READ_LEASE_SLOT_NR;
 	session->map_version = in->hdr.map_version;
 	session->until_ns = plat_boot_ns() + OBJ_READ_LEASE_TARGET_NS;
 	session->news = &leases->news[session->key.holder % OBJ_READ_NEWS_NR];

@@ -116,5 +116,7 @@ def test_an_sqlite_commit_takes_eight_requests():
     with Cluster(disk='1200MiB') as c:
         c.up().pool('tank', '600MB', '--tier-ratio', '30')
         c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', check=True)
-        mount = c.mount('tank', 'home', '--enable-local-flock')
-        assert cost_of(c, run) <= 8 * 101
+        mount = c.mount('tank', 'home')
+        cost = cost_of(c, run)
+        print(f'{cost / 101:.2f} requests for a commit')
+        assert cost <= 8 * 101

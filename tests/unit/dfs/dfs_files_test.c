@@ -7,7 +7,13 @@
 #include <string.h>
 #include <daos.h>
 #include <daos_fs.h>
+#include "cart/crt_fault.h"
+#include "dc/dc.h"
+#include "dc/dc_outage.h"
 #include "dfs/dfs_ext.h"
+#include "dfs/dfs_receipt.h"
+#include "engine/engine.h"
+#include "object/obj_client_int.h"
 #include "platform/platform.h"
 #include "testcluster.h"
 
@@ -257,6 +263,46 @@ large_appends_stay_in_one_piece(void **state)
 	free(all);
 }
 
+/** The replies to the next update are lost for at least 127 ms. */
+static void
+replies_lose(void)
+{
+	struct crt           *crt = dss_crt(tc_engine(tc, 0));
+	struct crt_fault_rule rule = {.where = CRT_FAULT_REPLY,
+				      .what = CRT_FAULT_ERROR,
+				      .arg = -DER_UNREACH,
+				      .opc = OBJ_OPC(OBJ_OPC_UPDATE),
+				      .rank = CRT_FAULT_ANY_RANK,
+				      .prob_ppm = 1000000,
+				      .fires_max = 7};
+
+	crt_faults_reset(crt, 1);
+	assert_int_equal(crt_fault_set(crt, &rule), 0);
+	crt_faults_enable(crt, true);
+}
+
+/** The outage lasts longer than engines remember a write. */
+static void
+forgotten_writes_are_recognized(void **state)
+{
+	struct client_array_receipt receipt = {.writer = 1, .serial = 1};
+	dfs_obj_t                  *f;
+	char                        buf[16];
+
+	obj_client_of(client)->resend_ns = 50 * NSEC_PER_MSEC;
+	client_set_waits(client, true);
+	replies_lose();
+	f = make(NULL, "forgotten");
+	assert_int_equal(dfs_receipt_attach(f, &receipt), 0);
+	replies_lose();
+	append(f, "once", 4, 0);
+	dfs_receipt_detach(f, &receipt);
+	client_set_waits(client, false);
+	obj_client_of(client)->resend_ns = OBJ_RESEND_NS_MAX;
+	assert_int_equal(read_all(f, buf, sizeof(buf)), 4);
+	end(f, "forgotten");
+}
+
 /* ---- holes ---- */
 
 static void
@@ -434,6 +480,7 @@ main(void)
 		cmocka_unit_test(appends_find_the_end),
 		cmocka_unit_test(a_dead_client_is_passed),
 		cmocka_unit_test(large_appends_stay_in_one_piece),
+		cmocka_unit_test(forgotten_writes_are_recognized),
 		cmocka_unit_test(holes_are_found),
 		cmocka_unit_test(holes_in_long_files),
 		cmocka_unit_test(changes_inside_leave_times),
