@@ -22,3 +22,5 @@ struct dfs_journal {
 MAY_YIELD int dfs_journal_start(dfs_t *dfs, struct dfs_journal *journal, void *const *records, size_t nr) MUST_CHECK;
 /** Stores the data of open files that have lost their name, which no batch does. */
 MAY_YIELD int dfs_leases_flush_unnamed(dfs_t *dfs) MUST_CHECK;
+/** Call this with each record before the session continues. A check then spares the objects whose names are still unsent. */
+int dfs_journal_pin(dfs_t *dfs, const void *record) MUST_CHECK;

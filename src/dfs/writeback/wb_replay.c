@@ -274,3 +274,13 @@ dfs_journal_start(dfs_t *dfs, struct dfs_journal *journal, void *const *records,
 	wb_unlock(wb);
 	return rc;
 }
+
+int
+dfs_journal_pin(dfs_t *dfs, const void *record)
+{
+	const struct wb_name_record *name = record;
+
+	if (*(const uint32_t *)record != WB_RECORD_NAME || name->state != WB_NAME_PRESENT)
+		return 0;
+	return name->had && dfs_same_oid(name->had_oid, name->entry.oid) ? 0 : dfs_creator_pin(dfs, name->entry.oid);
+}

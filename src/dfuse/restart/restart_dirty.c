@@ -102,6 +102,15 @@ restart_cont_retire(struct dfuse_cont *cont)
 		((struct saved_cont *)(void *)cont->saved.record->data)->last_rollback = SAVED_STALE;
 }
 
+int
+restart_journal_pin(struct dfuse *d, struct restart_record *record)
+{
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
+		if (cont->saved.record != NULL && cont->saved.record->serial == record->key)
+			return dfs_journal_pin(cont->dfs, record->data);
+	return 0;
+}
+
 MAY_YIELD int
 restart_journal_replay(struct dfuse *d, struct restart_record *record)
 {

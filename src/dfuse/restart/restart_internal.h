@@ -184,6 +184,8 @@ struct restart_list {
 };
 int restart_records_list(struct dfuse *d, enum saved_kind kind, struct restart_list *ret_list) MUST_CHECK;
 
+/** @param record  of a journal */
+int restart_journal_pin(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 /** @param record  of a container */
 MAY_YIELD int restart_journal_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 MAY_YIELD int restart_extent_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;

@@ -552,6 +552,7 @@ restart_resume(struct dfuse *d)
 		{SAVED_HANDLE, false, handle_restore},
 		{SAVED_NODE, false, node_mark_gone},
 		{SAVED_LOCKS, true, locks_restore},
+		{SAVED_JOURNAL, false, restart_journal_pin},
 		{SAVED_CLIENT, false, sessions_continue},
 		{SAVED_CONT, false, read_leases_begin},
 		{SAVED_CONT, false, restart_journal_replay},
