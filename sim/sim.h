@@ -346,6 +346,9 @@ enum sim_fault_kind {
 	SIM_F_STALL,
 	SIM_F_BLACKOUT,
 	SIM_F_WEAR,
+	SIM_F_WEAR_LOG,
+	SIM_F_LOSE_PAGES,
+	SIM_F_WRITE_ERROR,
 	SIM_F_NR
 };
 extern const char *const sim_fault_names[SIM_F_NR];
@@ -359,7 +362,10 @@ void sim_faults_start(void);
 void sim_faults_stop(void);
 /** Is it the error of a fault that was there at some time since @since_ns? */
 bool sim_fault_excuses(int rc, uint64_t since_ns);
-/** May metadata be damaged? Then an engine may refuse to start and what it holds may be out of reach, but never be wrong. */
+/** May one replica return this error until it is repaired? */
+bool sim_fault_rots(int rc);
+void sim_faults_watch(void);
+/** May all copies of some metadata be damaged? Then engines may refuse to start, and data may be out of reach, but never wrong. */
 bool sim_fault_ruins(void);
 /** Another skew and drift for a node's clock. */
 void sim_clock_set(uint32_t node);

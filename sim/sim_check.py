@@ -171,13 +171,13 @@ code, out = sim('--seeds', fixed, '--jobs', jobs)
 say(code == 0, f'seeds {fixed}: {last(out)}', out[-3000:])
 code, out = sim('--seeds', '9..14', '--jobs', jobs)
 say(code == 0, f'seeds 9..14: {last(out)}', out[-3000:])
-for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..8', '120'), ('ruin', '1..3', '120'),
-                                ('outage', '1..8', '150'), ('wear', '1..4', '60')):
+for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..4', '120'), ('ruin', '1..3', '120'),
+                                ('outage', '1..8', '150'), ('wear', '1..4', '60'), ('decay', '1..8', '120'), ('wreck', '1..3', '120')):
     code, out = sim('--faults', profile, '--seeds', seeds, '--seconds', seconds, '--jobs', jobs)
     say(code == 0, f'faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
 code, out = sim(*'--faults cable --nodes 3 --rf 1 --clients 2 --work turns,tree,cached --seconds 45 --seeds 1..8'.split(), '--jobs', jobs)
 say(code == 0, f'disks are absent and return under mounts, seeds 1..8: {last(out)}', out[-3000:])
-for profile, seeds in (('storm', '1..4'), ('rot', '1..2')):
+for profile, seeds in (('storm', '1..4'), ('decay', '1..2')):
     code, out = sim('--seal', '--faults', profile, '--seeds', seeds, '--seconds', '100', '--jobs', jobs)
     say(code == 0, f'checksums, faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
 code, out = sim('--faults', 'full', '--rf', '2', '--work', 'array,full', '--seeds', '1..8', '--seconds', '100', '--jobs', jobs)
@@ -257,7 +257,7 @@ say(code == 0, f'targets leave and come back: {last(out)}', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--cache', '64', '--seconds', '80', '--jobs', jobs)
 say(code == 0, f'with memory for a few pages of metadata: {last(out)}', out[-3000:])
 for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --faults storm --work stripes,map --clients 3 --seeds 1..3 --seconds 100',
-                '--ec 2 --faults rot --work stripes,keys --clients 2 --seeds 1..3 --seconds 100',
+                '--ec 2 --faults decay --work stripes,keys --clients 2 --seeds 1..3 --seconds 100',
                 '--ec 2 --seal --faults storm --work stripes,map --clients 2 --seeds 1..4 --seconds 100'):
     code, out = sim(*options.split(), '--jobs', jobs)
     say(code == 0, f'erasure code, {options}: {last(out)}', out[-3000:])

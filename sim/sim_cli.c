@@ -30,7 +30,7 @@ static const char usage[] =
 	"  --cache KIB        memory of a target for metadata; absent pages are guarded (by the seed: 64, or enough)\n"
 	"  --hours H          of virtual time, until faults stop; --seconds S as well (300 s)\n"
 	"  --faults PROFILE   none, default, network, disk, crash, storm, outage, memory, full, rot, wear, ruin, years,\n"
-	"                     members, cable\n"
+	"                     members, cable, decay, wreck\n"
 	"  --only KIND,...    of the profile's faults only these: "
 	"see --list\n"
 	"  --work NAME,...    only these workloads\n"

@@ -156,6 +156,7 @@ watch(void *arg)
 
 	sim_raft_check();
 	sim_lose_watch();
+	sim_faults_watch();
 	sim_years_watch();
 	event.fn = watch;
 	psim_event_at(&event, psim_now() + 100 * SIM_MS);

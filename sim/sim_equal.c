@@ -133,7 +133,8 @@ bytes_crc(struct look *look, const struct vos_iter_param *at, const struct vos_i
 		rc = seal_crc(look, at, &iod, &crc);
 	}
 	all.unsettled = all.unsettled || rc == -DER_INPROGRESS;
-	SIM_CHECK(rc == 0 || rc == -DER_INPROGRESS || sim_fault_excuses(rc, 0), "a value cannot be read: " DF_RC, DP_RC(rc));
+	SIM_CHECK(rc == 0 || rc == -DER_INPROGRESS || sim_fault_rots(rc) || sim_fault_excuses(rc, 0),
+		  "a value cannot be read: " DF_RC, DP_RC(rc));
 	look->held->unread |= rc != 0;
 	crc = rc == 0 && !uoid_has_cells(at->oid.id_shard) ? d_crc32c(crc, buf, bytes) : crc;
 	free(buf);

@@ -10,6 +10,8 @@
 
 #include <daos_errno.h>
 #include <string.h>
+#include "placement/pool_map.h"
+#include "umem/umem_log.h"
 
 #define NODE_MAX    128u /**< more nodes than this have no weather between them */
 #define LAN_NS      30000
@@ -19,15 +21,34 @@
 #define STEP_NS_MAX (12 * 3600 * SIM_SEC) /**< of one that is set by hand, or starts in another time zone */
 
 const char *const sim_fault_names[SIM_F_NR] = {
-	[SIM_F_KILL] = "kill",           [SIM_F_POWER] = "power",       [SIM_F_STOP] = "stop",
-	[SIM_F_PARTITION] = "partition", [SIM_F_ONEWAY] = "oneway",     [SIM_F_RESET] = "reset",
-	[SIM_F_SLOW_LINK] = "slow-link", [SIM_F_FLAKY] = "flaky",       [SIM_F_SLOW_DISK] = "slow-disk",
-	[SIM_F_CRASH_IO] = "crash-io",   [SIM_F_SHORT_IO] = "short-io", [SIM_F_CLIENT_KILL] = "client-kill",
-	[SIM_F_CLOCK] = "clock",         [SIM_F_TWICE] = "twice",       [SIM_F_READ_ERROR] = "read-error",
-	[SIM_F_NO_MEMORY] = "no-memory", [SIM_F_ROT] = "rot",           [SIM_F_ROT_META] = "rot-meta",
-	[SIM_F_SPLIT] = "split",         [SIM_F_LEADER] = "leader",     [SIM_F_PAUSE] = "pause",
-	[SIM_F_LOSE] = "lose",           [SIM_F_STALL] = "stall",       [SIM_F_BLACKOUT] = "blackout",
+	[SIM_F_KILL] = "kill",
+	[SIM_F_POWER] = "power",
+	[SIM_F_STOP] = "stop",
+	[SIM_F_PARTITION] = "partition",
+	[SIM_F_ONEWAY] = "oneway",
+	[SIM_F_RESET] = "reset",
+	[SIM_F_SLOW_LINK] = "slow-link",
+	[SIM_F_FLAKY] = "flaky",
+	[SIM_F_SLOW_DISK] = "slow-disk",
+	[SIM_F_CRASH_IO] = "crash-io",
+	[SIM_F_SHORT_IO] = "short-io",
+	[SIM_F_CLIENT_KILL] = "client-kill",
+	[SIM_F_CLOCK] = "clock",
+	[SIM_F_TWICE] = "twice",
+	[SIM_F_READ_ERROR] = "read-error",
+	[SIM_F_NO_MEMORY] = "no-memory",
+	[SIM_F_ROT] = "rot",
+	[SIM_F_ROT_META] = "rot-meta",
+	[SIM_F_SPLIT] = "split",
+	[SIM_F_LEADER] = "leader",
+	[SIM_F_PAUSE] = "pause",
+	[SIM_F_LOSE] = "lose",
+	[SIM_F_STALL] = "stall",
+	[SIM_F_BLACKOUT] = "blackout",
 	[SIM_F_WEAR] = "wear",
+	[SIM_F_WEAR_LOG] = "wear-log",
+	[SIM_F_LOSE_PAGES] = "lose-pages",
+	[SIM_F_WRITE_ERROR] = "write-error",
 };
 
 struct profile {
@@ -37,6 +58,7 @@ struct profile {
 	bool        years;            /**< sim_years.c */
 	bool        members;          /**< sim_members.c */
 	bool        unplugs;          /**< engines have two disks, and may start without one */
+	bool        is_reckless;      /**< rot may hit all copies of a value, which excuses errors */
 };
 #define CRASHES(kill, power, stop, io) [SIM_F_KILL] = kill, [SIM_F_POWER] = power, [SIM_F_STOP] = stop, [SIM_F_CRASH_IO] = io
 /* Of the whole network, and where it hurts most: replicas of a service without their leader, clients with either. */
@@ -63,8 +85,12 @@ static const struct profile profiles[] = {
 	{"memory", {CRASHES(60, 0, 0, 0), [SIM_F_NO_MEMORY] = 8}},
 	{"full", {CRASHES(60, 60, 0, 0), [SIM_F_CLIENT_KILL] = 60}, .fills = true},
 	{"rot", {CRASHES(60, 60, 90, 0), [SIM_F_ROT] = 2}},
-	{"wear", {CRASHES(0, 0, 15, 0), [SIM_F_WEAR] = 1}},
-	{"ruin", {CRASHES(60, 60, 60, 0), [SIM_F_ROT] = 10, [SIM_F_ROT_META] = 3}},
+	{"wear", {CRASHES(30, 30, 15, 0), [SIM_F_WEAR] = 1, [SIM_F_WEAR_LOG] = 5}},
+	{"ruin",
+	 {CRASHES(90, 90, 90, 0), [SIM_F_ROT] = 10, [SIM_F_WEAR] = 3, [SIM_F_WEAR_LOG] = 5, [SIM_F_LOSE_PAGES] = 8,
+	  [SIM_F_WRITE_ERROR] = 60}},
+	{"decay", {CRASHES(60, 60, 90, 0), [SIM_F_ROT] = 2}, .is_reckless = true},
+	{"wreck", {CRASHES(60, 60, 60, 0), [SIM_F_ROT] = 10, [SIM_F_ROT_META] = 3, [SIM_F_LOSE_PAGES] = 20}, .is_reckless = true},
 	{"years",
 	 {CRASHES(3600, 5400, 7200, 7200), LINKS(5400, 7200, 1800, 3600, 3600), SPLITS(7200, 7200), [SIM_F_SLOW_DISK] = 3600,
 	  [SIM_F_CLIENT_KILL] = 3600, [SIM_F_CLOCK] = 7200, [SIM_F_PAUSE] = 3600, [SIM_F_LOSE] = 600},
@@ -94,9 +120,10 @@ static struct {
 	uint32_t              ends_in[NODE_MAX]; /* killed at the nth message it sends; 0: not */
 	uint32_t              node_nr;
 	bool                  over;
-	struct trouble        read_errors, no_memory;
+	struct trouble        io_errors, no_memory;
 	bool                  disks_bad[SIM_ENGINE_MAX], memory_bad[SIM_ENGINE_MAX]; /* by rank */
 	bool                  rotten, ruined;
+	uint64_t              exposed_ns; /**< when an engine with intact data was last out of service */
 	bool                  stepped; /**< a clock was set by more than clocks may differ */
 } weather;
 
@@ -123,6 +150,40 @@ trouble_since(const struct trouble *t, uint64_t since_ns)
 	return t->now_nr > 0 || (t->last_ns != 0 && t->last_ns >= since_ns);
 }
 
+/** Unless the profile is reckless, only as many engines lose data as every value survives. The seed chooses them. */
+static bool
+is_frail(uint32_t rank)
+{
+	return (rank + sim.opts.seed) % sim.opts.engine_nr < sim.opts.redun_fac;
+}
+
+static bool
+is_reckless(void)
+{
+	return weather.profile->is_reckless || sim.opts.redun_fac == 0;
+}
+
+void
+sim_faults_watch(void)
+{
+	const struct pool_map *map = weather.rotten ? sim_newest_map() : NULL;
+
+	for (uint32_t id = 0; map != NULL && id < pool_map_target_nr(map); id++) {
+		const struct pool_target *tgt = pool_map_target(map, id);
+
+		if (!is_frail(tgt->rank) && (tgt->status != PO_COMP_ST_UPIN || sim.engines[tgt->rank].state != SIM_ENGINE_UP))
+			weather.exposed_ns = psim_now();
+	}
+}
+
+/** May every copy of a value that was in service have been corrupt, at some time since @since_ns? */
+static bool
+rot_excuses(uint64_t since_ns)
+{
+	sim_faults_watch();
+	return weather.rotten && (is_reckless() || (!sim.verifying && weather.exposed_ns >= since_ns));
+}
+
 /** What a disk's trouble is told as. */
 static bool
 is_media_error(int rc)
@@ -139,7 +200,13 @@ sim_fault_excuses(int rc, uint64_t since_ns)
 		return weather.stepped;
 	if (rc == -DER_NOSPACE)
 		return weather.profile->fills && !sim.verifying;
-	return is_media_error(rc) && (weather.rotten || trouble_since(&weather.read_errors, since_ns));
+	return is_media_error(rc) && (rot_excuses(since_ns) || trouble_since(&weather.io_errors, since_ns));
+}
+
+bool
+sim_fault_rots(int rc)
+{
+	return weather.rotten && is_media_error(rc);
 }
 
 bool
@@ -208,7 +275,7 @@ disk_mend(uint32_t rank)
 	struct bio_sim_policy fine = disk_fine();
 
 	bio_sim_set_policy(sim.engines[rank].disk, &fine);
-	trouble_end(&weather.read_errors, &weather.disks_bad[rank]);
+	trouble_end(&weather.io_errors, &weather.disks_bad[rank]);
 }
 
 static void
@@ -269,6 +336,7 @@ mend_now(enum sim_fault_kind kind, uint32_t a, uint32_t b)
 	case SIM_F_STALL:
 		stall_end(a);
 		break;
+	case SIM_F_WRITE_ERROR: /* A shard whose log has failed takes no writes until its engine restarts. */
 	case SIM_F_BLACKOUT:
 		power_cut(&sim.engines[a]);
 		break;
@@ -486,15 +554,17 @@ strike_disk(enum sim_fault_kind kind)
 		bad.short_ppm = 200000;
 	else if (kind == SIM_F_READ_ERROR)
 		bad.read_error_ppm = psim_between(10000, 500000);
+	else if (kind == SIM_F_WRITE_ERROR)
+		bad.write_error_ppm = psim_between(1000, 50000);
 	else
 		bad.crash_ppm = psim_between(1000, 50000);
-	if (kind == SIM_F_READ_ERROR && se->state != SIM_ENGINE_UP)
+	if ((kind == SIM_F_READ_ERROR || kind == SIM_F_WRITE_ERROR) && se->state != SIM_ENGINE_UP)
 		return false;
 	disk_mend(se->rank);
 	bio_sim_set_power_loss(se->disk, psim_below(2) == 0);
 	bio_sim_set_policy(se->disk, &bad);
-	if (kind == SIM_F_READ_ERROR)
-		trouble_begin(&weather.read_errors, &weather.disks_bad[se->rank]);
+	if (kind == SIM_F_READ_ERROR || kind == SIM_F_WRITE_ERROR)
+		trouble_begin(&weather.io_errors, &weather.disks_bad[se->rank]);
 	mend_after(kind, se->rank, 0, psim_between(SIM_SEC, 20 * SIM_SEC));
 	return true;
 }
@@ -542,12 +612,63 @@ strike_memory(void)
 	return true;
 }
 
+/** An engine whose data may be destroyed now, or NULL. While the pool is degraded, any engine may have the only copy of a write. */
+static struct sim_engine *
+frail_pick(void)
+{
+	uint32_t rank = psim_below(sim.opts.engine_nr);
+
+	while (!is_reckless() && !is_frail(rank))
+		rank = psim_below(sim.opts.engine_nr);
+	return is_reckless() || sim_pool_is_whole() ? &sim.engines[rank] : NULL;
+}
+
+static bool
+page_is_lost(const void *block, void *one_in)
+{
+	return *(const uint64_t *)block == META_STRIPE_MAGIC || psim_below(*(uint64_t *)one_in) == 0;
+}
+
+/** An engine loses power, some blocks of its metadata, and all parity. */
+static bool
+strike_pages(void)
+{
+	struct sim_engine *se = frail_pick();
+	uint64_t           one_in = psim_between(15, 150);
+
+	if (se == NULL || se->state != SIM_ENGINE_UP || !sim_service_is_whole() || sim.pools[1].label[0] != '\0')
+		return false;
+	power_cut(se);
+	bio_sim_erase_each(se->disk, BIO_ROLE_META, page_is_lost, &one_in);
+	weather.rotten = true;
+	weather.ruined |= is_reckless();
+	return true;
+}
+
+/** It spares a batch that has a flipped bit already, because the log corrects only one. */
+static bool
+batch_wears(const void *block, void *arg)
+{
+	const struct wal_batch_df *batch = block;
+
+	return batch->magic == WAL_BATCH_MAGIC && batch->len_bytes >= sizeof(*batch) && batch->len_bytes <= BIO_BLOCK_BYTES &&
+	       psim_below(8) == 0 && batch->crc == log_batch_crc(batch);
+}
+
+static bool
+strike_logs(void)
+{
+	for (uint32_t rank = 0; rank < sim.opts.engine_nr; rank++)
+		bio_sim_rot_each(sim.engines[rank].disk, BIO_ROLE_WAL, batch_wears, NULL);
+	return true;
+}
+
 static bool
 strike_rot(enum sim_fault_kind kind)
 {
-	struct sim_engine *se = &sim.engines[psim_below(sim.opts.engine_nr)];
+	struct sim_engine *se = frail_pick();
 
-	if (!bio_sim_rot(se->disk, kind == SIM_F_ROT ? BIO_ROLE_DATA : BIO_ROLE_META | BIO_ROLE_WAL))
+	if (se == NULL || !bio_sim_rot(se->disk, kind == SIM_F_ROT ? BIO_ROLE_DATA : BIO_ROLE_META | BIO_ROLE_WAL))
 		return false;
 	weather.rotten = true;
 	weather.ruined |= kind == SIM_F_ROT_META;
@@ -727,6 +848,10 @@ strike(enum sim_fault_kind kind)
 		return strike_memory();
 	case SIM_F_WEAR:
 		return strike_wear();
+	case SIM_F_WEAR_LOG:
+		return strike_logs();
+	case SIM_F_LOSE_PAGES:
+		return strike_pages();
 	case SIM_F_ROT:
 	case SIM_F_ROT_META:
 		return strike_rot(kind);
@@ -831,6 +956,8 @@ void
 sim_faults_start(void)
 {
 	for (int kind = 0; kind < SIM_F_NR; kind++) {
+		if (kind > SIM_F_WEAR && weather.profile->mean_s[kind] == 0) /* Recorded seeds keep their random numbers. */
+			continue;
 		weather.next[kind].fn = strike_due;
 		weather.next[kind].arg = &weather.next[kind];
 		arm(kind, weather.profile->mean_s[kind] * SIM_SEC);
@@ -853,6 +980,8 @@ sim_faults_stop(void)
 	memset(weather.pairs, 0, sizeof(weather.pairs));
 	memset(weather.ends_in, 0, sizeof(weather.ends_in));
 	for (uint32_t i = 0; i < sim.opts.engine_nr; i++) {
+		if (weather.disks_bad[i] && fault_is_enabled(SIM_F_WRITE_ERROR))
+			power_cut(&sim.engines[i]);
 		disk_mend(i);
 		memory_mend(i);
 	}

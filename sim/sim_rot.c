@@ -230,9 +230,9 @@ rot_strike(void)
 	hosts_sleep(psim_below(2) == 0 ? AGGREGATE_NS : 8 * SIM_SEC);
 	rot.one_in = psim_between(3, 20);
 	FOR_EACH_ENGINE(se, hosts_living()) {
-		bio_sim_rot_each(se->disk, block_rots, se);
+		bio_sim_rot_each(se->disk, BIO_ROLE_DATA, block_rots, se);
 		if (se->second_disk != NULL)
-			bio_sim_rot_each(se->second_disk, block_rots, se);
+			bio_sim_rot_each(se->second_disk, BIO_ROLE_DATA, block_rots, se);
 	}
 	sim_log("event: rot, in one of %u blocks of the logs", rot.one_in);
 	sim.fault_nr++;

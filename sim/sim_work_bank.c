@@ -147,6 +147,8 @@ transact(struct sim_worker *w, daos_handle_t oh, const struct errand *errand)
 	daos_handle_t th;
 	int           rc = daos_tx_open(w->coh, &th, errand->flags, NULL);
 
+	if (rc == -DER_NO_HDL && sim_fault_ruins()) /* The worker has given up opening its container. */
+		return;
 	SIM_CHECK(rc == 0, "a transaction cannot be opened: " DF_RC, DP_RC(rc));
 	do {
 		sim_call_begin(w, errand->name);

@@ -500,11 +500,24 @@ bit_flip(struct bio_ram *ram, uint64_t b, uint64_t bit)
 }
 
 void
-bio_sim_rot_each(struct bio_ram *ram, bool (*hits)(const void *block, void *arg), void *arg)
+bio_sim_rot_each(struct bio_ram *ram, uint32_t role, bool (*hits)(const void *block, void *arg), void *arg)
 {
 	for (uint64_t b = 0; b < ram->bytes / BIO_BLOCK_BYTES; b++)
-		if (ram->now[b] != NULL && (ram->roles[b] & BIO_ROLE_DATA) != 0 && hits(ram->now[b], arg))
+		if (ram->now[b] != NULL && (ram->roles[b] & role) != 0 && hits(ram->now[b], arg))
 			bit_flip(ram, b, psim_below((uint64_t)BIO_BLOCK_BYTES * 8));
+}
+
+void
+bio_sim_erase_each(struct bio_ram *ram, uint32_t role, bool (*hits)(const void *block, void *arg), void *arg)
+{
+	for (uint64_t b = 0; b < ram->bytes / BIO_BLOCK_BYTES; b++) {
+		if (ram->now[b] == NULL || (ram->roles[b] & role) == 0 || !hits(ram->now[b], arg))
+			continue;
+		memset(ram->now[b], 0, BIO_BLOCK_BYTES);
+		if (ram->durable[b] != NULL)
+			memset(ram->durable[b], 0, BIO_BLOCK_BYTES);
+		psim_trace("erase", ram->node, b, 0);
+	}
 }
 
 bool

@@ -28,7 +28,9 @@ void bio_sim_image_restore(struct bio_ram *ram, const struct bio_ram *image);
 bool bio_sim_rot(struct bio_ram *ram, uint32_t roles);
 /** Flips a bit in a written block of metadata whose number modulo 2 is @odd, and so never in both copies of a header. */
 bool bio_sim_wear(struct bio_ram *ram, uint32_t odd);
-/** Flips a bit in each block of data for which @hits returns true. */
-void bio_sim_rot_each(struct bio_ram *ram, bool (*hits)(const void *block, void *arg), void *arg);
+/** Flips a bit in each block of @role for which @hits returns true. */
+void bio_sim_rot_each(struct bio_ram *ram, uint32_t role, bool (*hits)(const void *block, void *arg), void *arg);
+/** Fills those blocks with zeros instead. */
+void bio_sim_erase_each(struct bio_ram *ram, uint32_t role, bool (*hits)(const void *block, void *arg), void *arg);
 /** Memory the contents take, bytes. */
 uint64_t bio_sim_used_bytes(const struct bio_ram *ram);

@@ -10,13 +10,14 @@
 #include "object/obj_changes.h"
 
 #define EXTENT_NR  64u
+#define KEY_NR     64u
 #define READ_BYTES (1ull << 20)
 
 struct listing {
 	daos_handle_t    coh;
 	daos_obj_id_cb_t cb;
 	void            *arg;
-	daos_obj_id_t    last; /**< that was reported */
+	daos_obj_id_t    last; /**< that was reported, or read whole */
 };
 
 static int
@@ -69,6 +70,49 @@ akey_try(daos_handle_t oh, daos_key_t dkey, daos_key_t akey)
 	return rc;
 }
 
+/** Tries all akeys of @dkey, or of all dkeys if that is NULL. */
+static int
+keys_try(daos_handle_t oh, daos_key_t *dkey)
+{
+	daos_anchor_t anchor = {0};
+	char         *buf = malloc(READ_BYTES);
+	int           rc = buf == NULL ? -DER_NOMEM : 0;
+
+	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
+		daos_key_desc_t kds[KEY_NR];
+		d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){.iov_buf = buf, .iov_buf_len = READ_BYTES}};
+		daos_key_t      key = {.iov_buf = buf};
+		uint32_t        nr = KEY_NR;
+
+		rc = dkey == NULL ? daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL)
+				  : daos_obj_list_akey(oh, DAOS_TX_NONE, dkey, &nr, kds, &sgl, &anchor, NULL);
+		for (uint32_t i = 0; i < nr && rc == 0; i++) {
+			d_iov_set(&key, (char *)key.iov_buf + key.iov_len, kds[i].kd_key_len);
+			rc = dkey == NULL ? keys_try(oh, &key) : akey_try(oh, *dkey, key);
+		}
+	}
+	free(buf);
+	return rc;
+}
+
+/** A target has lost keys of the object. It names the object once for each range. */
+static int
+object_try(struct listing *listing, daos_obj_id_t oid)
+{
+	daos_handle_t oh;
+	int           rc;
+
+	if (oid.hi == listing->last.hi && oid.lo == listing->last.lo)
+		return 0;
+	listing->last = oid;
+	rc = daos_obj_open(listing->coh, oid, DAOS_OO_RO, &oh, NULL);
+	if (rc != 0)
+		return rc;
+	rc = keys_try(oh, NULL);
+	(void)daos_obj_close(oh, NULL);
+	return daos_rc_is_damage(rc) ? listing->cb(oid, listing->arg) : rc;
+}
+
 static int
 suspect_try(const struct daos_change *suspect, void *arg)
 {
@@ -77,8 +121,11 @@ suspect_try(const struct daos_change *suspect, void *arg)
 	struct pl_layout *layout;
 	enum daos_damage  damage;
 	daos_handle_t     oh;
-	int               rc = client_obj_layout(listing->coh, oid, &layout);
+	int               rc;
 
+	if (suspect->dch_scope == DAOS_CHANGE_OBJECT)
+		return object_try(listing, oid);
+	rc = client_obj_layout(listing->coh, oid, &layout);
 	if (rc != 0)
 		return rc;
 	damage = client_group_damage(layout, pl_dkey_group(pl_dkey_hash(oid, &suspect->dch_dkey), layout->grp_nr));

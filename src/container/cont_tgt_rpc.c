@@ -25,6 +25,8 @@ each_on(void *arg, uint32_t idx)
 	if (child == NULL)
 		return 0;
 	rc = each->fn(child->spc_cont_data, each->in);
+	if (rc == -DER_IO && vos_pool_sight(child->spc_vos) != 0) /* It has lost a page, and is about to be closed. */
+		rc = -DER_AGAIN;
 	ds_pool_child_put(child);
 	return rc;
 }

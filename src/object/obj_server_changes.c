@@ -13,6 +13,7 @@
 #include "object/obj_metrics.h"
 #include "pool/pool_scrub.h"
 #include "vos/vos_changes.h"
+#include "vos/vos_lost.h"
 
 #define REPLY_BYTES   (256u << 10) /**< A reply ends with the change that exceeds this size. */
 #define REPLY_STEP_NR 8192u
@@ -143,6 +144,25 @@ ds_obj_changes_hdlr(crt_rpc_t *rpc)
 
 /* ---- the akeys that have damaged blocks on this target ---- */
 
+/** The names of lost keys are unknown, so their objects stand for them. *@at counts the ranges, from @first on. */
+static int
+lost_list(struct changes_reply *reply, const uuid_t cont, uint32_t first, uint32_t *at)
+{
+	struct obj_call     *call = reply->call;
+	struct vos_lost_list lost = {0};
+	int                  rc = vos_lost_get_all(call->hdl->sch_pool->spc_vos, &lost);
+
+	for (; rc == 0 && *at - first < lost.nr; (*at)++) {
+		const struct vos_lost_range *range = &lost.v[*at - first];
+		struct vos_difference        entry = {.oid = range->oid, .scope = DAOS_CHANGE_OBJECT};
+
+		if (uuid_compare(range->cont, cont) == 0 && !vos_lost_is_replaced(obj_call_vos(call), range, DAOS_EPOCH_MAX))
+			rc = call->hdl->sch_sec_capas & SEC_CONT_CAPA_READ_DATA ? reply_add(&entry, reply) : -DER_NO_PERM;
+	}
+	free(lost.v);
+	return rc;
+}
+
 /**
  * The anchor is a position in one list. If a repair has replaced that list, the listing starts again.
  * A partial list is followed by a reply with the error TRUNC.
@@ -165,7 +185,9 @@ damage_list(struct obj_call *call, const struct obj_changes_in *in, struct obj_c
 		if (uuid_compare(key->cont, in->hdr.cont.b) == 0)
 			rc = call->hdl->sch_sec_capas & SEC_CONT_CAPA_READ_DATA ? reply_add(&entry, &reply) : -DER_NO_PERM;
 	}
-	out->stage = is_partial || out->seq < keys->nr;
+	if (rc == 0)
+		rc = lost_list(&reply, in->hdr.cont.b, keys->nr, &out->seq);
+	out->stage = is_partial || rc > 0;
 	out->epoch = keys->epoch;
 	if (rc >= 0)
 		rc = copy_to_reply(call->rpc, reply.pack.buf, reply.pack.bytes, &out->changes);

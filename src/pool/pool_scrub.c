@@ -26,6 +26,7 @@
 #include "pool/pool_metrics.h"
 #include "rdb/rdb_scrub.h"
 #include "umem/umem.h"
+#include "vos/vos_lost.h"
 #include "vos/vos_mend.h"
 #include "vos/vos_probe.h"
 
@@ -595,7 +596,8 @@ pool_scrub_verify(struct ds_pool_child *child, uint64_t since)
 		return POOL_VERIFIED_NOT_YET;
 	}
 	vos_pool_damage(child->spc_vos, &stat);
-	return s->lacks_page || stat.left_nr > 0 ? POOL_VERIFIED_DAMAGED : POOL_VERIFIED_INTACT;
+	return s->lacks_page || stat.left_nr > 0 || vos_pool_lost_nr(child->spc_vos) > 0 ? POOL_VERIFIED_DAMAGED
+											 : POOL_VERIFIED_INTACT;
 }
 
 void

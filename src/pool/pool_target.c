@@ -22,7 +22,10 @@
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_losses.h"
+#include "pool/pool_lost_keys.h"
 #include "pool/pool_scrub.h"
+#include "umem/umem.h"
+#include "vos/vos_lost.h"
 #include "vos/vos_probe.h"
 
 #define BEHIND_TIMEOUT_S 30
@@ -212,15 +215,29 @@ child_open(struct ds_pool *pool, uint32_t tgt, bool is_damaged)
 	return 0;
 }
 
+static uint64_t
+lost_page_nr(void)
+{
+	struct umem_cache_stat stat = {0};
+
+	if (dss_self()->dx_store.cache != NULL)
+		umem_cache_stat(dss_self()->dx_store.cache, &stat);
+	return stat.lost_nr;
+}
+
+/** Errors: DF_INVAL also if any step of the opening has needed a lost page */
 MAY_YIELD static int
 child_start_on(void *arg, uint32_t tgt)
 {
 	struct ds_pool *pool = arg;
+	uint64_t        lost_nr = lost_page_nr();
 	int             rc;
 
 	if (tgt >= pool->sp_tgt_nr || child_find(pool->sp_uuid) != NULL)
 		return 0;
 	rc = child_open(pool, tgt, false);
+	if (rc == -DER_IO && lost_page_nr() != lost_nr)
+		rc = -DER_DF_INVAL;
 	if (rc != 0)
 		D_ERROR("pool " DF_UUID ": its shard on target %u cannot be opened: " DF_RC, DP_UUID(pool->sp_uuid), tgt,
 			DP_RC(rc));
@@ -569,7 +586,7 @@ ds_pool_behind(struct ds_pool *pool)
 
 struct start {
 	struct ds_pool *pool;
-	bool           *damaged; /**< [sp_tgt_nr] */
+	enum { START_INTACT, START_LACKS_KEYS, START_DAMAGED } *damaged; /**< [sp_tgt_nr] */
 };
 
 /** The cause may pass, so the shard is absent until the next start, like one on a disk with a loose cable. */
@@ -586,14 +603,17 @@ start_on(void *arg, uint32_t tgt)
 {
 	struct start *start = arg;
 	int           rc = child_start_on(start->pool, tgt);
+	struct pool_child *child = child_find(start->pool->sp_uuid);
 
 	pool_missing_of(start->pool)[tgt] = pool_shard_is_missing(start->pool, tgt, rc);
+	if (rc == 0 && child != NULL && vos_pool_lost_nr(child->pub.spc_vos) > 0)
+		start->damaged[tgt] = START_LACKS_KEYS;
 	/* If the pool did not start, its service would conclude that this rank has lost its data. */
 	if (rc != 0 && !pool_tgt_is_usable(start->pool, tgt))
 		return 0;
 	if (rc != -DER_DF_INVAL && rc != -DER_CSUM)
 		return rc == 0 || start->pool->sp_creating ? rc : unopened_note(start->pool, tgt, rc);
-	start->damaged[tgt] = true;
+	start->damaged[tgt] = START_DAMAGED;
 	return 0;
 }
 
@@ -605,8 +625,8 @@ children_start(struct ds_pool *pool)
 	int          rc = start.damaged == NULL ? -DER_NOMEM : dss_tgt_collective(pool->sp_engine, start_on, &start);
 
 	for (uint32_t t = 0; t < pool->sp_tgt_nr && rc == 0; t++)
-		if (start.damaged[t])
-			rc = pool_shard_damaged(pool, t);
+		if (start.damaged[t] != START_INTACT)
+			rc = start.damaged[t] == START_DAMAGED ? pool_shard_damaged(pool, t) : pool_shard_lost_keys(pool, t);
 	free(start.damaged);
 	if (rc != 0)
 		children_stop(pool->sp_engine, pool);

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Shards whose heap or log is damaged. Such a shard may still hold the only intact copy of other data, so it is erased last:
+ * Shards whose heap or log is damaged. As a rule, the engine closes such a shard, cuts the lost pages out, and opens it with lost
+ * ranges of keys. The target leaves service for a moment, as soon as the pool can spare it, and its resync fills the ranges.
+ *
+ * That fails if the log, a root or an index of objects is lost. Such a shard may still hold the only intact copy of other data,
+ * so it is erased last:
  *
  *  1. The pool's service takes the target out of service, and the engine closes the shard. If the pool cannot do without the
  *     shard, it goes on with all that the lost pages do not hold.
@@ -13,12 +17,16 @@
 #include "base/log.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_lost_keys.h"
 #include "pool/pool_rules.h"
 #include "pool/pool_scrub.h"
+#include "umem/umem.h"
+#include "vos/vos_lost.h"
 #include "vos/vos_probe.h"
 
 #define PAUSE_NS     (1 * NSEC_PER_SEC)
 #define PAUSE_NS_MAX (60 * NSEC_PER_SEC)
+#define WATCH_NS     (3 * NSEC_PER_SEC) /**< the longest pause for a shard with lost ranges */
 
 #define ASK_TIMEOUT_S 10
 
@@ -29,8 +37,11 @@ enum damage_outcome {
 	DAMAGE_VERIFYING,
 	DAMAGE_OTHERS_DAMAGED,
 	DAMAGE_UNREPLICATED,
-	DAMAGE_ERASED,
-	DAMAGE_GONE, /**< the pool has stopped, or the disk was replaced */
+	DAMAGE_LACKS_KEYS,
+	DAMAGE_ERASED, /**< From here on, the outcomes are final. */
+	DAMAGE_REPAIRED,
+	DAMAGE_EXCISED, /**< another ULT watches its lost ranges */
+	DAMAGE_GONE,    /**< the pool has stopped, or the disk was replaced */
 };
 
 static const char *const outcome_texts[] = {
@@ -46,10 +57,19 @@ static const char *const outcome_texts[] = {
 	[DAMAGE_UNREPLICATED] =
 		"It is out of service, and is kept, because a container has too little redundancy to lose it. Bring "
 		"back the ranks that are offline, or destroy the containers with rd_fac:0",
+	[DAMAGE_LACKS_KEYS] = "It has lost some keys, and serves all others. If other replicas do not restore them within minutes, "
+			      "bring back the ranks that are offline; `daos container list-damaged` names what is lost",
+	[DAMAGE_REPAIRED] = "It lacks no keys now; check its disk",
 	[DAMAGE_ERASED] = "The target was erased and is being rebuilt from replicas; check its disk",
 };
 
 enum shard_use { SHARD_CLOSED, SHARD_SUPPLIES, SHARD_SERVES };
+
+enum damage_kind {
+	KIND_PAGES,  /**< They are not cut out yet. */
+	KIND_SHARD,  /**< They cannot be. */
+	KIND_RANGES, /**< The heap is intact, and has lost ranges. */
+};
 
 struct damage {
 	struct ds_pool *pool; /**< with a reference */
@@ -58,6 +78,9 @@ struct damage {
 	bool            cannot_open;       /**< its log or one of its roots is damaged */
 	uint64_t        since;             /**< the epoch after which the others must have read their data; 0: none yet */
 	bool            others_had_damage; /**< in the passes since then */
+
+	enum damage_kind kind;
+	bool             wants_resync; /**< KIND_RANGES: another target may have its keys */
 
 	enum damage_outcome told; /**< by the last event */
 	struct damage      *next; /**< of the same pool */
@@ -132,6 +155,47 @@ wipe_on_target(void *arg)
 	if (rc == 0)
 		rc = vos_pool_wipe(&dss_self()->dx_store, d->pool->sp_uuid);
 	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
+}
+
+/** Corrupt pages that are still in memory are written anew, because closing the shard would lose them too. */
+MAY_YIELD static int
+rescue_on_target(void *arg)
+{
+	const struct damage  *d = arg;
+	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
+
+	if (child != NULL) {
+		(void)!vos_pool_scrub_meta(child->spc_vos, &(struct umem_scrub){0}, UINT64_MAX);
+		ds_pool_child_put(child);
+	}
+	return close_on_target(arg);
+}
+
+MAY_YIELD static int
+excise_on_target(void *arg)
+{
+	const struct damage *d = arg;
+	int                  rc = rescue_on_target(arg);
+
+	if (rc == 0)
+		rc = vos_pool_excise(&dss_self()->dx_store, d->pool->sp_uuid, hlc_get(dss_hlc(d->pool->sp_engine)));
+	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
+}
+
+/** Errors: DATA_LOSS it has lost ranges | AGAIN it is closed */
+MAY_YIELD static int
+ranges_on_target(void *arg)
+{
+	const struct damage  *d = arg;
+	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
+	int                   rc;
+
+	if (child == NULL)
+		return -DER_AGAIN;
+	(void)!vos_lost_prune(child->spc_vos);
+	rc = vos_pool_lost_nr(child->spc_vos) > 0 ? -DER_DATA_LOSS : 0;
+	ds_pool_child_put(child);
+	return rc;
 }
 
 /** Errors: SHUTDOWN the pool runs here no more | those of @fn */
@@ -231,7 +295,7 @@ take_out_of_service(struct damage *d)
 	if (rc != 0 || d->use != SHARD_SERVES)
 		return rc;
 	use_set(d, SHARD_CLOSED);
-	rc = run_on_target(d, close_on_target);
+	rc = run_on_target(d, rescue_on_target);
 	if (rc != 0)
 		use_set(d, SHARD_SERVES);
 	return rc;
@@ -265,6 +329,55 @@ outcome_of_error(const struct damage *d, int rc)
 	return DAMAGE_UNDECIDED;
 }
 
+static int ranges_watch(struct ds_pool *pool, uint32_t tgt, bool wants_resync);
+
+/** Returns whether the shard is intact and open again. A target that is out of service then returns by itself. */
+MAY_YIELD static bool
+excise(struct damage *d, bool is_in_service)
+{
+	int rc;
+
+	use_set(d, SHARD_CLOSED);
+	rc = run_on_target(d, excise_on_target);
+	if (rc != 0 && rc != -DER_AGAIN && rc != -DER_NOMEM && rc != -DER_IO)
+		d->kind = KIND_SHARD;
+	if (rc != 0)
+		return false;
+	use_set(d, SHARD_SERVES);
+	ds_pool_behind(d->pool);
+	while (ranges_watch(d->pool, d->tgt, is_in_service) == -DER_NOMEM)
+		ult_sleep_ns(PAUSE_NS);
+	return true;
+}
+
+/** A target that leaves would cancel a running copy, whose receivers may be the ones that have its keys. */
+static bool
+may_leave(const struct damage *d)
+{
+	struct pool_map *map = ds_pool_map_get(d->pool);
+	bool             may = map != NULL && !pool_map_is_copying(map) && d->pool->sp_tgt_status[d->tgt] == PO_COMP_ST_UPIN;
+
+	pool_map_decref(map);
+	return may;
+}
+
+MAY_YIELD static enum damage_outcome
+ranges_step(struct damage *d)
+{
+	bool wanted = d->wants_resync;
+	int  rc;
+
+	d->wants_resync = false;
+	rc = run_on_target(d, ranges_on_target);
+	if (rc == -DER_SHUTDOWN)
+		return DAMAGE_GONE;
+	if (rc == 0 && !d->wants_resync) /* Otherwise a copy has brought new ranges meanwhile. */
+		return DAMAGE_REPAIRED;
+	if (wanted && (rc != -DER_DATA_LOSS || !may_leave(d) || service_tell(d, POOL_MAP_PAGE_LOST) != 0))
+		d->wants_resync = true;
+	return DAMAGE_LACKS_KEYS;
+}
+
 MAY_YIELD static enum damage_outcome
 damage_step(struct damage *d)
 {
@@ -272,6 +385,8 @@ damage_step(struct damage *d)
 	enum pool_verified verified;
 	int                rc = take_out_of_service(d);
 
+	if ((rc == 0 || rc == -DER_RF) && d->kind == KIND_PAGES && excise(d, rc != 0))
+		return DAMAGE_EXCISED;
 	if (rc == -DER_RF) {
 		d->since = 0;
 		open_for(d, SHARD_SERVES);
@@ -303,8 +418,8 @@ damage_tell(const struct damage *d, enum damage_outcome outcome)
 {
 	struct dss_ras event = {.id = "pool_shard_damaged", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = d->pool->sp_uuid};
 
-	dss_ras(d->pool->sp_engine, &event, "the metadata of target %u of rank %u is damaged. %s", d->tgt,
-		crt_rank_self(dss_crt(d->pool->sp_engine)), outcome_texts[outcome]);
+	dss_ras(d->pool->sp_engine, &event, "the metadata of target %u of rank %u %s damaged. %s", d->tgt,
+		crt_rank_self(dss_crt(d->pool->sp_engine)), outcome == DAMAGE_REPAIRED ? "was" : "is", outcome_texts[outcome]);
 }
 
 MAY_YIELD static void
@@ -318,13 +433,13 @@ damage_ult(void *arg)
 	int                 stopped;
 
 	D_ASSERT_SYS_XS();
-	d->next = *link;
-	*link = d;
-	while (outcome != DAMAGE_ERASED && outcome != DAMAGE_GONE) {
+	while (outcome < DAMAGE_ERASED) {
 		(void)!ult_eventual_timedwait(&pm->heal_stop, pause_ns, &stopped);
-		pause_ns = MIN_OF(pause_ns + pause_ns / 4, PAUSE_NS_MAX);
-		outcome = pm->heal_stopping ? DAMAGE_GONE : damage_step(d);
-		if (outcome != d->told && outcome != DAMAGE_UNDECIDED && outcome != DAMAGE_GONE) {
+		pause_ns = MIN_OF(pause_ns + pause_ns / 4, d->kind == KIND_RANGES ? WATCH_NS : PAUSE_NS_MAX);
+		if (pm->heal_stopping)
+			break;
+		outcome = d->kind == KIND_RANGES ? ranges_step(d) : damage_step(d);
+		if (outcome != d->told && outcome != DAMAGE_UNDECIDED && outcome < DAMAGE_EXCISED) {
 			damage_tell(d, outcome);
 			d->told = outcome;
 		}
@@ -332,7 +447,8 @@ damage_ult(void *arg)
 	while (*link != d)
 		link = &(*link)->next;
 	*link = d->next;
-	entry_of(d)->shards[d->tgt].is_kept = pm->heal_stopping && d->use != SHARD_SERVES;
+	if (d->use != SHARD_SERVES)
+		entry_of(d)->shards[d->tgt].is_kept = pm->heal_stopping;
 	ds_pool_put(d->pool);
 	free(d);
 	pool_heal_left(pm);
@@ -355,14 +471,52 @@ damage_start(void *arg)
 	*d = *what;
 	d->pool->sp_ref++;
 	pm->heal_nr++;
-	use_set(d, d->use);
+	if (d->kind != KIND_RANGES)
+		use_set(d, d->use);
 	rc = dss_ult_create(d->pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, damage_ult, d, NULL);
 	if (rc != 0) {
 		ds_pool_put(d->pool);
 		free(d);
 		pool_heal_left(pm);
+		return rc;
 	}
-	return rc;
+	d->next = entry_of(d)->damages;
+	entry_of(d)->damages = d;
+	return 0;
+}
+
+static int
+ranges_watch(struct ds_pool *pool, uint32_t tgt, bool wants_resync)
+{
+	struct damage what = {.pool = pool, .tgt = tgt, .use = SHARD_SERVES, .kind = KIND_RANGES, .wants_resync = wants_resync};
+
+	for (struct damage *d = entry_of(&what)->damages; d != NULL; d = d->next) {
+		if (d->tgt == tgt && d->kind == KIND_RANGES) {
+			d->wants_resync |= wants_resync;
+			return 0;
+		}
+	}
+	return damage_start(&what);
+}
+
+int
+pool_shard_lost_keys(struct ds_pool *pool, uint32_t tgt)
+{
+	return ranges_watch(pool, tgt, true);
+}
+
+static int
+lost_keys_on_sys(void *arg)
+{
+	const struct ds_pool_child *child = arg;
+
+	return pool_shard_lost_keys(child->spc_pool, child->spc_tgt_idx);
+}
+
+MAY_YIELD int
+ds_pool_child_lost_keys(struct ds_pool_child *child)
+{
+	return dss_ult_execute(child->spc_pool->sp_engine, DSS_TAG_SYS, lost_keys_on_sys, child);
 }
 
 const char *
@@ -371,7 +525,7 @@ pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt)
 	if (entry->damages == NULL)
 		return "";
 	*ret_tgt = entry->damages->tgt;
-	return outcome_texts[entry->damages->told];
+	return outcome_texts[entry->damages->kind == KIND_RANGES ? DAMAGE_LACKS_KEYS : entry->damages->told];
 }
 
 int

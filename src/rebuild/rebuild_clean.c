@@ -77,6 +77,24 @@ cont_clean(struct foreign *foreign, struct vos_cont *cont, uint32_t version)
 	return rc == -DER_BUSY ? -DER_AGAIN : rc; /* Aggregation is running. */
 }
 
+/** A lost range outlasts the records of its object, because it hides those that are outdated. */
+MAY_YIELD static int
+ranges_clean(struct ds_pool_child *child, uint32_t version)
+{
+	struct vos_lost_list lost = {0};
+	int                  rc = vos_lost_get_all(child->spc_vos, &lost);
+
+	for (size_t i = 0; i < lost.nr && rc == 0; i++) {
+		bool is_foreign = false;
+
+		rc = child->spc_pool->sp_map_version == version ? shard_is_foreign(child, lost.v[i].oid, &is_foreign) : -DER_AGAIN;
+		if (rc == 0 && is_foreign)
+			rc = vos_lost_set(child->spc_vos, lost.v[i].cont, lost.v[i].oid, &(struct vos_lost_list){0});
+	}
+	free(lost.v);
+	return rc;
+}
+
 static int
 next_cont_cb(const uuid_t uuid, void *at)
 {
@@ -110,7 +128,7 @@ rebuild_clean(struct ds_pool_child *child)
 		vos_cont_close(cont);
 	}
 	free(foreign);
-	return rc;
+	return rc != 0 ? rc : ranges_clean(child, version);
 }
 
 /* ---- writes that were prepared before the data moved ---- */

@@ -23,6 +23,9 @@ struct rebuild_copy {
 	uint32_t              running;   /**< The ULTs that copy its dkeys. */
 	uint64_t              record_nr; /**< The records that it has stored. */
 	int                   rc;        /**< The first failure of one of them. */
+
+	struct vos_lost_list        lost; /**< The source's lost ranges; borrowed. */
+	const struct vos_lost_list *only; /**< NULL, or the keys to which the copy is limited. */
 };
 
 /** When an object or a key was punched, and the same for the levels above it. */
@@ -62,6 +65,15 @@ MAY_YIELD int rebuild_discard(struct rebuild_round *round, struct vos_cont *vos,
 /* rebuild_content.c */
 /** The local array lacks the source's version @missing. Do both give every reader the same bytes? An error counts as no. */
 MAY_YIELD bool rebuild_akey_compare(struct rebuild_copy *copy, const struct vos_wanted *missing);
+
+/* rebuild_lost.c */
+struct rebuild_rights {
+	bool         copies;     /**< The copy concerns some of the keys. */
+	bool         prunes;     /**< It concerns all of them, and what the source lacks there is surplus. */
+	daos_epoch_t lost_epoch; /**< The source's versions up to this epoch do not count. */
+};
+/** What @copy may do with the object, with @dkey, or with @akey. */
+struct rebuild_rights rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey);
 
 /* rebuild_offer.c */
 uint32_t rebuild_member_id(const struct rebuild_round *round, const struct dtx_member *member);

@@ -63,6 +63,17 @@ old_leases_await(struct ds_pool_child *child)
 	pool_map_decref(map);
 }
 
+/** Until the noted epoch, the shard is as it was when it left its groups (rebuild_lost.c). */
+MAY_YIELD static int
+return_begin(struct ds_pool_child *child, daos_epoch_t since)
+{
+	int rc = 0;
+
+	if (vos_pool_whole_to(child->spc_vos) == DAOS_EPOCH_MAX)
+		rc = vos_pool_set_return_epoch(child->spc_vos, hlc_get(dss_hlc(child->spc_pool->sp_engine)));
+	return rc != 0 ? rc : dtx_target_return(child, since);
+}
+
 MAY_YIELD static int
 job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 {
@@ -71,7 +82,7 @@ job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 
 	switch (job->what) {
 	case POOL_HEAL_RETURN:
-		rc = (status & (PO_ST_FAILED | PO_COMP_ST_NEW)) != 0 ? dtx_target_return(child, job->epoch) : 0;
+		rc = (status & (PO_ST_FAILED | PO_COMP_ST_NEW)) != 0 ? return_begin(child, job->epoch) : 0;
 		if (rc == 0 && status == PO_COMP_ST_DOWN)
 			old_leases_await(child);
 		return rc == 0 && D_PLANTED(D_PLANTED_EMPTIED_FIRST) && job->epoch != DAOS_EPOCH_MAX ? rebuild_clean(child) : rc;

@@ -64,7 +64,7 @@ rebuild_list_next(struct rebuild_copy *copy, enum obj_opc opc, uint32_t flags, c
 			crt_req_decref(rpc);
 	}
 	if (rc != 0)
-		return rc;
+		return rebuild_lost_judge(copy->round, rc);
 	*anchor = ((struct obj_enum_out *)rpc->cr_output)->anchor;
 	*ret_rpc = rpc;
 	return 0;
@@ -178,12 +178,18 @@ MAY_YIELD static int
 surplus_remove(struct rebuild_copy *copy, const daos_key_t *dkey, const struct surplus_search *search)
 {
 	struct vos_surplus surplus = {.oid = copy->to, .dkey = dkey, .akey = &search->key, .hi = copy->epoch};
+	struct rebuild_rights rights;
 	int                rc = 0;
 
 	if (dkey == NULL) {
 		surplus.dkey = &search->key;
 		surplus.akey = NULL;
 	}
+	rights = rebuild_rights_of(copy, surplus.dkey, surplus.akey);
+	if (!rights.prunes && rights.copies && search->whole && dkey == NULL)
+		return rebuild_keys_prune(copy, surplus.dkey, &(struct rebuild_array){0});
+	if (!rights.prunes)
+		return 0;
 	if (search->whole)
 		return rebuild_discard(copy->round, copy->vos, &surplus);
 	surplus.kind = VOS_SURPLUS_PUNCHES;

@@ -12,6 +12,7 @@ CRT_RPC_DEFINE(rebuild_list, REBUILD_LIST_IN, REBUILD_LIST_OUT)
 CRT_RPC_DEFINE(rebuild_digest, REBUILD_DIGEST_IN, REBUILD_DIGEST_OUT)
 CRT_RPC_DEFINE(rebuild_offer, REBUILD_OFFER_IN, REBUILD_OFFER_OUT)
 CRT_RPC_DEFINE(rebuild_content, REBUILD_CONTENT_IN, REBUILD_DIGEST_OUT)
+CRT_RPC_DEFINE(rebuild_lost, REBUILD_LOST_IN, REBUILD_LOST_OUT)
 
 static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_LIST] = {&rebuild_list_format, rebuild_list_handler, 0},
@@ -19,6 +20,7 @@ static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_OFFER] = {&rebuild_offer_format, rebuild_offer_handler, 0},
 	[REBUILD_CONTENT] = {&rebuild_content_format, rebuild_content_handler, 0},
 	[REBUILD_LIST_OLD] = {&rebuild_list_format, rebuild_list_handler, 0},
+	[REBUILD_LOST] = {&rebuild_lost_format, rebuild_lost_handler, 0},
 };
 static const struct crt_proto rebuild_proto = {.name = "rebuild",
 					       .mod_id = CRT_MOD_REBUILD,

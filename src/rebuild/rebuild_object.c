@@ -130,7 +130,8 @@ dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 		if (rc != 0)
 			break;
 		while (rc == 0 && rebuild_keys_next(rpc->cr_output, &at, &dkey, &rc)) {
-			rc = dkey_start(copy, &dkey, of_object);
+			if (rebuild_rights_of(copy, &dkey.key, NULL).copies)
+				rc = dkey_start(copy, &dkey, of_object);
 			if (rc == 0 && copy->mode == REBUILD_COMPARE)
 				rc = rebuild_keys_note(&marks, &dkey);
 		}
@@ -203,12 +204,12 @@ object_copy(struct rebuild_copy *copy, const struct rebuild_item *item)
 	if (object.punch_nr > 0)
 		object.punches = (const uint64_t *)work->list.punches.v + item->punch_at;
 	if (copy->mode == REBUILD_COMPARE && !work->sources[item->entry.source].is_old)
-		rc = digests_compare(copy, item->entry.source, &is_equal);
+		rc = rebuild_lost_judge(copy->round, digests_compare(copy, item->entry.source, &is_equal));
 	if (rc == 0)
 		rc = rebuild_punches_copy(copy, &object, NULL, NULL);
 	if (rc == 0 && !is_equal)
 		rc = dkeys_copy(copy, &(struct rebuild_punches){NULL, object.punches, object.punch_nr});
-	if (rc == 0 && copy->mode == REBUILD_COMPARE)
+	if (rc == 0 && copy->mode == REBUILD_COMPARE && copy->lost.nr == 0)
 		rc = punches_prune(copy, item, &object);
 	return rc != 0 ? rc : vos_obj_note_change(copy->vos, copy->to, item->entry.newest);
 }
@@ -234,6 +235,7 @@ copy_of(struct rebuild_round *round, const struct rebuild_item *item)
 
 	copy.from.id_shard = item->entry.from;
 	copy.mode = round->salvages ? REBUILD_UPDATE : mode_of(item, copy.since);
+	copy.lost = rebuild_lost_of(round, &item->entry);
 	copy.source.is_only = round->salvages && copy.from.id_shard == copy.to.id_shard;
 	uuid_copy(copy.cont, item->entry.cont);
 	return copy;
@@ -264,6 +266,15 @@ rebuild_item_newest(struct rebuild_round *round, const struct rebuild_item *item
 	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
 }
 
+/** The source does not have the object. */
+MAY_YIELD static int
+object_remove(struct rebuild_copy *copy)
+{
+	if (copy->lost.nr > 0)
+		return rebuild_keys_prune(copy, NULL, &(struct rebuild_array){0});
+	return rebuild_discard(copy->round, copy->vos, &(struct vos_surplus){.oid = copy->to, .hi = copy->epoch});
+}
+
 MAY_YIELD int
 rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 {
@@ -271,14 +282,53 @@ rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 	int                 rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
 
 	if (rc == 0) {
-		if (item->entry.is_own) /* The source no longer has the object. */
-			rc = rebuild_discard(round, copy.vos, &(struct vos_surplus){.oid = copy.to, .hi = copy.epoch});
-		else
-			rc = object_copy(&copy, item);
+		rc = item->entry.is_own ? object_remove(&copy) : object_copy(&copy, item);
 		vos_cont_close(copy.vos);
 	}
 	round->work.stored_nr += copy.record_nr > 0;
 	if (rc == -DER_NONEXIST) /* The container was destroyed. */
 		return 0;
+	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
+}
+
+/** Only a leader's scan names an object's punches, so this takes them from a list of the source's objects. */
+MAY_YIELD static int
+unlisted_copy(struct rebuild_copy *copy)
+{
+	daos_anchor_t      anchor = {.da_type = DAOS_ANCHOR_TYPE_KEY};
+	struct rebuild_key object = {0}, first;
+	crt_rpc_t         *rpc;
+	int                rc;
+
+	memcpy(anchor.da_buf, &copy->from, sizeof(copy->from));
+	for (size_t i = sizeof(copy->from); i > 0 && anchor.da_buf[i - 1]-- == 0;) /* The list begins after its anchor. */
+		i--;
+	rc = rebuild_list_next(copy, OBJ_OPC_ENUM, 0, NULL, NULL, &anchor, &rpc);
+	if (rc != 0)
+		return rc;
+	if (rebuild_keys_next(rpc->cr_output, &(struct rebuild_keys_at){0}, &first, &rc) &&
+	    first.key.iov_len == sizeof(copy->from) && memcmp(first.key.iov_buf, &copy->from, sizeof(copy->from)) == 0)
+		object = first;
+	if (rc == 0)
+		rc = rebuild_punches_copy(copy, &object, NULL, NULL);
+	if (rc == 0)
+		rc = dkeys_copy(copy, &(struct rebuild_punches){NULL, object.punches, object.punch_nr});
+	crt_req_decref(rpc);
+	return rc != 0 || object.newest == 0 ? rc : vos_obj_note_change(copy->vos, copy->to, object.newest);
+}
+
+MAY_YIELD int
+rebuild_ranges_copy(struct rebuild_round *round, const struct rebuild_entry *entry, const struct vos_lost_list *only)
+{
+	struct rebuild_copy copy = copy_of(round, &(struct rebuild_item){.entry = *entry});
+	int                 rc = vos_cont_open(round->child->spc_vos, entry->cont, &copy.vos);
+
+	if (rc != 0)
+		return rc;
+	copy.mode = REBUILD_COMPARE;
+	copy.since = 0;
+	copy.only = only;
+	rc = unlisted_copy(&copy);
+	vos_cont_close(copy.vos);
 	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
 }

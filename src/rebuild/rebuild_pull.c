@@ -109,6 +109,8 @@ round_pull(struct rebuild_round *round, daos_epoch_t since)
 
 	if (rc == 0)
 		rc = shards_copy(round);
+	if (rc == 0)
+		rc = rebuild_lost_fill(round);
 	for (uint32_t i = 1; i <= nr && rc == 0; i++)
 		if (rebuild_is_source(round, (round->self + i) % nr))
 			rc = rebuild_each_cont(round, (round->self + i) % nr, merged_copy);

@@ -83,6 +83,9 @@ rebuild_round_put(struct rebuild_round *round)
 		return;
 	rebuild_list_fini(&round->scan.list);
 	rebuild_list_fini(&round->work.list);
+	for (uint32_t id = 0; round->work.sources != NULL && id < pool_map_target_nr(round->map); id++)
+		free(round->work.sources[id].lost.v);
+	free(round->lost.v);
 	free(round->work.sources);
 	pool_map_decref(round->map);
 	ds_pool_child_put(round->child);

@@ -7,7 +7,7 @@
 #include "cart/crt_proc.h"
 
 #define REBUILD_PROTO_VERSION 1
-enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_LIST_OLD, REBUILD_RPC_NR };
+enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_LIST_OLD, REBUILD_LOST, REBUILD_RPC_NR };
 #define REBUILD_OPC(idx) CRT_OPC(CRT_MOD_REBUILD, REBUILD_PROTO_VERSION, idx)
 
 /** A shard that a target has to copy. */
@@ -36,8 +36,10 @@ struct rebuild_head {
  * @first on. The reply's @since may be lower. It is 0 if the list is complete, and a list whose @since changes has to be read
  * again. @entries: struct rebuild_entry. @punches: their epochs, one entry after the other.
  * REBUILD_LIST_OLD has the same form, and lists the old copies of rebuild_salvage.c.
- * Errors: INPROGRESS the source is still scanning | AGAIN the maps differ, or the round is over
+ * Errors: INPROGRESS the source is still scanning | AGAIN the maps differ, or the round is over |
+ * DATA_LOSS the source has lost ranges, and @to lacks REBUILD_KNOWS_LOST | EP_OLD it has found some since the round began
  */
+#define REBUILD_KNOWS_LOST  (1u << 31)
 #define REBUILD_LIST_IN(F)  REBUILD_HEAD(F) F(uint32_t, to) F(uint64_t, since) F(uint64_t, first)
 #define REBUILD_LIST_OUT(F) F(int32_t, rc) F(uint64_t, since) F(bool, is_last) F(iov, entries) F(u64s, punches)
 CRT_RPC_DECLARE(rebuild_list, REBUILD_LIST_IN, REBUILD_LIST_OUT)
@@ -56,3 +58,8 @@ CRT_RPC_DECLARE(rebuild_offer, REBUILD_OFFER_IN, REBUILD_OFFER_OUT)
 /** The digest of an array's content, in which epochs up to @floor count only as far as readers can tell them apart. */
 #define REBUILD_CONTENT_IN(F) REBUILD_DIGEST_IN(F) F(iov, dkey) F(iov, akey) F(uint64_t, floor)
 CRT_RPC_DECLARE(rebuild_content, REBUILD_CONTENT_IN, REBUILD_DIGEST_OUT)
+
+/** The source's struct vos_lost_range from position @first on. With @has_keys, the sender instead says that it has their keys. */
+#define REBUILD_LOST_IN(F)  REBUILD_HEAD(F) F(uint64_t, first) F(bool, has_keys)
+#define REBUILD_LOST_OUT(F) F(int32_t, rc) F(iov, ranges)
+CRT_RPC_DECLARE(rebuild_lost, REBUILD_LOST_IN, REBUILD_LOST_OUT)

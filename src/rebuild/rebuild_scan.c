@@ -281,12 +281,12 @@ first_for(const struct rebuild_list *list, uint32_t to)
 }
 
 static int
-list_reply(const struct rebuild_scan *scan, crt_rpc_t *rpc)
+list_reply(const struct rebuild_scan *scan, uint32_t to, crt_rpc_t *rpc)
 {
 	const struct rebuild_list_in *in = rpc->cr_input;
 	struct rebuild_list_out      *out = rpc->cr_output;
 	const struct rebuild_item    *items = scan->list.items.v;
-	size_t                        begin = first_for(&scan->list, in->to), last = first_for(&scan->list, in->to + 1);
+	size_t                        begin = first_for(&scan->list, to), last = first_for(&scan->list, to + 1);
 	size_t                        first = begin + MIN_OF(in->first, (uint64_t)(last - begin)), end = first, punch_nr = 0;
 	struct rebuild_entry         *entries;
 
@@ -311,14 +311,17 @@ MAY_YIELD void
 rebuild_list_handler(crt_rpc_t *rpc)
 {
 	const struct rebuild_list_in *in = rpc->cr_input;
+	uint32_t                      to = in->to & ~REBUILD_KNOWS_LOST;
 	struct rebuild_round         *round;
 	int                           rc = rebuild_round_of(rpc, &round);
 
 	if (rc == 0) {
 		round->salvages |= CRT_OPC_IDX(rpc->cr_opc) == REBUILD_LIST_OLD;
-		rc = in->to < pool_map_target_nr(round->map) ? scan_want(round, in->since) : -DER_PROTO;
+		rc = to < pool_map_target_nr(round->map) ? rebuild_lost_load(round) : -DER_PROTO;
 		if (rc == 0)
-			rc = list_reply(&round->scan, rpc);
+			rc = round->lost.nr > 0 && to == in->to ? -DER_DATA_LOSS : scan_want(round, in->since);
+		if (rc == 0)
+			rc = list_reply(&round->scan, to, rpc);
 		rebuild_round_put(round);
 	}
 	((struct rebuild_list_out *)rpc->cr_output)->rc = rc;

@@ -4,6 +4,7 @@
 
 #include "dtx/dtx_server.h"
 #include "rebuild/rebuild_rpc.h"
+#include "vos/vos_lost.h"
 
 /** An array that grows. A zeroed one is empty; free(v). */
 struct rebuild_array {
@@ -46,6 +47,8 @@ struct rebuild_source {
 	} state;
 	bool         is_old; /**< It runs release 3480b63, which does not know the requests of this module. */
 	daos_epoch_t since;  /**< The copy leaves out older versions. 0: it compares everything. */
+
+	struct vos_lost_list lost; /**< Its lost ranges, in the order of their objects. */
 };
 /** What this target has to copy. It outlasts a job that fails, so the next attempt does only the rest. */
 struct rebuild_work {
@@ -67,6 +70,7 @@ struct rebuild_round {
 	bool                  is_replaced; /**< A new leader of the pool service has chosen a later epoch. */
 	bool                  salvages;    /**< It collects old copies: rebuild_salvage.c. */
 	struct rebuild_scan   scan;
+	struct vos_lost_list  lost; /**< The lost ranges that this target names to others. */
 	struct rebuild_work   work;
 	struct ult_mutex      discard_lock; /**< VOS runs one discard at a time. */
 	struct ult_mutex      lock;
@@ -103,6 +107,21 @@ MAY_YIELD void rebuild_content_handler(crt_rpc_t *rpc);
 MAY_YIELD int  rebuild_digest(struct vos_cont *vos, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t *ret_digest) MUST_CHECK;
 MAY_YIELD void rebuild_digest_handler(crt_rpc_t *rpc);
 
+/* rebuild_lost.c */
+/** Fills round->lost. Errors: EP_OLD a range is newer than the round */
+int            rebuild_lost_load(struct rebuild_round *round) MUST_CHECK;
+MAY_YIELD void rebuild_lost_handler(crt_rpc_t *rpc);
+/** Fetches the ranges of the source with the ID @id. */
+MAY_YIELD int rebuild_lost_fetch(struct rebuild_round *round, uint32_t id) MUST_CHECK;
+/** Returns a source's reply @rc to a listing. If that source has lost keys since the round began, it ends the round: AGAIN. */
+int rebuild_lost_judge(struct rebuild_round *round, int rc) MUST_CHECK;
+/** Borrows the ranges that the source of @entry has in that shard. */
+struct vos_lost_list rebuild_lost_of(const struct rebuild_round *round, const struct rebuild_entry *entry);
+/** Stores the ranges of a source in the shards that this target copies from it. @since: as for rebuild_work_gather(). */
+MAY_YIELD int rebuild_lost_inherit(struct rebuild_round *round, uint32_t id, daos_epoch_t since) MUST_CHECK;
+/** Copies the keys of this target's ranges from the members that have them. */
+MAY_YIELD int rebuild_lost_fill(struct rebuild_round *round) MUST_CHECK;
+
 /* rebuild_offer.c */
 MAY_YIELD void rebuild_offer_handler(crt_rpc_t *rpc);
 
@@ -128,6 +147,9 @@ struct dtx_member rebuild_member(const struct rebuild_round *round, uint32_t id)
 /* rebuild_object.c */
 /** Makes the local shard equal to its source's, up to the round's epoch. */
 MAY_YIELD int rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item) MUST_CHECK;
+/** The same for the keys in @only, from any full member. @entry names only the shard and the source. */
+MAY_YIELD int rebuild_ranges_copy(struct rebuild_round *round, const struct rebuild_entry *entry,
+				  const struct vos_lost_list *only) MUST_CHECK;
 /** Asks the source for the newest change of the shard. The entry lacks punches, and what an interrupted copy has stored there. */
 MAY_YIELD int rebuild_item_newest(struct rebuild_round *round, const struct rebuild_item *item, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Waits until *@running is at most @nr_max. */

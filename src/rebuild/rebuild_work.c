@@ -70,7 +70,7 @@ list_fetch(struct rebuild_round *round, uint32_t id, daos_epoch_t *since)
 			break;
 		in = rpc->cr_input;
 		out = rpc->cr_output;
-		in->to = round->self;
+		in->to = round->self | (round->work.sources[id].lost.nr > 0 ? REBUILD_KNOWS_LOST : 0);
 		in->since = *since;
 		in->first = list->items.nr - item_nr;
 		rc = dss_rpc_send(rpc);
@@ -96,9 +96,14 @@ source_list(struct rebuild_round *round, uint32_t id, daos_epoch_t since)
 	struct rebuild_source *source = &round->work.sources[id];
 	int                    rc = list_fetch(round, id, &since);
 
-	if (rc == 0 || rc == -DER_UNREG)
-		*source = (struct rebuild_source){.state = REBUILD_SOURCE_LISTED, .is_old = rc != 0, .since = rc == 0 ? since : 0};
-	return rc == -DER_UNREG ? 0 : rc;
+	if (rc == -DER_DATA_LOSS)
+		rc = rebuild_lost_fetch(round, id) ?: list_fetch(round, id, &since);
+	if (rc != 0 && rc != -DER_UNREG)
+		return rebuild_lost_judge(round, rc);
+	source->state = REBUILD_SOURCE_LISTED;
+	source->is_old = rc != 0;
+	source->since = rc == 0 ? since : 0;
+	return 0;
 }
 
 static bool
@@ -239,10 +244,10 @@ cont_prepare(struct rebuild_round *round, uint32_t id, const uuid_t cont, struct
 }
 
 MAY_YIELD static int
-source_prepare(struct rebuild_round *round, uint32_t id)
+source_prepare(struct rebuild_round *round, uint32_t id, daos_epoch_t since)
 {
 	size_t item_nr = round->work.list.items.nr;
-	int    rc = rebuild_each_cont(round, id, cont_prepare);
+	int    rc = rebuild_each_cont(round, id, cont_prepare) ?: rebuild_lost_inherit(round, id, since);
 
 	if (rc == 0)
 		round->work.sources[id].state = REBUILD_SOURCE_READY;
@@ -321,7 +326,7 @@ rebuild_work_gather(struct rebuild_round *round, daos_epoch_t since)
 		uint32_t id = (round->self + i) % nr;
 
 		if (rebuild_is_source(round, id) && work->sources[id].state != REBUILD_SOURCE_READY)
-			rc = source_prepare(round, id);
+			rc = source_prepare(round, id, since);
 	}
 	if (rc == 0)
 		work_sort(round);

@@ -82,15 +82,6 @@ log_ring_io(struct umem_log *log, uint64_t vpos, uint8_t *buf, size_t bytes, boo
 		     : bio_readv(log->blob, UMEM_HDR_AREA + at, &iov, 1);
 }
 
-uint32_t
-log_batch_crc(const struct wal_batch_df *batch)
-{
-	struct wal_batch_df hdr = *batch;
-
-	hdr.crc = 0;
-	return d_crc32c(d_crc32c(0, &hdr, sizeof(hdr)), batch + 1, batch->len_bytes - sizeof(hdr));
-}
-
 uint64_t
 log_used_bytes(const struct umem_log *log)
 {
@@ -530,13 +521,13 @@ write_batch(struct umem_log *log, struct log_buf *buf)
 	    .gen         = log->hdr->gen,
 	    .vpos        = log->head_vpos,
 	    .seq_first   = buf->rec_nr > 0 ? buf->seq_first : log->durable_seq + 1,
-	    .durable_seq = log->durable_seq,
 	    .rec_nr      = buf->rec_nr,
 	    .len_bytes   = buf->used,
 	    .flags       = buf->has_data ? WAL_BATCH_DATA : 0,
 	};
 	df->unplaced_nr = end_seq - MIN_OF(carry_placed_seq(log->u), end_seq);
 	memset(buf->mem + buf->used, 0, padded - buf->used);
+	df->hash = log_batch_hash(df);
 	df->crc = log_batch_crc(df);
 	rc = reach_extend(log);
 	if (rc == 0)

@@ -113,3 +113,6 @@ MAY_YIELD int log_mark_clean(struct umem_log *log) MUST_CHECK;
 /** ---- positions in the ring (umem_replay.c shares them) ---- */
 MAY_YIELD int log_ring_io(struct umem_log *log, uint64_t vpos, uint8_t *buf, size_t bytes, bool write) MUST_CHECK;
 uint32_t log_batch_crc(const struct wal_batch_df *batch);
+uint64_t log_batch_hash(const struct wal_batch_df *batch);
+/** Corrects the CRC, or (@searches) one flipped bit outside len_bytes. Returns whether the batch is intact then. */
+bool log_batch_correct(struct wal_batch_df *batch, bool searches) MUST_CHECK;

@@ -44,7 +44,7 @@ struct wal_batch_df {
 	uint64_t gen;
 	uint64_t vpos;
 	uint64_t seq_first;   /**< of the first record, or the next to come */
-	uint64_t durable_seq; /**< known durable when this was written */
+	uint64_t hash;        /**< log_batch_hash(); earlier releases write seq_first - 1, and ignore it */
 	uint32_t rec_nr;      /**< 0: a seal, written when the log falls idle */
 	uint32_t len_bytes;   /**< header and records, without padding */
 	uint32_t flags;       /**< WAL_BATCH_* */

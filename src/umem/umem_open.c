@@ -13,6 +13,7 @@
 #include "umem/umem_ckpt.h"
 #include "umem/umem_int.h"
 #include "umem/umem_log.h"
+#include "umem/umem_loss.h"
 #include "umem/umem_page.h"
 #include "umem/umem_probe.h"
 
@@ -184,6 +185,8 @@ umem_format(const struct umem_attr *attr, const unsigned char uuid[16])
 
 /* ---- open ---- */
 
+enum open_mode { OPEN_INTACT, OPEN_DAMAGED, OPEN_FOR_REPAIR };
+
 /** A small heap is read whole: its damage shows before anything is built on it. */
 MAY_YIELD static int
 pages_load(struct umem *u, uint64_t preload_bytes)
@@ -242,7 +245,7 @@ bound_replay(struct umem *u, uint64_t replayed_bytes, uint64_t took_ns)
 
 /** Start to work. If pages would have to be read for a checkpoint, it is left to the background. */
 MAY_YIELD static int
-start_media(struct umem *u, uint64_t replay_begin_ns)
+start_media(struct umem *u, enum open_mode mode, uint64_t replay_begin_ns)
 {
 	uint64_t replayed_bytes = log_used_bytes(u->log);
 	bool     trim = u->pages->redo_page_nr == 0 || log_is_nearly_full(u->log);
@@ -260,12 +263,14 @@ start_media(struct umem *u, uint64_t replay_begin_ns)
 		rc = log_begin_gen(u->log, trim);
 	if (rc == 0)
 		rc = log_start_writer(u->log);
-	if (rc == 0)
+	if (rc == 0 && mode != OPEN_FOR_REPAIR)
 		rc = ckpt_start(u->ckpt);
 	if (rc != 0) {
 		log_stop_writer(u->log);
 		return rc == -DER_CSUM ? -DER_DF_INVAL : rc;
 	}
+	if (mode == OPEN_FOR_REPAIR)
+		return 0;
 	if (!trim)
 		ckpt_kick(u->ckpt);
 	pages_loader_start(u->pages);
@@ -275,7 +280,7 @@ start_media(struct umem *u, uint64_t replay_begin_ns)
 }
 
 MAY_YIELD static int
-open_durable(struct umem_attr attr, const unsigned char uuid[16], uint64_t preload_bytes, struct umem **ret_umem)
+open_durable(struct umem_attr attr, const unsigned char uuid[16], enum open_mode mode, struct umem **ret_umem)
 {
 	struct meta_hdr_df hdr;
 	struct umem       *u;
@@ -291,12 +296,12 @@ open_durable(struct umem_attr attr, const unsigned char uuid[16], uint64_t prelo
 		rc = umem_new(&attr, &hdr, uuid, &u);
 	if (rc != 0)
 		return rc;
-	rc = load_media(u, &attr, preload_bytes, &replay_begin_ns);
+	rc = load_media(u, &attr, mode == OPEN_INTACT ? PRELOAD_BYTES : 0, &replay_begin_ns);
 	if (rc == 0) {
 		u->replay_rate = REPLAY_RATE;
 		u->replay_ms = attr.replay_ms != 0 ? attr.replay_ms : UMEM_REPLAY_MS;
 		umem_set_checkpoint(u, CKPT_INTERVAL_S, CKPT_LOG_PCT);
-		rc = start_media(u, replay_begin_ns);
+		rc = start_media(u, mode, replay_begin_ns);
 	}
 	if (rc != 0) {
 		umem_free_all(u);
@@ -330,13 +335,19 @@ umem_open(const struct umem_attr *attr, const unsigned char uuid[16], struct ume
 {
 	if ((attr->meta == NULL) != (attr->wal == NULL))
 		return -DER_INVAL;
-	return attr->meta == NULL ? open_volatile(attr, uuid, ret_umem) : open_durable(*attr, uuid, PRELOAD_BYTES, ret_umem);
+	return attr->meta == NULL ? open_volatile(attr, uuid, ret_umem) : open_durable(*attr, uuid, OPEN_INTACT, ret_umem);
 }
 
 MAY_YIELD int
 umem_open_damaged(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem)
 {
-	return attr->meta == NULL || attr->wal == NULL ? -DER_INVAL : open_durable(*attr, uuid, 0, ret_umem);
+	return attr->meta == NULL || attr->wal == NULL ? -DER_INVAL : open_durable(*attr, uuid, OPEN_DAMAGED, ret_umem);
+}
+
+MAY_YIELD int
+umem_open_for_repair(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem)
+{
+	return attr->meta == NULL || attr->wal == NULL ? -DER_INVAL : open_durable(*attr, uuid, OPEN_FOR_REPAIR, ret_umem);
 }
 
 MAY_YIELD void

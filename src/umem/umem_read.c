@@ -100,9 +100,13 @@ page_restore(struct umem_pages *pg, uint32_t page, uint8_t *buf, int rc)
 void
 umem_set_lost_fn(struct umem *u, void (*fn)(void *arg), void *arg)
 {
+	bool has_lost = u->pages->lost_page1 != 0;
+
 	u->pages->lost_fn = fn;
 	u->pages->lost_arg = arg;
 	u->pages->lost_page1 = 0; /* The next read reports a page again that was found before. */
+	if (fn != NULL && has_lost) /* The loss may have stopped the heap, so that no read follows. */
+		fn(arg);
 }
 
 static int

@@ -34,6 +34,7 @@
 
 #define WINDOW_BYTES (1u << 20)
 #define DATA_CHUNK   (1u << 20)
+#define GUESS_BYTES  (1u << 20)   /**< Each torn tail looks like a batch with a wrong length, so the guesses must be cheap. */
 #define REDO_MIN     (4ULL << 20) /**< so much redo may wait in the smallest cache */
 
 struct replay {
@@ -45,6 +46,7 @@ struct replay {
 	uint64_t         gen;      /**< of the last batch; none of an earlier one can follow */
 	uint8_t         *large;    /**< a batch longer than a window */
 	size_t           large_cap;
+	void            *restored; /**< the last batch that was corrected */
 };
 
 /** A pointer to [vpos, +bytes) of the ring, read through the window or on its own. */
@@ -77,6 +79,14 @@ replay_map(struct replay *r, uint64_t vpos, size_t bytes, const uint8_t **ret_pt
 	return log_ring_io(r->log, vpos, r->large, bytes, false);
 }
 
+/** The number of bits in which @batch does not name this log and the position @vpos. */
+static uint32_t
+distance_of(const struct replay *r, const struct wal_batch_df *batch, uint64_t vpos)
+{
+	return __builtin_popcount(batch->magic ^ WAL_BATCH_MAGIC) +
+	       __builtin_popcountll(batch->format_id ^ r->log->hdr->format_id) + __builtin_popcountll(batch->vpos ^ vpos);
+}
+
 /** The whole batch at @vpos, or NULL in *ret_batch when there is none. */
 MAY_YIELD static int
 replay_batch(struct replay *r, uint64_t vpos, const struct wal_batch_df **ret_batch)
@@ -104,6 +114,54 @@ replay_batch(struct replay *r, uint64_t vpos, const struct wal_batch_df **ret_ba
 	if (batch->crc == log_batch_crc(batch))
 		*ret_batch = batch;
 	return 0;
+}
+
+/** Sets *@ret_batch to a corrected copy of the batch at @vpos, if that has @len_bytes. */
+MAY_YIELD static int
+batch_restore(struct replay *r, uint64_t vpos, uint32_t len_bytes, const struct wal_batch_df **ret_batch)
+{
+	const uint8_t       *ptr = NULL;
+	struct wal_batch_df *copy;
+	int                  rc;
+
+	if (len_bytes < sizeof(*copy) || align_up(len_bytes, BIO_BLOCK_BYTES) > r->end_vpos - vpos)
+		return 0;
+	rc = replay_map(r, vpos, align_up(len_bytes, BIO_BLOCK_BYTES), &ptr);
+	if (rc != 0)
+		return rc;
+	free(r->restored);
+	copy = r->restored = malloc(len_bytes);
+	if (copy == NULL)
+		return -DER_NOMEM;
+	memcpy(copy, ptr, len_bytes);
+	copy->len_bytes = len_bytes;
+	if (log_batch_correct(copy, ((const struct wal_batch_df *)ptr)->len_bytes == len_bytes) &&
+	    distance_of(r, copy, vpos) == 0 && copy->gen >= r->gen && copy->gen <= r->log->hdr->gen)
+		*ret_batch = copy;
+	return 0;
+}
+
+/** As replay_batch(), for the place at which the log continues. One flipped bit does no harm. */
+MAY_YIELD static int
+replay_next(struct replay *r, uint64_t vpos, const struct wal_batch_df **ret_batch)
+{
+	const uint8_t *ptr = NULL;
+	uint32_t       len_bytes, distance;
+	int            rc = replay_batch(r, vpos, ret_batch);
+
+	if (rc != 0 || *ret_batch != NULL || vpos + BIO_BLOCK_BYTES > r->end_vpos)
+		return rc;
+	rc = replay_map(r, vpos, BIO_BLOCK_BYTES, &ptr);
+	if (rc != 0)
+		return rc;
+	len_bytes = ((const struct wal_batch_df *)ptr)->len_bytes;
+	distance = distance_of(r, (const struct wal_batch_df *)ptr, vpos);
+	if (distance <= 1)
+		rc = batch_restore(r, vpos, len_bytes, ret_batch);
+	for (uint32_t bit = 1; bit != 0 && distance == 0 && rc == 0 && *ret_batch == NULL; bit <<= 1)
+		if ((len_bytes ^ bit) <= MAX_OF(len_bytes, GUESS_BYTES))
+			rc = batch_restore(r, vpos, len_bytes ^ bit, ret_batch);
+	return rc;
 }
 
 static bool
@@ -233,7 +291,7 @@ has_successor(struct replay *r, uint64_t vpos, const struct wal_batch_df *batch,
 {
 	struct wal_batch_df        was = *batch;
 	const struct wal_batch_df *next = NULL;
-	int                        rc = replay_batch(r, vpos + align_up(was.len_bytes, BIO_BLOCK_BYTES), &next);
+	int                        rc = replay_next(r, vpos + align_up(was.len_bytes, BIO_BLOCK_BYTES), &next);
 
 	*ret_has = next != NULL && (next->gen == was.gen ? next->seq_first - was.seq_first == was.rec_nr
 							 : next->seq_first - was.seq_first <= was.rec_nr);
@@ -259,7 +317,7 @@ records_to_apply(struct replay *r, uint64_t vpos, const struct wal_batch_df **ba
 		return 0;
 	rc = has_successor(r, vpos, *batch, &has, ret_nr);
 	if (rc == 0)
-		rc = replay_batch(r, vpos, batch);
+		rc = replay_next(r, vpos, batch);
 	if (rc == 0 && *batch == NULL)
 		rc = -DER_IO; /* it was there a moment ago */
 	if (rc != 0 || has)
@@ -352,11 +410,13 @@ replay_all(struct replay *r)
 	int                        rc;
 
 	for (;;) {
-		rc = replay_batch(r, vpos, &batch);
+		rc = replay_next(r, vpos, &batch);
 		if (rc != 0)
 			return rc;
 		if (batch == NULL || batch->seq_first != u->last_seq + 1)
 			break;
+		if (batch == r->restored)
+			table_note_repair(u->table, "a batch of its log", UMEM_HDR_AREA + vpos % r->log->ring_bytes);
 		r->gen = batch->gen;
 		rc = records_to_apply(r, vpos, &batch, &rec_nr);
 		if (rc == 0)
@@ -394,5 +454,6 @@ log_replay(struct umem_log *log)
 	rc = replay_all(&r);
 	free(r.window);
 	free(r.large);
+	free(r.restored);
 	return rc;
 }

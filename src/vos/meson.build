@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 vos_sources = files('vos_agg.c', 'vos_btree.c', 'vos_check.c', 'vos_cond.c', 'vos_cont.c', 'vos_csum.c', 'vos_discard.c', 'vos_dtx.c', 'vos_dtx_apply.c',
-  'vos_burst.c', 'vos_probe.c', 'vos_dtx_batch.c',
+  'vos_burst.c', 'vos_probe.c', 'vos_dtx_batch.c', 'vos_excise.c', 'vos_lost.c', 'vos_lost_check.c',
   'vos_dtx_depend.c', 'vos_dtx_index.c', 'vos_dtx_own.c', 'vos_dtx_read.c', 'vos_dtx_rec.c', 'vos_dtx_ts.c', 'vos_evtree.c', 'vos_evtree_discard.c',
   'vos_evtree_fetch.c', 'vos_evtree_insert.c', 'vos_evtree_reclaim.c', 'vos_fetch.c', 'vos_gc.c', 'vos_inc.c', 'vos_io.c', 'vos_iter.c', 'vos_iter_all.c',
   'vos_key.c', 'vos_look.c', 'vos_map.c', 'vos_obj_io.c', 'vos_pool.c', 'vos_prepare.c', 'vos_punch.c', 'vos_query.c',

@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "vos/vos_change_index.h"
 #include "vos/vos_dtx_index.h"
+#include "vos/vos_lost_int.h"
 
 #define SLICE_CREDITS 128u
 #define ITEM_CREDITS  1u
@@ -49,7 +50,18 @@ struct agg {
 
 	bool     purges; /**< The walk is a part of a purge, so it must skip nothing. */
 	uint32_t purge_version;
+	bool     has_spared; /**< keys of a lost range */
 };
+
+/** Punches and holes in a lost range stay, because they hide versions that another replica may supply. */
+static bool
+spares(struct agg *agg, const struct vos_key_probe *dkey)
+{
+	bool is_lost = vos_has_lost(agg->pool) && vos_lost_touches(agg->cont, agg->oid, dkey);
+
+	agg->has_spared |= is_lost;
+	return is_lost;
+}
 
 static bool
 spot_is_due(const struct agg *agg, uint32_t idx)
@@ -280,6 +292,8 @@ agg_dkey(struct agg *agg)
 	struct vos_key_df *akey;
 	int		   rc = 0;
 
+	if (spares(agg, &agg->dkey.probe))
+		return 0;
 	if (p.dkey != NULL && inc_is_dead(agg, &p.dkey->inc, p.punch))
 		return key_remove(agg, &p.obj->dkeys, p.dkey, false);
 	for (agg->akey.set = false; rc == 0 && !agg->stopped;) {
@@ -361,7 +375,7 @@ agg_obj(struct agg *agg)
 	struct vos_key_df *dkey;
 	int		   rc = 0;
 
-	if (p.obj != NULL && inc_is_dead(agg, &p.obj->inc, p.punch))
+	if (p.obj != NULL && inc_is_dead(agg, &p.obj->inc, p.punch) && !spares(agg, NULL))
 		return obj_remove(agg, p.obj, false);
 	for (agg->dkey.set = false; rc == 0 && !agg->stopped;) {
 		p = agg_find(agg, false, false);
@@ -378,7 +392,7 @@ agg_obj(struct agg *agg)
 	if (rc != 0 || agg->stopped)
 		return rc;
 	p = agg_find(agg, false, false);
-	if (p.obj == NULL)
+	if (p.obj == NULL || spares(agg, NULL))
 		return 0;
 	rc = vos_inc_thin(agg->pool->umem, &p.obj->inc, &agg->readers);
 	if (rc == 0 && p.obj->dkeys.nr == 0 && p.obj->inc.punch_nr == 0)
@@ -427,7 +441,7 @@ agg_dkeys(struct agg *agg, uint64_t ord)
 		struct vos_key_ent_df *ent = vos_btree_probe(&tree, VOS_BTREE_GT, &agg->dkey.probe, NULL);
 
 		if (ent == NULL || ent->ord != ord)
-			return obj->dkeys.nr == 0 && obj->inc.punch_nr == 0 ? obj_remove(agg, obj, true) : 0;
+			return obj->dkeys.nr == 0 && obj->inc.punch_nr == 0 && !spares(agg, NULL) ? obj_remove(agg, obj, true) : 0;
 		rc = vos_key_pos_next(agg->pool, &obj->dkeys, &agg->dkey, &dkey);
 		if (rc == 0)
 			rc = agg_dkey(agg);
@@ -509,9 +523,16 @@ cont_set_kept(struct vos_cont *cont, bool kept)
 static int
 agg_begin(struct agg *agg)
 {
-	int rc;
+	bool has_expired = false;
+	int  rc;
 
 	rc = cont_set_epochs(agg->cont, agg->cont->df->hae, agg->epoch);
+	if (rc == 0 && vos_has_lost(agg->pool))
+		rc = vos_lost_expire(agg->cont, &agg->readers, &has_expired);
+	if (has_expired) {
+		agg->since = agg->revisit_from = 0;
+		agg->walks = true;
+	}
 	if (rc == 0 && agg->low < agg->epoch)
 		rc = cont_set_kept(agg->cont, true);
 	return rc;
@@ -524,7 +545,7 @@ agg_complete(struct agg *agg)
 
 	agg_check(agg);
 	rc = cont_set_epochs(agg->cont, agg->epoch, agg->epoch);
-	return rc != 0 ? rc : cont_set_kept(agg->cont, agg->low < agg->epoch);
+	return rc != 0 ? rc : cont_set_kept(agg->cont, agg->low < agg->epoch || vos_has_lost(agg->pool));
 }
 
 MAY_YIELD int
@@ -586,7 +607,7 @@ vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*stop)(void *arg)
 	rc = vos_tx_end(cont->pool, cont->df, rc);
 	if (rc != 0 || agg.stopped)
 		cont->revisit_from = MIN_OF(cont->revisit_from, agg.revisit_from);
-	else if (agg.purges)
+	else if (agg.purges && !agg.has_spared)
 		vos_purge_advance(cont, agg.purge_version, &agg.readers);
 	vos_untidy_return(&cont->untidy, &agg.untidy, rc != 0 || agg.stopped ? 0 : epoch);
 	vos_readers_fini(&agg.readers);

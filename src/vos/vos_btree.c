@@ -26,15 +26,6 @@
 #include "base/log.h"
 #include "vos/vos_btree.h"
 
-struct vos_btree_node_df {
-	uint16_t nr;
-	uint16_t cap;
-	uint8_t	 leaf;
-	uint8_t	 reserved[3];
-	uint8_t	 ents[];
-};
-_Static_assert(sizeof(struct vos_btree_node_df) == 8, "durable layout");
-
 typedef struct vos_btree_node_df node_t;
 
 static uint32_t

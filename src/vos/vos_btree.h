@@ -29,7 +29,15 @@ struct vos_btree {
 	struct vos_btree_df	     *df;
 };
 
-struct vos_btree_node_df;
+struct vos_btree_node_df {
+	uint16_t nr;
+	uint16_t cap;
+	uint8_t  leaf;
+	uint8_t  reserved[3];
+	uint8_t  ents[];
+};
+_Static_assert(sizeof(struct vos_btree_node_df) == 8, "durable layout");
+
 #define VOS_BTREE_DEPTH_MAX 20
 
 /** A path from the root to an entry. */

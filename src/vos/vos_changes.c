@@ -16,6 +16,7 @@
 #include "vos/vos_change_index.h"
 #include "vos/vos_dtx_index.h"
 #include "vos/vos_evtree_int.h"
+#include "vos/vos_lost_int.h"
 
 #define SLICE_CREDITS 256u   /**< steps and extents between two yields */
 #define EXTENT_NR_MAX 65536u /**< An akey is examined without yielding. One with more extents is reported as a whole. */
@@ -446,6 +447,8 @@ vos_changes_list(struct vos_cont *cont, const struct vos_changes_query *query, c
 	list.after = vos_cont_fork_epoch(cont, query->from, query->to);
 	vos_cont_get(cont);
 	rc = prepared_check(&list);
+	if (rc == 0 && vos_has_lost(cont->pool))
+		rc = vos_lost_check_changes(cont, list.after, query);
 	if (rc == 0)
 		rc = list_resume(&list, anchor);
 	for (uint32_t i = 0; rc == 0 && list.stage != STAGE_DONE && i < query->step_nr; i++)

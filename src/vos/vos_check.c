@@ -12,6 +12,7 @@
 #include "bio/bio.h"
 #include "vos/vos_change_index.h"
 #include "vos/vos_dtx_rec.h"
+#include "vos/vos_lost_int.h"
 #include "vos/vos_pack.h"
 #include "vos/vos_parcel.h"
 #include "vos/vos_peers.h"
@@ -616,7 +617,7 @@ pool_walk(struct vos_pool *pool, struct vos_repair *repair)
 	struct vos_btree tree = vos_cont_tree(pool);
 	int		 rc = 0;
 
-	if (pool->space.vea != NULL) {
+	if (pool->bitmap != NULL) {
 		w.used = calloc(1, vea_bitmap_bytes(pool->df->data_blk_nr));
 		if (w.used == NULL)
 			return -DER_NOMEM;
@@ -650,6 +651,12 @@ vos_pool_check(struct vos_pool *pool)
 	if (rc == 0 && pool->space.vea != NULL)
 		rc = vea_check(pool->space.vea);
 	return vos_sighted(pool, rc != 0 ? rc : pool_walk(pool, NULL));
+}
+
+int
+vos_pool_recount(struct vos_pool *pool)
+{
+	return pool_walk(pool, &(struct vos_repair){0});
 }
 
 MAY_YIELD int

@@ -10,6 +10,7 @@
 #include "vos/vos_cond.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_lost_int.h"
 
 /* ---- writing at the end of an array: of several writers who saw the same end one succeeds, the others look again ---- */
 
@@ -128,6 +129,8 @@ vos_cond_ask(struct vos_cont *cont, const struct vos_cond *cond)
 	struct vos_key_probe probe;
 	int                  rc;
 
+	if (vos_has_lost(pool) && vos_lost_check_conds(cont, cond) != 0)
+		return -DER_IO;
 	if (cond->flags & (VOS_UPDATE_AT_END | VOS_UPDATE_BEYOND))
 		return ends_check(cont, cond);
 	rc = vos_key_probe_init(&probe, vos_dkey_kind(cond->oid), cond->dkey);

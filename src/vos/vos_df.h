@@ -14,6 +14,7 @@
 #define VOS_POOL_VERSION_SEALED   5u /**< the same, from the first parcel on: releases that know none must not open it */
 #define VOS_POOL_VERSION_PACKED   6u /**< likewise from the first packed block on */
 #define VOS_POOL_VERSION_CHANGES  7u /**< likewise from the first index of changes on */
+#define VOS_POOL_VERSION_LOST     8u /**< likewise from the first lost range on */
 #define VOS_POOL_VERSION_RELEASED 3u /**< converted when it is opened: vos_upgrade.c */
 
 /** Root of a B+tree. The nodes' layout depends on the class, see vos_btree.h. */
@@ -301,10 +302,20 @@ _Static_assert(sizeof(struct vos_gc_df) == 32, "durable layout");
 struct vos_root_df {
 	struct vos_pool_df  pool;
 	struct vos_btree_df change_indexes; /**< offset of a vos_cont_df -> vos_change_index_ent_df */
-	uint64_t            reserved[4];
+	struct vos_btree_df lost_ranges;    /**< (container, object) -> vos_lost_ent_df */
+	uint64_t            return_epoch;   /**< vos_pool_return_epoch() */
+	uint64_t            reserved;
 	struct vos_btree_df damaged_blocks; /**< block / 64 -> vos_damaged_df */
 };
 _Static_assert(sizeof(struct vos_root_df) == 256, "durable layout");
+
+struct vos_lost_ent_df {
+	unsigned char   cont[16];
+	daos_unit_oid_t oid;
+	umem_off_t      ranges; /**< [nr] of struct vos_lost_range (vos_lost.h) */
+	uint64_t        nr;
+};
+_Static_assert(sizeof(struct vos_lost_ent_df) == 56, "durable layout");
 
 /** Bit i stands for block 64 * @word + i (vos_damage.c). */
 struct vos_damaged_df {

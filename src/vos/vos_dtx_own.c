@@ -25,6 +25,7 @@
 #include "vos/vos_dtx_own.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+#include "vos/vos_lost_int.h"
 
 /** What is asked for. */
 struct name {
@@ -459,6 +460,8 @@ vos_dtx_own_update_check(const struct vos_dtx_own *own, struct vos_cont *cont,
 
 	if (rc == 0 && cont->dtx != NULL)
 		rc = vos_dtx_update_check(cont, cond);
+	if (rc == 0 && vos_has_lost(cont->pool))
+		rc = vos_lost_check_conds(cont, cond);
 	if (rc == 0)
 		rc = conds_check(&n, cond);
 	if (is_answer(rc) && cont->pool->ts != NULL)
@@ -492,6 +495,8 @@ vos_dtx_own_punch_check(const struct vos_dtx_own *own, const struct vos_punch *p
 		rc = vos_punch_keys_check(p);
 	if (rc == 0 && p->cont->dtx != NULL)
 		rc = vos_dtx_punch_check(p);
+	if (rc == 0 && vos_has_lost(p->cont->pool) && vos_lost_check_punch(p) != 0)
+		return p->dkey == NULL ? 0 : -DER_IO; /* as in punch_cond_check() */
 	if (rc == 0)
 		rc = punch_conds_check(&n, p);
 	if (is_answer(rc) && p->cont->pool->ts != NULL)

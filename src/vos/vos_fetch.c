@@ -16,6 +16,7 @@
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+#include "vos/vos_lost_int.h"
 #include "vos/vos_parcel.h"
 #include "vos/vos_sealed.h"
 #include "vos/vos_shelf.h"
@@ -249,6 +250,8 @@ plan_make(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 	rc = UNLIKELY(io->cont->dtx != NULL) ? vos_dtx_read_check(io->cont, &io->cond) : 0;
 	if (rc == 0)
 		rc = vos_cond_check(io->cont, &io->cond);
+	if (rc == 0 && vos_has_lost(io->cont->pool))
+		rc = vos_lost_check_fetch(io->cont, &io->cond);
 	if (rc == 0)
 		rc = plan_dkey(io, &dkey, &punch);
 	if (rc != 0)

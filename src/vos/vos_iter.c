@@ -11,6 +11,7 @@
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_iter_from.h"
 #include "vos/vos_iter_int.h"
+#include "vos/vos_lost_int.h"
 #include "vos/vos_parcel.h"
 
 enum { ITER_MORE = 0, ITER_STOP = 1, ITER_REFUSED = INT32_MIN };
@@ -27,6 +28,15 @@ static bool
 key_visible(struct vos_cont *cont, struct vos_key_df *key, daos_epoch_t epoch, struct vos_ver punch)
 {
 	return key->level == VOS_DKEY ? vos_dkey_visible(cont, key, epoch, punch) : vos_akey_visible(cont, key, epoch, punch);
+}
+
+/** An object or a dkey whose content is lost is listed, so that programs can find and delete it. */
+static bool
+is_lost(const struct vos_iter *it, const struct vos_iter_entry *ent)
+{
+	return vos_has_lost(it->pool) && it->type != VOS_ITER_AKEY &&
+	       vos_lost_check_all(it->param->cont, ent->oid, it->param->epoch, it->type == VOS_ITER_OBJ ? NULL : &ent->key, NULL) !=
+		       0;
 }
 
 /** Did anything below change, or the thing itself get punched, since the caller looked last? */
@@ -70,7 +80,8 @@ keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind,
 		d_iov_set(&e.key, vos_key_bytes(key), key->key_bytes);
 		if (it->param->all)
 			e.punches = vos_inc_punches(it->pool->umem, &key->inc, &e.punch_nr);
-		if (is_changed(it, &key->inc) && (it->param->all || key_visible(it->param->cont, key, it->param->epoch, punch)))
+		if (is_changed(it, &key->inc) &&
+		    (it->param->all || key_visible(it->param->cont, key, it->param->epoch, punch) || is_lost(it, &e)))
 			rc = it->cb(&e, it->arg);
 		if (rc < 0)
 			break;
@@ -167,7 +178,8 @@ obj_slice(struct vos_iter *it)
 
 		if (it->param->all)
 			e.punches = vos_inc_punches(it->pool->umem, &obj->inc, &e.punch_nr);
-		if (is_changed(it, &obj->inc) && (it->param->all || vos_obj_visible(it->param->cont, obj, it->param->epoch)))
+		if (is_changed(it, &obj->inc) &&
+		    (it->param->all || vos_obj_visible(it->param->cont, obj, it->param->epoch) || is_lost(it, &e)))
 			rc = it->cb(&e, it->arg);
 		if (rc < 0)
 			break;
@@ -348,6 +360,8 @@ slices_run(struct vos_iter it)
 		/* All objects that are recorded: what is prepared adds none, and takes none away. */
 		if (rc == ITER_MORE && UNLIKELY(param->cont->dtx != NULL) && !(type == VOS_ITER_OBJ && param->all))
 			rc = vos_dtx_list_check(param, type);
+		if (rc == ITER_MORE && vos_has_lost(it.pool))
+			rc = vos_lost_check_list(param, type);
 		if (rc == ITER_MORE && lends) {
 			struct lent lent = {&it, ITER_REFUSED};
 

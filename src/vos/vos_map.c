@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
+#include "vos/vos_lost_int.h"
 
 #define LOOK_NR_MAX 1024u /**< dkeys a call looks at: those that were punched count, too */
 
@@ -201,6 +202,8 @@ vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, co
 	/* The client of a prepared change may already have its reply, because the leader commits first. */
 	if (rc == 0 && UNLIKELY(cont->dtx != NULL))
 		rc = vos_dtx_query_check(cont, oid, DAOS_GET_DKEY, epoch, NULL);
+	if (rc == 0 && vos_has_lost(cont->pool))
+		rc = vos_lost_check_all(cont, oid, epoch, NULL, NULL);
 	return rc != 0 ? rc : vos_sighted(cont->pool, map_answer(&q, map));
 }
 

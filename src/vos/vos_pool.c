@@ -12,8 +12,10 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "bio/bio.h"
+#include "umem/umem_loss.h"
 #include "umem/umem_probe.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_lost_int.h"
 #include "vos/vos_probe.h"
 #include "vos/vos_shelf.h"
 #include "vos/vos_ts.h"
@@ -299,10 +301,10 @@ root_check(struct vos_pool *pool)
 			DP_UUID(pool->uuid));
 		return -DER_DF_INVAL;
 	}
-	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_CHANGES || df->blk_bytes != BIO_BLOCK_BYTES) {
+	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_LOST || df->blk_bytes != BIO_BLOCK_BYTES) {
 		D_ERROR("pool " DF_UUID ": format version %u, this program knows %u to %u; use a matching "
 			"release\n",
-			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_CHANGES);
+			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_LOST);
 		return -DER_DF_INCOMPT;
 	}
 	if (df->data_blk_nr > 0 && df->data_blk_nr < blk_nr) /* the blob has grown, and vos_pool_grow_space() has not finished */
@@ -445,6 +447,25 @@ vos_pool_copy_heap(struct vos_store *store, const uuid_t uuid, struct bio_blob *
 	rc = umem_copy_larger(&attr, uuid, to);
 	pool_free(pool);
 	return rc;
+}
+
+MAY_YIELD int
+vos_pool_excise(struct vos_store *store, const uuid_t uuid, daos_epoch_t now)
+{
+	struct vos_pool *pool;
+	struct umem_attr attr;
+	int              rc = pool_new(store, uuid, &pool);
+
+	if (rc != 0)
+		return rc;
+	attr = pool_attr(pool);
+	rc = umem_open_for_repair(&attr, uuid, &pool->umem);
+	if (rc == 0)
+		rc = root_keep(pool) ?: root_check(pool);
+	if (rc == 0)
+		rc = vos_excise(pool, now);
+	pool_free(pool);
+	return rc == -DER_CSUM ? -DER_DF_INVAL : rc;
 }
 
 /* ---- creating and destroying ---- */

@@ -12,6 +12,7 @@
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_headroom.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_lost_int.h"
 
 int
 vos_punch_keys_check(const struct vos_punch *p)
@@ -61,6 +62,8 @@ punch_cond_check(const struct vos_punch *p)
 
 	if ((p->flags & (DAOS_COND_PUNCH | DAOS_COND_DKEY_UPDATE)) == 0)
 		return 0;
+	if (vos_has_lost(pool) && vos_lost_check_punch(p) != 0) /* A lost object counts as existing, so that it can be deleted. */
+		return p->dkey == NULL ? 0 : -DER_IO;
 	obj = vos_obj_find(pool, p->cont->df, &p->oid);
 	if (obj == NULL)
 		return -DER_NONEXIST;
@@ -134,7 +137,8 @@ vos_punch_apply(const struct vos_punch *p)
 		return rc;
 	if (p->dkey == NULL)
 		return punch_note(p, &obj->inc, ver);
-	rc = vos_inc_touch(pool->umem, &obj->inc, ver);
+	/* Only the end of a copy changes the object's epoch, which therefore shows what the shard has completely. */
+	rc = (p->flags & VOS_UPDATE_COPY ? vos_inc_touch_quiet : vos_inc_touch)(pool->umem, &obj->inc, ver);
 	if (rc == 0)
 		rc = vos_key_probe_init(&probe, vos_dkey_kind(p->oid), p->dkey);
 	if (rc == 0)

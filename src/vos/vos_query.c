@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_iter_int.h"
+#include "vos/vos_lost_int.h"
 
 #define SLICE_NR 64u
 
@@ -197,6 +198,23 @@ query_run(struct query *q)
 	return rc;
 }
 
+/** Corrects the result @rc of a query. Lost dkeys matter only from the one that it has found on. */
+static int
+lost_check(struct query *q, int rc)
+{
+	bool     is_max = (q->flags & DAOS_GET_MAX) != 0;
+	uint64_t lo = rc == 0 && is_max ? q->found_dkey : 0, hi = rc == 0 && !is_max ? q->found_dkey : UINT64_MAX;
+
+	if (!(q->flags & DAOS_GET_DKEY))
+		return vos_lost_check_all(q->cont, q->oid, q->epoch, q->dkey, q->flags & DAOS_GET_AKEY ? NULL : q->akey) ?: rc;
+	if (vos_lost_check_dkeys(q->cont, q->oid, q->epoch, lo, hi) == 0)
+		return rc;
+	q->found_dkey = lo;
+	if (q->flags != (DAOS_GET_DKEY | DAOS_GET_RECX | DAOS_GET_MAX))
+		return -DER_IO;
+	return vos_lost_find_end(q->cont, q->oid, q->epoch, q->akey, &q->found_dkey, &q->found_ext) ? 0 : -DER_IO;
+}
+
 MAY_YIELD int
 vos_int_key_next(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *dkey, bool max, bool further,
 		 uint64_t *key)
@@ -214,6 +232,8 @@ vos_int_key_next(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
 
 	if (rc == 0)
 		rc = query_run(&q);
+	if (vos_has_lost(cont->pool) && (rc == 0 || rc == -DER_NONEXIST))
+		rc = vos_sighted(cont->pool, lost_check(&q, rc));
 	if (rc == 0)
 		*key = dkey == NULL ? q.found_dkey : q.found_akey;
 	return rc;
@@ -274,6 +294,9 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 	if (rc != 0)
 		return rc;
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
+	if (vos_has_lost(cont->pool) && (obj == NULL || obj->inc.change_epoch == 0) && flags == 0 &&
+	    vos_lost_check_all(cont, oid, epoch, NULL, NULL) != 0)
+		return -DER_IO;
 	newest = flags == 0 && cont->dtx != NULL ? vos_dtx_newest(cont, oid, epoch, false) : 0;
 	if (obj != NULL)
 		newest = MAX_OF(newest, vos_obj_change_seen(cont, oid, obj, epoch));
@@ -283,6 +306,8 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 		return vos_sighted(cont->pool, obj == NULL && newest == 0 ? -DER_NONEXIST : 0);
 	vos_cont_get(cont);
 	rc = query_run(&q);
+	if (vos_has_lost(cont->pool) && (rc == 0 || rc == -DER_NONEXIST))
+		rc = vos_sighted(cont->pool, lost_check(&q, rc));
 	vos_cont_close(cont);
 	if (rc != 0)
 		return rc;
@@ -313,6 +338,8 @@ vos_obj_last_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t *re
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
 	last = cont->dtx != NULL ? vos_dtx_newest(cont, oid, DAOS_EPOCH_MAX, true) : 0;
 	*ret_has_data = last != 0 || (obj != NULL && vos_obj_visible(cont, obj, DAOS_EPOCH_MAX));
+	if (!*ret_has_data && vos_has_lost(cont->pool) && vos_lost_check_all(cont, oid, DAOS_EPOCH_MAX, NULL, NULL) != 0)
+		*ret_has_data = true;
 	if (obj != NULL) {
 		last = MAX_OF(last, vos_inc_newest(&obj->inc));
 		last = MAX_OF(last, vos_inc_punch_last(cont->pool->umem, &obj->inc).epoch);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""A shard with damaged metadata is erased only when the other ranks have all that it holds."""
+"""A shard that cannot be repaired in place is erased only when the other ranks have all that it holds."""
 import os
 import pytest
 from cluster import Cluster, wait_until
@@ -7,19 +7,20 @@ from defects import outcome
 from file_trees import write_at
 from installed import Installed
 from test_last_good_block import blocks
-from test_scrub import all_serve, blocks_on, copies_on, corrupt_blocks, small_files, turn_bits_of_small_values, write_file
+from test_scrub import all_serve, blocks_on, copies_on, corrupt_blocks, flip_in_shards, lose_roots, small_files, write_file
 
 ERASED = 'being rebuilt from replicas'
-SHARD_MB = 240  # In a smaller shard, the bitmap of the blocks has the size of the attributes below, and shares their pages.
+SHARD_MB = 240  # In a smaller shard, the bitmap of the blocks shares its pages with small values.
+OBJECT_LEAF = rb'\x1e\x00\x01\x00{3}(?:.{14}[^\x00].{13}\x00{4}){12}'  # A node of full size: IDs and offsets.
 
 
 def events(c):
     return c.dmg('system', 'events').out
 
 
-def damage_metadata(c, value):
+def damage_metadata(c):
     c.stop('server1')
-    turn_bits_of_small_values(c.dir / 'disk1', value)
+    lose_roots(c.dir / 'disk1', 1)
     c.start_server(1)
 
 
@@ -38,13 +39,13 @@ def test_a_shard_is_kept_while_another_rank_has_damage():
         c.up().pool('tank', '200MB', '--properties=rd_fac:1')
         c.cont()
         mnt = c.mount('tank', 'home', '--disable-caching')
-        files, data = small_files(mnt), write_file(mnt / 'large', 128)
+        data = write_file(mnt / 'large', 128)
         bad_bits = [at + 100 for nr, at in copies_on(c.dir / 'disk0') if nr == 7]
         c.stop('server1')
         for at in bad_bits:
             flip(c.dir / 'disk0', at)
         corrupt_blocks(c.dir / 'disk1', [7])  # Otherwise the shard would supply the block.
-        damage_metadata(c, files['file0'])
+        damage_metadata(c)
         wait_until('the engine decides', lambda: 'another rank has damaged data too' in events(c) or ERASED in events(c))
         assert ERASED not in events(c)
         for at in bad_bits:
@@ -61,9 +62,7 @@ def test_a_shard_with_unreplicated_objects_is_kept_through_a_rebuild():
         c.cont('tank', 'scratch', '--properties=rd_fac:0')
         mnt = c.mount('tank', 'home', '--disable-caching')
         files = small_files(mnt)
-        c.stop('server1')
-        stored = (c.dir / 'disk1').read_bytes()
-        damage_metadata(c, next(data for data in files.values() if data in stored))
+        damage_metadata(c)
         wait_until('the engine decides', lambda: 'too little redundancy' in events(c) or ERASED in events(c))
         wait_until('the other target of the rank returns', lambda: all_serve(c, 5))
         wait_until('the replicas have moved', lambda: 'rebuild completed' in events(c) and all_serve(c, 5))
@@ -75,18 +74,18 @@ def test_a_shard_with_unreplicated_objects_is_kept_through_a_rebuild():
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
-def lose_a_page(c, host, value):
+def lose_a_page(c, host):
     c.stop(f'server{host}')
-    turn_bits_of_small_values(c.disks_of(host)[0], value)
+    flip_in_shards(c.disks_of(host)[0], OBJECT_LEAF)
 
 
-def value_in_its_own_page(mnt, name='marked'):
-    """Returns bytes of an attribute whose neighbours in the heap are attributes too, so that no file needs its page."""
-    mark = f'the middle of an attribute of {name}'.encode()
-    (mnt / name).touch()
-    for n in range(24):
-        os.setxattr(mnt / name, f'user.{n}', bytes(1500) + (mark if n == 14 else b'') + bytes(1500))
-    return mark
+def container_with_an_index(c):
+    """Its objects fill whole nodes, so that its index has pages that no other container needs."""
+    c.cont('tank', 'crowd')
+    mnt = c.mount('tank', 'crowd', '--disable-caching', name='crowd')
+    for n in range(60):
+        (mnt / str(n)).write_bytes(bytes([1]) * 5000)
+    c.umount(mnt)
 
 
 @pytest.mark.parametrize('hosts, options', [(2, '--file-oclass=RP_2G1'), (2, '--properties=cksum:crc32'),
@@ -96,10 +95,11 @@ def test_a_shard_with_a_lost_page_supplies_the_last_copy_of_a_block(hosts, optio
         c.up().pool('tank', f'{hosts * SHARD_MB}MB', '--properties=rd_fac:1,scrub:off')
         c.cont('tank', 'home', *options.split())
         mnt = c.mount('tank', 'home', '--disable-caching')
-        mark, data = value_in_its_own_page(mnt), write_file(mnt / 'thesis', 128)
+        container_with_an_index(c)
+        data = write_file(mnt / 'thesis', 128)
         rotten = next(host for host in range(hosts) if 50 in blocks_on(c.disks_of(host)[0]))
         supplier = max(set(range(hosts)) - {rotten})
-        lose_a_page(c, supplier, mark)
+        lose_a_page(c, supplier)
         corrupt_blocks(c.disks_of(rotten)[0], [50])
         c.start_server(supplier)
         wait_until('the shard is erased', lambda: ERASED in events(c))
@@ -113,9 +113,10 @@ def test_a_shard_supplies_no_outdated_block(options):
         c.up().pool('tank', f'{2 * SHARD_MB}MB', '--properties=rd_fac:1,scrub:off')
         c.cont('tank', 'home', options)
         mnt = c.mount('tank', 'home', '--disable-caching')
-        mark, old = value_in_its_own_page(mnt), write_file(mnt / 'kept', 64)
+        container_with_an_index(c)
+        old = write_file(mnt / 'kept', 64)
         write_at(mnt / 'changed', 0, blocks(1000, 8))
-        lose_a_page(c, 1, mark)
+        lose_a_page(c, 1)
         write_at(mnt / 'changed', 0, blocks(2000, 8))
         corrupt_blocks(c.disks_of(0)[0], [50, 2003])
         c.start_server(1)
@@ -133,10 +134,11 @@ def test_the_only_copy_of_a_small_shard_opens_without_its_lost_page():
         c.up().pool('tank', f'{SHARD_MB}MB')
         c.cont()
         mnt = c.mount('tank', 'home', '--disable-caching')
-        files, mark = small_files(mnt), value_in_its_own_page(mnt)
-        lose_a_page(c, 0, mark)
+        container_with_an_index(c)
+        data = write_file(mnt / 'thesis', 8)
+        lose_a_page(c, 0)
         c.start_server(0)
         wait_until('the engine decides', lambda: 'It keeps serving readable data' in events(c))
-        assert outcome(lambda: os.getxattr(mnt / 'marked', 'user.14')) == 'EIO'
-        assert {name: (mnt / name).read_bytes() for name in files} == files
+        assert (mnt / 'thesis').read_bytes() == data
+        assert c.daos('cont', 'list-objects', 'tank', 'crowd').rc != 0
         assert 'is damaged' in c.dmg('status').out

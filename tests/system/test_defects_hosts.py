@@ -1,31 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
-import mmap, os, shutil
-import pytest
+import mmap, shutil
 import cluster
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import outcome
-from test_damaged_shards import SHARD_MB, value_in_its_own_page
 from test_loss import power_off, wait_for_pool
-from test_scrub import turn_bits_of_small_values
-
-
-# ---- disks ----
-
-@pytest.mark.known_defect('damaged-shard-unread')
-def test_lost_pages_on_two_hosts_cost_no_value():
-    with Cluster(engines=2, targets=1, disk='512MiB') as c:
-        c.up().pool('tank', f'{2 * SHARD_MB}MB', '--properties=rd_fac:1')
-        c.cont()
-        mnt = c.mount('tank', 'home', '--disable-caching')
-        marks = {name: value_in_its_own_page(mnt, name) for name in ('one', 'two')}
-        for host, mark in enumerate(marks.values()):
-            c.stop(f'server{host}')
-            turn_bits_of_small_values(c.dir / f'disk{host}', mark)
-        for host in 0, 1:
-            c.start_server(host)
-        wait_until('one shard serves', lambda: 'It keeps serving readable data' in c.dmg('system', 'events').out)
-        expect_right('EIO' not in [outcome(lambda: os.getxattr(mnt / name, 'user.14')) for name in marks], 'the intact copy is not used')
 
 
 # ---- hosts that return ----

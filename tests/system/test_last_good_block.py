@@ -106,8 +106,8 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
             reintegration.result()
 
 
-@pytest.mark.parametrize('used', [BLOCK, 2])
-def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used):
+@pytest.mark.parametrize('used, has_checksum', [(BLOCK, True), (2, True), (2, False)])
+def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used, has_checksum):
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
     def state(rank):
         return c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}').json['response']['infos'][0]['target_state']
@@ -138,8 +138,8 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         exclude(marked)
         data = append_in_pieces(mnt / 'file', 0)
         exclude(intact)
-        # A merged extent gets the epoch of this write, which the intact rank has missed.
-        write_at(mnt / 'file', len(data), blocks(FILE_BLOCKS, PIECE_BLOCKS))
+        if has_checksum:  # A merged extent gets the epoch of this write, which the intact rank has missed.
+            write_at(mnt / 'file', len(data), blocks(FILE_BLOCKS, PIECE_BLOCKS))
         aggregate_now(mnt)
         for at in (n * BLOCK for n in damaged if used < BLOCK):  # Only the last bytes of these blocks stay in use.
             wait_until('the space of the filler is free', lambda: outcome(write_at, mnt / 'file', at, bytes([2]) * (BLOCK - used)) != 'ENOSPC')
@@ -149,6 +149,9 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         assert set(damaged) <= set(blocks_on(disk_of(intact)))
         places = blocks_on(disk_of(corrupt))
         turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
+        if not has_checksum:  # Rot in the unused bytes spoils it. Earlier releases stored none at all.
+            for n in damaged:
+                write_at(disk_of(corrupt), places[n] + 100, b'rotten bytes')
         c.dmg('system', 'stop', check=True)  # which empties the engine's cache of blocks
         c.dmg('system', 'start', check=True)
         reintegrate(marked)

@@ -162,14 +162,31 @@ def small_files(mnt):
     return files
 
 
-def turn_bits_of_small_values(disk, only=None):
-    """In heap and log; `only`: of the values that contain these bytes. All parity is destroyed too, so those pages are lost."""
+def turn_bits_of_small_values(disk, only):
+    """In heap and log, of the values that contain these bytes. All parity is destroyed too, so those pages are lost."""
     with open(disk, 'r+b', buffering=0) as f, mmap.mmap(f.fileno(), 0) as m:
-        places = [found.start() for found in re.finditer(re.escape(only or b'a small value'), m)]
+        places = [found.start() for found in re.finditer(re.escape(only), m)]
         assert places
         for at in places + [found.start() for found in re.finditer(STRIPE_MAGIC, m)]:
             m[at] ^= 1
         m.flush()
+
+
+def flip_in_shards(disk, pattern, shard_nr=None):
+    """Flips a bit behind each match in the first shards of the disk, and destroys all parity. A second call undoes the flips."""
+    with open(disk, 'r+b', buffering=0) as f, mmap.mmap(f.fileno(), 0) as m:
+        heaps = [at for at in range(0, len(m), 1 << 20) if m[at:at + 8] == b'ddaometa']
+        shards = [[found.end() for found in re.compile(pattern, re.S).finditer(m, *span)] for span in zip(heaps, heaps[1:] + [len(m)])]
+        places = sum([shard for shard in shards if shard][:shard_nr], [])
+        assert places
+        for at in places + [found.start() for found in re.finditer(STRIPE_MAGIC, m)]:
+            m[at] ^= 1
+        m.flush()
+
+
+def lose_roots(disk, shard_nr=None):
+    """Such shards do not open, and cannot be repaired in place."""
+    flip_in_shards(disk, b'daospool', shard_nr)
 
 
 def test_an_engine_with_damaged_metadata_is_filled_anew():
@@ -179,13 +196,13 @@ def test_an_engine_with_damaged_metadata_is_filled_anew():
         c.cont()
         mnt = c.mount('tank', 'home', '--disable-caching')
         files = small_files(mnt)
-        for only in files['file0'], None:  # one target, then both
+        for shard_nr in 1, 2:
             before = c.dmg('system', 'events').out.count('being rebuilt from replicas')
             c.stop('server1')
-            turn_bits_of_small_values(c.dir / 'disk1', only)
+            lose_roots(c.dir / 'disk1', shard_nr)
             c.start_server(1)
             wait_until('its shards are emptied',
-                       lambda: c.dmg('system', 'events').out.count('being rebuilt from replicas') == before + (1 if only else 2))
+                       lambda: c.dmg('system', 'events').out.count('being rebuilt from replicas') == before + shard_nr)
             wait_until('all serve', lambda: all_serve(c, 4))
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
         assert {name: (mnt / name).read_bytes() for name in files} == files
@@ -200,11 +217,11 @@ def test_damaged_metadata_without_a_copy_is_left_alone():
         files = small_files(mnt)
         c.umount(mnt)
         c.stop('server0')
-        turn_bits_of_small_values(c.dir / 'disk0', files['file0'])
+        lose_roots(c.dir / 'disk0', 1)
         c.start_server(0)
         wait_until('an event says so', lambda: 'because the pool has too few replicas' in c.dmg('system', 'events').out)
         c.stop('server0')
-        turn_bits_of_small_values(c.dir / 'disk0', bytes([files['file0'][0] ^ 1]) + files['file0'][1:])  # back
+        lose_roots(c.dir / 'disk0', 1)  # back
         c.start_server(0)
         c.wait_joined()
         mnt = c.mount('tank', 'home', '--disable-caching')
@@ -230,12 +247,12 @@ def beyond_the_cache(c, *properties, in_key=False):
     return files, c.mount('tank', 'home', '--disable-caching')
 
 
-def test_a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
+def test_a_damaged_page_is_found_by_the_scrubber_and_its_keys_are_copied():
     with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
         files, mnt = beyond_the_cache(c, '--properties=rd_fac:1')
         assert {name: (mnt / name).read_bytes() for name in files} == files
         c.dmg('pool', 'scrub', 'tank', check=True)
-        wait_until('its shard is emptied', lambda: 'being rebuilt from replicas' in c.dmg('system', 'events').out)
+        wait_until('its shard is complete', lambda: 'It lacks no keys now' in c.dmg('system', 'events').out)
         wait_until('all serve', lambda: all_serve(c, 2))
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
         assert {name: (mnt / name).read_bytes() for name in files} == files
@@ -252,6 +269,12 @@ def test_a_damaged_page_without_a_copy_takes_only_what_it_holds():
                 assert error.errno == errno.EIO
                 lost.append(name)
         assert 'file250' in lost and len(lost) <= 3, lost
-        wait_until('an event says so', lambda: 'It keeps serving readable data' in c.dmg('system', 'events').out)
+        wait_until('an event says so', lambda: 'It has lost some keys' in c.dmg('system', 'events').out)
         (mnt / 'new').write_text('written')
         assert (mnt / 'new').read_text() == 'written'
+        listed = c.daos('cont', 'list-damaged', 'tank', 'home', check=True).out
+        for name in lost:
+            assert name in listed
+            assert (mnt / name).stat().st_size == len(files[name])
+            (mnt / name).unlink()
+        wait_until('nothing is unreadable', lambda: 'unreadable ' not in c.daos('cont', 'list-damaged', 'tank', 'home', check=True).out)

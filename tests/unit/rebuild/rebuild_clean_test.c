@@ -89,6 +89,19 @@ vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_an
 }
 
 int
+vos_lost_get_all(struct vos_pool *pool, struct vos_lost_list *list)
+{
+	return 0;
+}
+
+int
+vos_lost_set(struct vos_pool *pool, const uuid_t cont, daos_unit_oid_t oid, const struct vos_lost_list *list)
+{
+	fail_msg("the target has no lost ranges");
+	return 0;
+}
+
+int
 vos_discard_surplus(struct vos_cont *cont, const struct vos_surplus *surplus)
 {
 	target.has_replica_shard = false;

@@ -17,6 +17,17 @@ flip_ult(void *arg)
 	}
 }
 
+MAY_YIELD static void
+flip_two_ult(void *arg)
+{
+	struct damage *d = arg;
+
+	for (uint64_t at = d->from; at < d->to; at += d->step) {
+		bio_ram_data(d->f.ram)[at] ^= 3u << fix_random(&d->rng) % 7;
+		open_damaged(d, at);
+	}
+}
+
 /** UMEM_SPARSE=1 damages most places, and takes longest. */
 static uint64_t
 sparse(void)
@@ -89,6 +100,13 @@ flipped_bits_in_the_log(void **state)
 	damage_create(&d, 13, 8);
 	/* All that was written, and the zeroes behind it. */
 	flip_range(&d, wal_at(8192), 240 * 1024, 97);
+	assert_int_equal(d.refused, 0);
+	flip_range(&d, wal_at(8192), sizeof(struct wal_batch_df), 1);
+	assert_int_equal(d.refused, 0);
+	d.to = d.from + 240 * 1024ULL;
+	d.step = 397 * sparse();
+	d.opened = 0;
+	fix_run(flip_two_ult, &d);
 	assert_true(d.refused > 20 / sparse());
 	assert_true(d.opened > 20 / sparse());
 	damage_destroy(&d);

@@ -7,7 +7,7 @@ vos_timeline_test = executable('vos_timeline_test', 'vos_timeline_test.c', inclu
 test('vos/timeline', vos_timeline_test, suite: 'vos', protocol: 'exitcode', timeout: 300)
 test('vos/timeline_paged', vos_timeline_test, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)
 foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend', 'draft', 'full',
-  'surplus']
+  'surplus', 'excise']
   exe = executable('test_vos_' + name, 'test_vos_' + name + '.c', include_directories: inc,
     link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep])
   test('vos/' + name, exe, suite: 'vos', protocol: 'exitcode', timeout: 300)

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Shards that have lost ranges of keys (vos/vos_lost.h). pool_tgt_damage.c looks after them. */
+#pragma once
+
+#include "pool/pool_server.h"
+
+/** Reports the shard until its ranges are gone, and has it resynced once, when the pool can spare it. On xstream 0. */
+int pool_shard_lost_keys(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
+/** The same on the xstream of @child. */
+MAY_YIELD int ds_pool_child_lost_keys(struct ds_pool_child *child) MUST_CHECK;

@@ -1,0 +1,401 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Lost ranges (vos/vos_lost.h) in a round of copying.
+ *
+ *  1. A source that has such ranges lists its shards only for a target that has fetched them.
+ *  2. Before it copies anything, that target stores the ranges of its leaders as its own, unless it has their keys.
+ *  3. No copy removes anything in a range of its source.
+ *  4. The target then copies each of its own ranges from all full members. What all of them have lost stays lost.
+ *  5. It tells the sources whose lost keys it has, and they ask for a resync.
+ */
+#define D_LOGFAC LOG_FAC_REBUILD
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/log.h"
+#include "pool/pool_lost_keys.h"
+#include "rebuild/rebuild_copy.h"
+
+#define REPLY_NR     128u
+#define OBJECT_BYTES offsetof(struct vos_lost_range, span) /**< They name the object, and order the lists. */
+
+/* ---- the source ---- */
+
+int
+rebuild_lost_load(struct rebuild_round *round)
+{
+	int rc = round->lost.nr > 0 ? 0 : vos_lost_get_all(round->child->spc_vos, &round->lost);
+
+	for (size_t i = 0; i < round->lost.nr && rc == 0; i++)
+		rc = round->lost.v[i].found_epoch > round->epoch ? -DER_EP_OLD : 0;
+	if (rc != 0)
+		round->lost.nr = 0;
+	return rc;
+}
+
+static int
+ranges_reply(const struct vos_lost_list *lost, uint64_t first, crt_rpc_t *rpc)
+{
+	size_t bytes = first < lost->nr ? MIN_OF(lost->nr - first, (uint64_t)REPLY_NR) * sizeof(*lost->v) : 0;
+	void  *buf;
+
+	if (bytes == 0)
+		return 0;
+	buf = crt_req_alloc(rpc, bytes);
+	if (buf == NULL)
+		return -DER_NOMEM;
+	d_iov_set(&((struct rebuild_lost_out *)rpc->cr_output)->ranges, memcpy(buf, lost->v + first, bytes), bytes);
+	return 0;
+}
+
+MAY_YIELD void
+rebuild_lost_handler(crt_rpc_t *rpc)
+{
+	const struct rebuild_lost_in *in = rpc->cr_input;
+	struct rebuild_round         *round;
+	int                           rc = rebuild_round_of(rpc, &round);
+
+	if (rc == 0) {
+		if (in->has_keys)
+			rc = ds_pool_child_lost_keys(round->child);
+		else
+			rc = rebuild_lost_load(round) ?: ranges_reply(&round->lost, in->first, rpc);
+		rebuild_round_put(round);
+	}
+	((struct rebuild_lost_out *)rpc->cr_output)->rc = rc;
+	(void)!crt_reply_send(rpc);
+}
+
+/* ---- the ranges of the sources ---- */
+
+static int
+ranges_take(struct vos_lost_list *lost, const d_iov_t *ranges)
+{
+	struct vos_lost_range range;
+	int                   rc = ranges->iov_len % sizeof(range) == 0 ? 0 : -DER_PROTO;
+
+	for (size_t off = 0; off < ranges->iov_len && rc == 0; off += sizeof(range)) {
+		memcpy(&range, (const char *)ranges->iov_buf + off, sizeof(range));
+		if (lost->nr > 0 && memcmp(&lost->v[lost->nr - 1], &range, OBJECT_BYTES) > 0)
+			return -DER_PROTO;
+		rc = vos_lost_list_add(lost, &range);
+	}
+	return rc;
+}
+
+MAY_YIELD static int
+source_ask(struct rebuild_round *round, uint32_t id, bool has_keys)
+{
+	struct vos_lost_list    *lost = &round->work.sources[id].lost;
+	struct rebuild_lost_out *out;
+	struct rebuild_lost_in  *in;
+	crt_rpc_t               *rpc;
+	int                      rc = rebuild_request(round, id, REBUILD_LOST, &rpc);
+
+	if (rc != 0)
+		return rc;
+	in = rpc->cr_input;
+	out = rpc->cr_output;
+	in->first = lost->nr;
+	in->has_keys = has_keys;
+	rc = dss_rpc_send(rpc) ?: out->rc;
+	if (rc == 0 && !has_keys)
+		rc = ranges_take(lost, &out->ranges);
+	crt_req_decref(rpc);
+	return rc;
+}
+
+MAY_YIELD int
+rebuild_lost_fetch(struct rebuild_round *round, uint32_t id)
+{
+	struct vos_lost_list *lost = &round->work.sources[id].lost;
+	int                   rc = 0;
+
+	lost->nr = 0;
+	for (size_t asked_nr = 0; rc == 0 && lost->nr == asked_nr; asked_nr += REPLY_NR)
+		rc = source_ask(round, id, false);
+	if (rc != 0)
+		lost->nr = 0;
+	return rc == -DER_UNREG ? -DER_DATA_LOSS : rc;
+}
+
+int
+rebuild_lost_judge(struct rebuild_round *round, int rc)
+{
+	if (rc != -DER_EP_OLD)
+		return rc;
+	if (!rebuild_round_is_over(round))
+		round->child->spc_pool->sp_round_ended = pool_map_version(round->map);
+	return -DER_AGAIN;
+}
+
+/** Borrows the ranges from @first on that begin with the same @bytes as @like. */
+static struct vos_lost_list
+run_at(const struct vos_lost_list *all, size_t first, const struct vos_lost_range *like, size_t bytes)
+{
+	size_t end = first;
+
+	while (end < all->nr && memcmp(&all->v[end], like, bytes) == 0)
+		end++;
+	return (struct vos_lost_list){end > first ? all->v + first : NULL, end - first};
+}
+
+struct vos_lost_list
+rebuild_lost_of(const struct rebuild_round *round, const struct rebuild_entry *entry)
+{
+	const struct vos_lost_list *all = &round->work.sources[entry->source].lost;
+	struct vos_lost_range       like = {.oid = entry->oid};
+	size_t                      lo = 0, hi = all->nr, bytes = OBJECT_BYTES;
+
+	uuid_copy(like.cont, entry->cont);
+	like.oid.id_shard = entry->from;
+	if (entry->is_own && uoid_has_cells(entry->from)) /* The entry does not name the source's slot. */
+		bytes = offsetof(struct vos_lost_range, oid.id_shard);
+	while (lo < hi) {
+		size_t mid = lo + (hi - lo) / 2;
+
+		if (memcmp(&all->v[mid], &like, bytes) < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return run_at(all, lo, &like, bytes);
+}
+
+/* ---- what a copy may do ---- */
+
+/** The latest epoch of the @ranges that overlap @span, or 0. */
+static daos_epoch_t
+overlap_epoch(const struct vos_lost_list *ranges, const struct vos_span *span)
+{
+	daos_epoch_t epoch = 0;
+
+	for (size_t i = 0; i < ranges->nr; i++)
+		if (vos_span_overlaps(&ranges->v[i].span, span))
+			epoch = MAX_OF(epoch, ranges->v[i].epoch ?: 1);
+	return epoch;
+}
+
+static bool
+is_covered(const struct vos_lost_list *ranges, const struct vos_span *span, daos_epoch_t epoch)
+{
+	for (size_t i = 0; i < ranges->nr; i++)
+		if (ranges->v[i].epoch >= epoch && vos_span_contains(&ranges->v[i].span, span))
+			return true;
+	return false;
+}
+
+struct rebuild_rights
+rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey)
+{
+	struct rebuild_rights rights = {.copies = true, .prunes = true};
+	struct vos_span       span;
+
+	if (copy->lost.nr == 0 && copy->only == NULL)
+		return rights;
+	vos_span_of(copy->to, dkey, akey, &span);
+	rights.lost_epoch = overlap_epoch(&copy->lost, &span);
+	rights.copies = copy->only == NULL || overlap_epoch(copy->only, &span) != 0;
+	rights.prunes = rights.lost_epoch == 0 && (copy->only == NULL || is_covered(copy->only, &span, 0));
+	return rights;
+}
+
+/* ---- taking over the ranges of the leaders ---- */
+
+/**
+ * The target has all writes before @since. After a migration, nobody knows that epoch. The record above the range then shows
+ * whether the target has missed a write.
+ */
+static bool
+has_keys_of(const struct rebuild_round *round, const struct vos_lost_range *range, daos_epoch_t since)
+{
+	struct vos_pool *pool = round->child->spc_vos;
+	struct vos_cont *vos;
+	bool             matches;
+
+	if (range->epoch < since)
+		return true;
+	if (pool_map_target(round->map, round->self)->status != PO_COMP_ST_UP || vos_cont_open(pool, range->cont, &vos) != 0)
+		return false;
+	matches = vos_lost_parent_matches(vos, range);
+	vos_cont_close(vos);
+	return matches;
+}
+
+MAY_YIELD static int
+shard_inherit(struct rebuild_round *round, const struct vos_lost_list *theirs, daos_unit_oid_t oid, daos_epoch_t since)
+{
+	struct vos_lost_list own = {0};
+	int                  rc = vos_lost_get(round->child->spc_vos, theirs->v->cont, oid, &own);
+	size_t               had_nr = own.nr;
+
+	for (size_t i = 0; i < theirs->nr && rc == 0; i++) {
+		struct vos_lost_range range = theirs->v[i];
+
+		range.oid = oid;
+		if (!is_covered(&own, &range.span, range.epoch) && !has_keys_of(round, &range, since))
+			rc = vos_lost_list_add(&own, &range);
+	}
+	if (rc == 0 && own.nr > had_nr) {
+		rc = vos_lost_set(round->child->spc_vos, theirs->v->cont, oid, &own);
+		rc = rc ?: ds_pool_child_lost_keys(round->child);
+	}
+	free(own.v);
+	return rc;
+}
+
+/** The source may have lost the whole object, so the layout tells whether this target needs it, and not the source's list. */
+MAY_YIELD static int
+object_inherit(struct rebuild_round *round, uint32_t id, const struct vos_lost_list *theirs, daos_epoch_t since)
+{
+	struct rebuild_list needs = {0};
+	struct pl_layout   *lo = NULL;
+	int                 rc = pl_obj_layout(round->map, theirs->v->oid.id_pub, &lo);
+
+	if (rc == 0)
+		rc = rebuild_shard_judge(round, lo, (struct rebuild_entry){.oid = theirs->v->oid, .source = id}, NULL, round->self,
+					 &needs);
+	for (size_t i = 0; i < needs.items.nr && rc == 0; i++) {
+		const struct rebuild_entry *need = &((const struct rebuild_item *)needs.items.v)[i].entry;
+
+		rc = need->is_own ? 0 : shard_inherit(round, theirs, need->oid, since);
+	}
+	rebuild_list_fini(&needs);
+	free(lo);
+	return rc;
+}
+
+MAY_YIELD int
+rebuild_lost_inherit(struct rebuild_round *round, uint32_t id, daos_epoch_t since)
+{
+	const struct vos_lost_list *all = &round->work.sources[id].lost;
+	struct vos_lost_list        theirs;
+	int                         rc = 0;
+
+	for (size_t i = 0; i < all->nr && rc == 0; i += theirs.nr) {
+		theirs = run_at(all, i, &all->v[i], OBJECT_BYTES);
+		rc = object_inherit(round, id, &theirs, since);
+	}
+	return rc;
+}
+
+/* ---- filling the own ranges ---- */
+
+/** Reduces @own to the keys that are in @theirs too. */
+static int
+ranges_intersect(struct vos_lost_list *own, const struct vos_lost_list *theirs)
+{
+	struct vos_lost_list both = {0};
+	int                  rc = 0;
+
+	for (size_t i = 0; i < own->nr; i++) {
+		for (size_t k = 0; k < theirs->nr && rc == 0; k++) {
+			struct vos_lost_range range = own->v[i].epoch <= theirs->v[k].epoch ? own->v[i] : theirs->v[k];
+
+			if (!vos_span_overlaps(&own->v[i].span, &theirs->v[k].span))
+				continue;
+			range.oid = own->v[i].oid;
+			range.span = own->v[i].span;
+			vos_span_clip(&range.span, &theirs->v[k].span);
+			if (!is_covered(&both, &range.span, range.epoch))
+				rc = vos_lost_list_add(&both, &range);
+		}
+	}
+	free(own->v);
+	*own = both;
+	return rc;
+}
+
+/** A cell that too few members have now may be reconstructed when the others are back, so its range stays until then. */
+MAY_YIELD static int
+members_copy(struct rebuild_round *round, const struct pl_layout *lo, struct rebuild_entry entry, struct vos_lost_list *own,
+	     bool *ret_is_final)
+{
+	const struct pl_shard *members = &lo->shards[(size_t)uoid_grp(entry.oid.id_shard) * lo->grp_size];
+	bool                   has_cells = uoid_has_cells(entry.oid.id_shard);
+	int                    rc = 0;
+
+	*ret_is_final = true;
+	for (uint32_t slot = 0; slot < lo->grp_size && rc == 0; slot++) {
+		const struct pl_shard *member = &members[slot];
+		bool is_full = has_cells ? pl_shard_has_cells(lo, member) : member->keeps && pl_shard_is_full(lo, member);
+		struct vos_lost_list theirs;
+
+		if (has_cells && !is_full && slot != uoid_slot(entry.oid.id_shard))
+			*ret_is_final = false;
+		if (!is_full || own->nr == 0 || member->tgt_id == round->self || !rebuild_is_source(round, member->tgt_id))
+			continue;
+		entry.source = member->tgt_id;
+		entry.from = has_cells ? uoid_of_cells(entry.oid, slot).id_shard : entry.oid.id_shard;
+		theirs = rebuild_lost_of(round, &entry);
+		rc = rebuild_ranges_copy(round, &entry, own) ?: ranges_intersect(own, &theirs);
+	}
+	return rc;
+}
+
+static bool
+is_member(const struct rebuild_round *round, daos_unit_oid_t oid)
+{
+	struct dtx_group group;
+
+	return dtx_group_find(round->child, oid.id_pub, oid.id_shard, &group) == 0 && group.member;
+}
+
+MAY_YIELD static int
+object_fill(struct rebuild_round *round, const struct vos_lost_range *first)
+{
+	struct rebuild_entry entry = {.oid = first->oid};
+	struct vos_lost_list own = {0};
+	struct pl_layout    *lo = NULL;
+	bool                 is_final = false;
+	int                  rc = vos_lost_get(round->child->spc_vos, first->cont, first->oid, &own)
+					  ?: pl_obj_layout(round->map, first->oid.id_pub, &lo);
+
+	uuid_copy(entry.cont, first->cont);
+	if (rc == 0 && uoid_grp(first->oid.id_shard) < lo->grp_nr &&
+	    pl_group_state(lo, uoid_grp(first->oid.id_shard)) == PL_GROUP_ACTIVE)
+		rc = members_copy(round, lo, entry, &own, &is_final);
+	if (rc == 0 && rebuild_round_is_over(round))
+		rc = -DER_AGAIN;
+	if (rc == 0 && is_final)
+		rc = vos_lost_set(round->child->spc_vos, first->cont, first->oid, &own);
+	free(own.v);
+	free(lo);
+	return rc == -DER_NONEXIST ? 0 : rc; /* The container was destroyed. */
+}
+
+/** Does this target have a replica of keys that are in @theirs? */
+static bool
+can_supply(const struct rebuild_round *round, const struct vos_lost_list *theirs)
+{
+	struct vos_lost_list own = {0};
+	bool                 can = false;
+
+	for (size_t i = 0; i < theirs->nr && !can; i++, own.nr = 0) {
+		const struct vos_lost_range *range = &theirs->v[i];
+
+		if (!is_member(round, range->oid) || vos_lost_get(round->child->spc_vos, range->cont, range->oid, &own) != 0)
+			continue;
+		/* Two targets with lost cells must not make each other resync for ever. */
+		can = uoid_has_cells(range->oid.id_shard) ? vos_pool_lost_nr(round->child->spc_vos) == 0
+							  : !is_covered(&own, &range->span, 0);
+	}
+	free(own.v);
+	return can;
+}
+
+MAY_YIELD int
+rebuild_lost_fill(struct rebuild_round *round)
+{
+	struct vos_lost_list all = {0};
+	int                  rc = vos_lost_get_all(round->child->spc_vos, &all);
+
+	for (size_t i = 0; i < all.nr && rc == 0; i += run_at(&all, i, &all.v[i], OBJECT_BYTES).nr)
+		rc = is_member(round, all.v[i].oid) ? object_fill(round, &all.v[i]) : 0;
+	if (all.nr > 0)
+		ds_cont_copied(round->child);
+	free(all.v);
+	for (uint32_t id = 0; id < pool_map_target_nr(round->map) && rc == 0; id++)
+		if (id != round->self && can_supply(round, &round->work.sources[id].lost))
+			rc = source_ask(round, id, true);
+	return rc;
+}

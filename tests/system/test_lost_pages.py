@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
+import mmap, os
+import pytest
+from cluster import wait_until
+from defects import outcome
+from installed import Installed
+from test_damaged_shards import ERASED, SHARD_MB, events
+from test_scrub import all_serve, turn_bits_of_small_values
+
+REPAIRED = 'It lacks no keys now'
+
+
+def value_in_its_own_page(mnt, name='marked'):
+    """Returns bytes of an attribute whose neighbours in the heap are attributes too, so that no file needs its page."""
+    mark = f'the middle of an attribute of {name}'.encode()
+    (mnt / name).touch()
+    for n in range(24):
+        os.setxattr(mnt / name, f'user.{n}', (mark if n == 14 else b'').center(3000))
+    return mark
+
+
+def attributes(path):
+    return [outcome(lambda: os.getxattr(path, f'user.{n}')) for n in range(24)]
+
+
+def holds(disk, mark):
+    with open(disk, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
+        return data.find(mark) >= 0
+
+
+def start(c, hosts, *options):
+    c.up().pool('tank', f'{hosts * SHARD_MB}MB', '--properties=rd_fac:1')
+    c.cont('tank', 'home', *options)
+    return c.mount('tank', 'home', '--disable-caching')
+
+
+@pytest.mark.parametrize('options', ['--file-oclass=RP_2G1', '--properties=cksum:crc32'])
+def test_lost_pages_on_two_hosts_cost_no_value(options):
+    with Installed(hosts=2, targets=1, disk='512MiB') as c:
+        mnt = start(c, 2, options)
+        marks = {name: value_in_its_own_page(mnt, name) for name in ('one', 'two')}
+        right = {name: attributes(mnt / name) for name in marks}
+        c.dmg('system', 'stop', check=True)
+        for host, mark in enumerate(marks.values()):
+            turn_bits_of_small_values(c.disks_of(host)[0], mark)
+        c.dmg('system', 'start', check=True)
+        wait_until('both shards are complete', lambda: events(c).count(REPAIRED) >= 2 and all_serve(c, 2))
+        c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
+        assert {name: attributes(mnt / name) for name in marks} == right
+        assert ERASED not in events(c)
+
+
+def test_a_rebuild_passes_a_lost_page_and_a_retired_host_restores_its_keys():
+    with Installed(hosts=3, targets=1, disk='512MiB') as c:
+        mnt = start(c, 3, '--oclass=RP_2G1', '--dir-oclass=RP_2G1')
+        mark = value_in_its_own_page(mnt)
+        right = attributes(mnt / 'marked')
+        damaged, away = (host for host in range(3) if holds(c.disks_of(host)[0], mark))
+        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
+        c.dmg('system', 'stop', check=True)
+        turn_bits_of_small_values(c.disks_of(damaged)[0], mark)
+        c.dmg('system', 'start', check=True)
+        c.dmg('pool', 'rebuild', 'start', 'tank', check=True)
+        wait_until('the new replica has the lost range too', lambda: events(c).count('It has lost some keys') == 2)
+        wait_until('the rebuild ends', lambda: 'rebuild completed' in events(c))
+        now = attributes(mnt / 'marked')
+        assert now[14] == 'EIO' and now.count('EIO') <= 3 and all(got in (want, 'EIO') for got, want in zip(now, right))
+        assert 'is damaged' in c.dmg('status').out
+        assert '1 unreadable' in c.daos('cont', 'list-damaged', 'tank', 'home').out
+        c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}', check=True)
+        wait_until('no shard lacks keys', lambda: events(c).count(REPAIRED) >= 2 and all_serve(c, 3))
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
+        assert attributes(mnt / 'marked') == right

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Each page of a heap is lost in turn. It costs only its own keys, and none of those ever looks absent. */
+#include "base/log.h"
+#include "bio/bio_df.h"
+#include "umem/umem_int.h"
+#include "../umem/parity_erase.h"
+#include "vos/vos_lost_int.h"
+#include "vos_test_util.h"
+
+#define KEY_NR  240U
+#define WRITTEN 10U
+#define LATER   (1ULL << 40)
+
+static const uint32_t types[] = {DAOS_OT_MULTI_HASHED, DAOS_OT_DKEY_LEXICAL, DAOS_OT_DKEY_UINT64};
+
+/** A dkey with a single value and an array. Some values are large, and some dkeys have an object of their own. */
+struct item {
+	daos_unit_oid_t oid;
+	char            name[32];
+	uint64_t        values[2][600];
+	daos_key_t      dkey;
+	daos_recx_t     recx;
+	daos_iod_t      iods[2];
+	d_iov_t         iovs[2];
+	d_sg_list_t     sgls[2];
+};
+
+static struct item *
+item_of(uint64_t idx, uint64_t value)
+{
+	static struct item it;
+	size_t             bytes = idx % 50 == 0 ? sizeof(it.values[0]) : 8 + idx % 5 / 4 * 700;
+
+	it = (struct item){
+		.oid = test_oid(types[idx % 3], idx % 20 == 19 ? idx : 1), .values = {{value}, {value}}, .recx = {0, bytes}};
+	d_iov_set(&it.dkey, it.name, sprintf(it.name, "one long prefix %lu", idx));
+	if (types[idx % 3] == DAOS_OT_DKEY_UINT64)
+		d_iov_set(&it.dkey, memcpy(it.name, &idx, sizeof(idx)), sizeof(idx));
+	it.iods[0] = (daos_iod_t){.iod_type = DAOS_IOD_SINGLE, .iod_size = bytes, .iod_nr = 1};
+	it.iods[1] = (daos_iod_t){.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &it.recx};
+	for (int i = 0; i < 2; i++) {
+		d_iov_set(&it.iods[i].iod_name, i == 0 ? "s" : "a", 1);
+		d_iov_set(&it.iovs[i], it.values[i], bytes);
+		it.sgls[i] = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &it.iovs[i]};
+	}
+	return &it;
+}
+
+static int
+put(struct rig *rig, uint64_t idx, daos_epoch_t epoch, uint64_t flags)
+{
+	struct item *it = item_of(idx, idx + epoch);
+
+	return vos_obj_update(rig->cont, it->oid, epoch, flags, &it->dkey, 2, it->iods, it->sgls);
+}
+
+static bool
+is_readable(struct rig *rig, uint64_t idx, daos_epoch_t epoch)
+{
+	struct item *it = item_of(idx, 0);
+	int          rc = vos_obj_fetch(rig->cont, it->oid, epoch, 0, &it->dkey, 2, it->iods, it->sgls);
+
+	assert_true(rc == -DER_IO || rc == -DER_CSUM ||
+		    (rc == 0 && it->values[0][0] == idx + epoch && it->values[1][0] == idx + epoch));
+	return rc == 0;
+}
+
+static int
+count_cb(const struct vos_iter_entry *ent, void *arg)
+{
+	(*(uint32_t *)arg)++;
+	return 0;
+}
+
+static void
+lists_check(struct rig *rig)
+{
+	struct vos_iter_param param = {.cont = rig->cont, .epoch = LATER};
+	uint64_t              last = 0;
+	uint32_t              nr = 0;
+	int                   rc = vos_iterate(&param, VOS_ITER_OBJ, &(daos_anchor_t){0}, count_cb, &nr);
+
+	assert_true(rc == 0 && nr == 3 + KEY_NR / 20);
+	for (size_t i = 0; i < ARRAY_NR(types); i++) {
+		param.oid = test_oid(types[i], 1);
+		nr = 0;
+		rc = vos_iterate(&param, VOS_ITER_DKEY, &(daos_anchor_t){0}, count_cb, &nr);
+		assert_true(rc == -DER_IO || (rc == 0 && nr == (KEY_NR - KEY_NR / 20) / 3));
+	}
+	rc = vos_obj_query_key(rig->cont, param.oid, DAOS_GET_DKEY | DAOS_GET_MAX, LATER, &(daos_key_t){&last, 8, 8}, NULL, NULL,
+			       NULL, NULL);
+	assert_true(rc == -DER_IO || (rc == 0 && last == KEY_NR - 4));
+}
+
+/** Returns the number of unreadable keys. */
+static uint32_t
+work_after_loss(struct rig *rig)
+{
+	uint32_t lost_nr = 0;
+
+	assert_int_equal(vos_pool_check(rig->pool), 0);
+	lists_check(rig);
+	for (uint64_t i = 0; i < KEY_NR; i++) {
+		int rc = put(rig, i, LATER, DAOS_COND_DKEY_INSERT);
+
+		assert_true(rc == -DER_EXIST || rc == -DER_IO);
+		if (is_readable(rig, i, WRITTEN))
+			continue;
+		if (lost_nr++ % 2 == 0)
+			assert_true(put(rig, i, LATER, 0) == 0 && is_readable(rig, i, LATER) && !is_readable(rig, i, WRITTEN));
+	}
+	assert_int_equal(vos_aggregate(rig->cont, LATER + 1, NULL, NULL), 0);
+	lists_check(rig);
+	for (uint64_t i = 0; i < KEY_NR; i++)
+		assert_int_equal(vos_obj_punch(rig->cont, item_of(i, 0)->oid, LATER + 2, 0, NULL, 0, NULL), 0);
+	assert_int_equal(vos_aggregate(rig->cont, LATER + 3, NULL, NULL), 0);
+	assert_int_equal(vos_gc(rig->pool, UINT32_MAX), 0);
+	assert_true(vos_pool_lost_nr(rig->pool) == 0 && rig->pool->df->obj_nr == 0);
+	assert_int_equal(vos_pool_check(rig->pool), 0);
+	return lost_nr;
+}
+
+/** Closes the pool. With @crashes, the last keys are only in the log. Returns the place of the @nth stored page, or NULL. */
+static uint8_t *
+fill(struct rig *rig, uint32_t nth, bool crashes)
+{
+	const struct umem_table *t = rig->pool->umem->table;
+	uint8_t                 *at = NULL;
+
+	for (uint64_t i = 0; i < KEY_NR; i++) {
+		assert_int_equal(put(rig, i, WRITTEN, 0), 0);
+		if (i == KEY_NR - (crashes ? 10 : 1))
+			assert_int_equal(umem_checkpoint(rig->pool->umem), 0);
+	}
+	for (uint32_t page = 0; page < t->page_top; page++)
+		if (t->places[page].slot1 != 0 && nth-- == 0)
+			at = bio_ram_data(rig->ram) + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES +
+			     table_slot_off(t, t->places[page].slot1 - 1);
+	parity_erase(rig->ram, rig->pool->umem);
+	umem_fail(rig->pool->umem, -DER_IO, "the engine", t->blob);
+	vos_cont_close(rig->cont);
+	vos_pool_close(rig->pool);
+	return at;
+}
+
+static void
+a_lost_page_costs_its_own_keys(void **state)
+{
+	uint32_t page_nr = 0, refused_nr = 0, small_nr = 0;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	assert_int_equal(d_log_setmasks("FATAL"), 0);
+	for (bool more = true; more; page_nr++) {
+		struct rig rig;
+		uint8_t   *page;
+		uint32_t   lost_nr;
+		int        rc;
+
+		rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+		page = fill(&rig, page_nr, page_nr % 2 == 0);
+		more = page != NULL;
+		if (more)
+			*page ^= 1;
+		rc = vos_pool_excise(&rig.store, rig.pool_uuid, LATER);
+		if (rc != 0 && more) /* A refusal has changed nothing. */
+			*page ^= 1;
+		assert_true(rc == 0 || rc == -DER_DF_INVAL);
+		assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+		assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+		lost_nr = work_after_loss(&rig);
+		assert_true(lost_nr == 0 || (rc == 0 && more));
+		refused_nr += rc != 0;
+		small_nr += lost_nr > 0 && lost_nr <= 12;
+		rig_fini(&rig);
+	}
+	assert_int_equal(d_log_setmasks("ERR"), 0);
+	print_message("%u pages: %u cannot be cut out, and %u cost at most 12 keys\n", page_nr, refused_nr, small_nr);
+	/* The heap's header, its chunk table, the root, the container and its index of objects. */
+	assert_true(refused_nr <= 5 && small_nr > page_nr * 2 / 3);
+}
+
+static int
+group(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
+int
+main(void)
+{
+	return vos_test_run(group);
+}
