@@ -11,7 +11,9 @@
 #include "container/cont_client_calendar.h"
 #include "container/cont_client_creation.h"
 #include "container/cont_client_eviction.h"
+#include "container/cont_client_fence.h"
 #include "container/cont_client_history.h"
+#include "container/cont_session.h"
 #include "mgmt/mgmt_client.h"
 #include "na/na.h"
 #include "object/obj_changes.h"
@@ -754,6 +756,23 @@ int
 dc_obj_map_task(tse_task_t *task)
 {
 	return not_faked(task);
+}
+
+int
+dc_cont_session(tse_task_t *task)
+{
+	return not_faked(task);
+}
+
+int
+dc_cont_fence_set(struct client *cl, daos_handle_t coh, struct dc_fence *fence)
+{
+	return -DER_NOSYS;
+}
+
+void
+dc_obj_read_unleased(struct client *cl, daos_handle_t oh)
+{
 }
 
 int
