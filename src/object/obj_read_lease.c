@@ -69,6 +69,7 @@ struct read_session {
 	uint32_t           recall_nr, recalls[OBJ_READ_LEASE_RECALL_NR]; /**< the slots of later recalls, oldest first */
 	uint8_t            leased[OBJ_READ_LEASE_SLOT_NR / 8];
 	uint32_t           changed_slot; /**< of the holder's last change of a directory */
+	uint32_t           futile_nr;    /**< recalls of that slot since another client's change of it last began */
 	uint64_t           changed_ns;
 
 	enum obj_read_lease_level level; /**< what follows is for OBJ_READ_LEASE_DKEYS */
@@ -240,12 +241,16 @@ is_changing(const struct read_session *session, uint32_t slot)
 	return session != NULL && session->changed_slot == slot && plat_boot_ns() < session->changed_ns + PERIOD_NS;
 }
 
-/** A reader must not slow a writer down much. A client that writes too is exempt, because it would send more requests. */
+/**
+ * A reader must not slow a writer down much. A client that writes too is exempt, because it would send more requests. That ends
+ * if it keeps reading the slot again before it acknowledges a recall, because the other writer would then wait for ever.
+ */
 static bool
 slot_is_too_busy(const struct read_session *session, const struct obj_read_traffic *traffic, uint32_t slot)
 {
-	return traffic->recall_nr >= PERIOD_RECALL_NR && plat_boot_ns() < traffic->period_ns && !slot_is_leased(session, slot) &&
-	       !is_changing(session, slot);
+	uint32_t recall_nr = is_changing(session, slot) ? session->futile_nr : traffic->recall_nr;
+
+	return recall_nr >= PERIOD_RECALL_NR && plat_boot_ns() < traffic->period_ns && !slot_is_leased(session, slot);
 }
 
 void
@@ -426,6 +431,16 @@ recall_count(struct obj_read_traffic *traffic, uint64_t now_ns)
 	traffic->recall_nr++;
 }
 
+static void
+futile_recalls_reset(struct obj_read_leases *leases, const struct session_key *changer, uint32_t slot)
+{
+	struct read_session *session;
+
+	d_list_for_each(session, &leases->sessions, link)
+		if (session->changed_slot == slot && is_same_cont(&session->key, changer) && session->key.holder != changer->holder)
+			session->futile_nr = 0;
+}
+
 /** Recalls the object of @call from the other clients. Returns true while one of them may have it cached. */
 static bool
 others_recall(struct obj_call *call)
@@ -434,6 +449,7 @@ others_recall(struct obj_call *call)
 	struct session_key      key = session_key_of(call);
 	struct read_session    *session;
 	uint64_t                now_ns = plat_boot_ns();
+	uint32_t                slot = obj_read_lease_slot(call->in->oid.id_pub);
 	struct dkey_set         dkeys;
 	bool                    is_cached = false, recalled = false;
 
@@ -447,6 +463,7 @@ others_recall(struct obj_call *call)
 
 			is_cached |= session_recall(session, call->in->oid.id_pub, &dkeys);
 			recalled |= session->recall_nr > nr;
+			session->futile_nr += session->recall_nr > nr && session->changed_slot == slot;
 		} else { /* invariant 3 */
 			is_cached = true;
 			ult_cond_broadcast(session->news);
@@ -454,6 +471,8 @@ others_recall(struct obj_call *call)
 	}
 	if (recalled)
 		recall_count(traffic_of(call), now_ns);
+	if (!is_cached && !daos_is_array(call->in->oid.id_pub))
+		futile_recalls_reset(leases, &key, slot);
 	return is_cached;
 }
 

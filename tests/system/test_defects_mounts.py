@@ -264,3 +264,24 @@ def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, nam
 
 
 # ---- locks ----
+
+@pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
+@pytest.mark.known_defect('conflict-drops-a-doubted-batch')
+def test_a_conflict_during_a_restart_spares_other_names(c, name):
+    """The first batch of a new directory reads before it commits. The daemon dies in that read."""
+    with Supervised(c, 'doubted', 'tank', 'home') as m, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for nr in attempts():
+            here, there = (mnt / f'{name}{nr}' for mnt in (m.mnt, c.plain))
+            here.mkdir()
+            daemon, fd = m.daemon(), os.open(here, os.O_RDONLY)
+            os.fstat(fd)
+            with paused(m.supervisor.pid):
+                with cluster.stopped(c.engine_pid(), may_wait=True):
+                    for file in 'contested', 'bystander':
+                        os.close(os.open(file, os.O_CREAT | os.O_WRONLY, dir_fd=fd))
+                    concurrent.futures.wait([synced := pool.submit(outcome, os.fsync, fd)], timeout=0.5)
+                    os.kill(daemon, signal.SIGKILL)
+                write_synced(there / 'contested', b'theirs')
+            synced.result()
+            os.close(fd)
+            expect_right((there / 'bystander').exists(), 'a file without a conflict is dropped')

@@ -265,6 +265,21 @@ def test_a_user_who_has_lost_a_lock_name_cannot_go_on(c, holder, take, release):
     assert (observed / 'lock').exists() and (observed / 'first').read_text() == 'first'
 
 
+def test_a_sync_of_the_mount_point_ends_the_errors_of_a_lost_lock_in_a_subdirectory(c, observer):
+    (observer / 'team').mkdir()
+    (mnt := c.dir / 'team').mkdir()
+    process = c.start('team', 'dfuse', '-f', '-o', 'subdir=/team', mnt, 'tank', 'cached')
+    wait_until('it is mounted', lambda: is_mounted(mnt))
+    (mnt / 'dir').mkdir()
+    with unsent(c, process, mnt / 'dir', 'lock'):
+        (mnt / 'dir/lock').mkdir()
+    (observer / 'team/dir/lock').mkdir()
+    process.send_signal(signal.SIGCONT)
+    results = [errno_of((mnt / 'work').mkdir), errno_of(sync, mnt), errno_of((mnt / 'work').mkdir)]
+    c.run('umount', mnt, check=True)
+    assert (results, process.wait(60)) == ([errno.EIO, errno.EIO, 0], 1)
+
+
 def test_the_files_of_a_removed_directory_are_kept(c, holder):
     process, dir, observed = holder
     fd = os.open(dir, os.O_RDONLY)

@@ -27,3 +27,5 @@ MAY_YIELD void dfs_leases_disclaim(dfs_obj_t *file);
  * EIO: the user has created a name exclusively, and another client has got that name
  */
 MAY_YIELD int dfs_leases_admit(dfs_obj_t *obj, uid_t uid) MUST_CHECK;
+/** Ends all those errors, as a sync of the root does. It is for a mount that shows only @top. EIO: there were some */
+MAY_YIELD int dfs_leases_forget_claims(dfs_obj_t *top) MUST_CHECK;

@@ -105,6 +105,20 @@ dfs_leases_admit(dfs_obj_t *obj, uid_t uid)
 	return rc;
 }
 
+MAY_YIELD int
+dfs_leases_forget_claims(dfs_obj_t *top)
+{
+	struct wb_cache *wb = top->dfs->wb;
+	bool             found;
+
+	if (wb == NULL)
+		return 0;
+	wb_lock(wb);
+	found = claims_forget(wb, wb->dfs->root.oid);
+	wb_unlock(wb);
+	return found ? EIO : 0;
+}
+
 void
 dfs_leases_watch_unsaved(dfs_t *dfs, dfs_unsaved_cb_t cb, void *arg)
 {

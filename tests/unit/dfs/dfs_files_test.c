@@ -225,6 +225,33 @@ a_dead_client_is_passed(void **state)
 	end(f, "dead");
 }
 
+/** A truncation that is interrupted, or that overtakes the punch of a hole, leaves such a chunk behind the end. */
+static void
+an_append_enters_a_punched_chunk(void **state)
+{
+	dfs_obj_t    *f = make(NULL, "punched");
+	char          full[CHUNK] = {1}, all[2 * CHUNK];
+	uint64_t      dkey_nr = 2;
+	d_iov_t       dkey;
+	daos_recx_t   recx = {.rx_nr = 1};
+	daos_iod_t    iod = {.iod_type = DAOS_IOD_ARRAY, .iod_nr = 1, .iod_recxs = &recx};
+	daos_obj_id_t oid;
+	daos_handle_t oh;
+
+	append(f, "abc", 3, 0);
+	assert_int_equal(dfs_punch(fs, f, CHUNK + 1, DFS_MAX_FSIZE), 0);
+	assert_int_equal(dfs_obj2id(f, &oid), 0);
+	assert_int_equal(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL), 0);
+	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
+	d_iov_set(&iod.iod_name, "0", 1);
+	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, NULL, NULL), 0);
+	assert_int_equal(daos_obj_close(oh, NULL), 0);
+	append(f, full, CHUNK, 3);
+	assert_int_equal(read_all(f, all, sizeof(all)), CHUNK + 3);
+	assert_memory_equal(all + 3, full, CHUNK);
+	end(f, "punched");
+}
+
 #define LARGE_BYTES (1010 * CHUNK + 1) /* too many chunks for one transaction */
 
 static void
@@ -479,6 +506,7 @@ main(void)
 		cmocka_unit_test(appends_at_once),
 		cmocka_unit_test(appends_find_the_end),
 		cmocka_unit_test(a_dead_client_is_passed),
+		cmocka_unit_test(an_append_enters_a_punched_chunk),
 		cmocka_unit_test(large_appends_stay_in_one_piece),
 		cmocka_unit_test(forgotten_writes_are_recognized),
 		cmocka_unit_test(holes_are_found),

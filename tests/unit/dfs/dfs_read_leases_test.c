@@ -27,6 +27,7 @@ static struct holder {
 	struct dfs_read_leases *leases;
 	_Atomic uint64_t        ticket_nr;
 	_Atomic uint32_t        task_nr, running_nr, silent_ranks, request_nrs[RANK_NR];
+	void (*_Atomic before_ack)(void);
 	struct task {
 		struct plat_thread *thread;
 		void (*fn)(void *arg);
@@ -89,14 +90,18 @@ no_until(void *arg, uint64_t until_ns)
 }
 
 static void
-no_flush(void *arg, bool renews)
+on_flush(void *arg, bool renews)
 {
+	void (*before_ack)(void) = holder.before_ack;
+
+	if (renews && before_ack != NULL)
+		before_ack();
 }
 
 static int
 holder_start(void **state)
 {
-	static const struct dfs_read_cache_ops ops = {no_recall, no_until, no_flush};
+	static const struct dfs_read_cache_ops ops = {no_recall, no_until, on_flush};
 	struct dfs_read_leases_conf            conf = {&ops, NULL, task_spawn, &holder.ticket_nr, .idle_ns = NSEC_PER_SEC / 2};
 
 	memset(&holder, 0, sizeof(holder));
@@ -234,6 +239,40 @@ a_change_recalls_only_its_name_unless_many_follow(void **state)
 	OK(dfs_release(dir.obj));
 }
 
+#define BUSY_ROUND_NR 1000
+
+static struct {
+	daos_obj_id_t    oid;
+	_Atomic uint32_t round_nr;
+} busy;
+
+/** As the other threads of a busy mount, this changes and reads a directory between each recall and its acknowledgement. */
+static void
+busy_round(void)
+{
+	daos_handle_t oh;
+
+	if (++busy.round_nr >= BUSY_ROUND_NR)
+		return;
+	OK(daos_obj_open(world.reader->coh, busy.oid, DAOS_OO_RW, &oh, NULL));
+	assert_int_equal(dfs_entry_remove(oh, DAOS_TX_NONE, "missing"), ENOENT);
+	assert_int_equal(dfs_entry_fetch(oh, "missing", false, &(struct dfs_entry){0}), ENOENT);
+	OK(daos_obj_close(oh, NULL));
+}
+
+static void
+a_busy_holder_does_not_starve_a_writer(void **state)
+{
+	struct dir dir = dir_make();
+
+	AWAIT(dir_read(&dir));
+	busy.oid = dir.obj->oid;
+	holder.before_ack = busy_round;
+	OK(dfs_mkdir(world.writer, dir.obj, "new", 0755, 0));
+	assert_in_range(busy.round_nr, 0, BUSY_ROUND_NR - 1);
+	OK(dfs_release(dir.obj));
+}
+
 static int
 world_start(void **state)
 {
@@ -266,6 +305,7 @@ main(void)
 		cmocka_unit_test_setup_teardown(sessions_exist_only_where_something_is_held, holder_start, holder_stop),
 		cmocka_unit_test_setup_teardown(a_silent_engine_ends_only_what_it_could_lead, holder_start, holder_stop),
 		cmocka_unit_test_setup_teardown(a_change_recalls_only_its_name_unless_many_follow, holder_start, holder_stop),
+		cmocka_unit_test_setup_teardown(a_busy_holder_does_not_starve_a_writer, holder_start, holder_stop),
 	};
 
 	return cmocka_run_group_tests_name("read leases", tests, world_start, world_stop);
