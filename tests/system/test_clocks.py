@@ -143,8 +143,8 @@ def test_fast_clocks_end_no_retention_and_apply_no_rule():
         assert c.dmg('-j', 'pool', 'query', 'tank').json['response'].get('date_delay_s', 0) < DAY
 
 
-@pytest.mark.parametrize('hosts, delays', [(1, {2: 2}), (2, {2: 0, 42: 40})])
-def test_a_majority_measures_a_short_downtime(hosts, delays):
+@pytest.mark.parametrize('hosts, delays', [(1, {2: 2}), (2, {2: 2, 42: 40})])
+def test_clocks_that_boot_ahead_bring_no_date_forward(hosts, delays):
     """@delays has the days on which the hosts boot, and by how many days dates are then late."""
     with Joined(hosts=hosts, targets=1) as c:
         c.up().pool('tank', '200MB')

@@ -7,6 +7,7 @@
 #include "umem/umem.h"
 #include "ult/ult.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_lifetime.h"
 
 static daos_key_t
 key_of(const char *text)
@@ -935,6 +936,42 @@ writes_at_the_end(void **state)
 	rig_fini(&rig);
 }
 
+#define LOSS_EPOCH 15
+
+static int
+old_bytes_add(const struct vos_iter_entry *ent, void *bytes)
+{
+	*(uint64_t *)bytes += ent->epoch < LOSS_EPOCH ? ent->recx.rx_nr : 0;
+	return 0;
+}
+
+/** Aggregates two neighbours, of which one precedes the loss. Returns the bytes that still count as old. */
+static uint64_t
+old_bytes_after_aggregation(daos_epoch_t keeps_before)
+{
+	struct rig            rig;
+	uint64_t              dkey = 1, bytes = 0;
+	struct vos_iter_param param = {
+		.oid = test_oid(DAOS_OT_ARRAY_BYTE, 1), .dkey = int_key_of(&dkey), .akey = key_of("a"), .epoch = DAOS_EPOCH_MAX};
+
+	rig_init(&rig, RIG_VOLATILE_DATA, &(struct rig_size){16 << 20, 16 << 20});
+	param.cont = rig.cont;
+	assert_int_equal(array_write(rig.cont, dkey, LOSS_EPOCH - 1, 0, 65536, 1), 0);
+	assert_int_equal(array_write(rig.cont, dkey, LOSS_EPOCH + 1, 65536, 65536, 2), 0);
+	vos_cont_keep_epochs(rig.cont, keeps_before);
+	reclaim_all(&rig, LOSS_EPOCH + 2);
+	assert_int_equal(vos_iterate(&param, VOS_ITER_RECX, &(daos_anchor_t){0}, old_bytes_add, &bytes), 0);
+	rig_fini(&rig);
+	return bytes;
+}
+
+static void
+hidden_extents_keep_their_epochs(void **state)
+{
+	assert_int_equal(old_bytes_after_aggregation(0), 0);
+	assert_int_equal(old_bytes_after_aggregation(LOSS_EPOCH), 65536);
+}
+
 static int
 group(void)
 {
@@ -956,6 +993,7 @@ group(void)
 		cmocka_unit_test(a_taken_over_epoch_hides_no_garbage),
 		cmocka_unit_test(one_punch_stays_between_snapshots),
 		cmocka_unit_test(epochs_of_peers_are_kept),
+		cmocka_unit_test(hidden_extents_keep_their_epochs),
 		cmocka_unit_test(nothing_has_no_record_size),
 		cmocka_unit_test(newest_change_without_a_key_query),
 		cmocka_unit_test(quiet_changes),

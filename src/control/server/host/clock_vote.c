@@ -98,9 +98,3 @@ clock_vote(struct clock_state *state, const struct clock_poll *poll)
 	state->proposed_ns = 0;
 	state->is_confirmed = has_majority(poll, poll->wall_ns, 0);
 }
-
-bool
-clock_is_witnessed(const struct clock_state *state, const struct clock_poll *poll)
-{
-	return state->system_ns != 0 && poll->asked_nr > 0 && has_majority(poll, state->system_ns, 0);
-}

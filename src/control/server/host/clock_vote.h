@@ -36,5 +36,3 @@ struct clock_state {
 };
 
 void clock_vote(struct clock_state *state, const struct clock_poll *poll);
-/** Do most wall clocks, and at least two, show the system time? */
-bool clock_is_witnessed(const struct clock_state *state, const struct clock_poll *poll);

@@ -7,7 +7,7 @@
 #include <semaphore.h>
 #include <string.h>
 
-#include "base/calendar.h"
+#include "base/hlc.h"
 #include "control/server/host/clock_vote.h"
 #include "control/server/status/status_calls.h"
 #include "control/server/sysdb/server_db_copy.h"
@@ -36,7 +36,6 @@ struct server_clock {
 	/* Only the thread uses these. */
 	uint64_t polled_ns, saved_ns;
 	int64_t  polled_wall_ns, saved_system_ns;
-	uint64_t former_steady_ns; /**< plat_steady_since_ns() before the reboot, until downtime_confirm() decides; or 0 */
 	bool     is_reported;
 };
 
@@ -86,8 +85,6 @@ state_load(struct server_clock *clock)
 		state->system_ns = plat_wall_origin_ns();
 		state->since_ns = MIN_OF(db_int(doc, "since_ns"), plat_boot_ns());
 		plat_steady_since_set(db_int(doc, "steady_ns"));
-	} else if (strcmp(db_str(doc, "boot_id"), clock->boot_id) != 0) {
-		clock->former_steady_ns = db_int(doc, "steady_ns");
 	}
 	json_decref(doc);
 }
@@ -185,24 +182,6 @@ poll_peers(struct server *srv, struct clock_poll *ret_poll)
 	json_decref(peers);
 }
 
-/**
- * No stopwatch covers a reboot, so a majority of the wall clocks measures it. One faulty time server can set them all, and so they
- * are believed only for a limited span.
- */
-static void
-downtime_confirm(struct server_clock *clock, const struct clock_poll *poll, int64_t before_ns)
-{
-	int64_t down_ns = clock->state.system_ns - clock->state.earliest_ns;
-
-	if (before_ns != 0 && !plat_clocks_agree(before_ns, clock->state.system_ns))
-		clock->former_steady_ns = 0;
-	if (clock->former_steady_ns == 0 || !clock_is_witnessed(&clock->state, poll))
-		return;
-	if (down_ns >= 0 && down_ns <= (int64_t)CALENDAR_DOUBT_NS)
-		plat_steady_since_set(clock->former_steady_ns);
-	clock->former_steady_ns = 0;
-}
-
 static void
 hold_vote(struct server *srv)
 {
@@ -215,7 +194,6 @@ hold_vote(struct server *srv)
 	clock_vote(&clock->state, &poll);
 	if (!plat_clocks_agree(before_ns, clock->state.system_ns))
 		plat_steady_since_set(plat_time_by_origin(clock->state.system_ns));
-	downtime_confirm(clock, &poll, before_ns);
 	plat_origin_set(clock->state.system_ns);
 	for (uint32_t i = 0; before_ns == 0 && i < srv->cfg->engines_count; i++)
 		pthread_cond_broadcast(&srv->engines[i].cond);
