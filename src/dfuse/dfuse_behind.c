@@ -708,6 +708,10 @@ dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh)
 		return 0;
 	ult_mutex_lock(&file->lock);
 	rc = was_open_at(&file->failure, fh) && failure_is_news(&file->failure, fh) ? file->failure.error : 0;
+	if (rc == 0 && file->failure.told_nr > 0 && __atomic_load_n(&inode->writer_nr, __ATOMIC_RELAXED) == 1) {
+		restart_extent_free(inode, file->failure.record); /* the last writer knows, so no later daemon must repeat it */
+		file->failure.record = NULL;
+	}
 	ult_mutex_unlock(&file->lock);
 	return rc;
 }

@@ -41,8 +41,8 @@ dfuse_top_open(const struct dfuse *d, struct dfuse_cont *cont, dfs_obj_t **ret_o
 		rc = child_open(cont->dfs, dir, name, flags, ret_obj, ret_st);
 		(void)dfs_release(dir);
 	}
-	if (rc != 0 || cont->live == NULL || d->root == NULL || ret_st->st_ino == dfs_oid2ino(d->root->ie.oid))
+	if (rc != 0 || d->root == NULL || ret_st->st_ino == dfs_oid2ino(d->root->ie.oid))
 		return rc;
-	(void)dfs_release(*ret_obj); /* at the time of this snapshot, the path belonged to another directory */
+	(void)dfs_release(*ret_obj); /* in this snapshot, or since a rollback, the path belongs to another directory */
 	return ENOENT;
 }

@@ -195,6 +195,61 @@ def test_receipts_of_appends_are_no_data(c, there):
         assert (there / 'log').stat().st_size == len((there / 'log').read_bytes()) == size
 
 
+@needs_resend
+def test_a_write_error_is_kept_until_it_is_reported(c):
+    c.cont('tank', 'refusing')
+    c.daos('fs', 'set-quota', 'tank', 'refusing', '--bytes', '1TB', check=True)
+    with Supervised(c, 'supervised', 'tank', 'refusing') as m:
+        (m.mnt / 'f').touch()
+        m.upgrade()  # the file leaves the cache of new files, which would refuse the write at once
+        with open(m.mnt / 'f', 'r+b', 0) as f:
+            os.pwrite(f.fileno(), b'beyond the quota', 1 << 41)
+            daemon_kill(m)
+            m.upgrade()
+            assert errno_of(os.fsync, f.fileno()) == errno.EDQUOT
+        m.upgrade()
+        with open(m.mnt / 'f', 'r+b', 0) as f:
+            f.write(b'within')
+            os.fsync(f.fileno())
+
+
+@needs_resend
+def test_a_rollback_discards_the_journal(c):
+    c.cont('tank', 'undone')
+    whole = c.mount('tank', 'undone', '--disable-caching', name='whole')
+    (whole / 'team').mkdir()
+    c.umount(whole)
+    c.daos('cont', 'create-snap', 'tank', 'undone', '--snap', 'empty', check=True)
+    with Supervised(c, 'supervised', 'tank', 'undone', '-o', 'subdir=team') as m:
+        with paused(m.supervisor.pid):
+            (m.mnt / 'a').mkdir()
+            (m.mnt / 'a/f').write_text('text')
+            daemon_kill(m)
+            c.daos('cont', 'rollback', 'tank', 'undone', '--snap', 'empty', '--evict', check=True)
+        m.upgrade()
+        assert os.listdir(m.mnt) == []
+
+
+@needs_resend
+@pytest.mark.parametrize('daemon', ['running', 'dead'])
+def test_a_rollback_gives_a_mount_no_other_subdirectory(c, daemon):
+    c.cont('tank', daemon)
+    whole = c.mount('tank', daemon, '--disable-caching', name='whole')
+    (whole / 'team/secret').mkdir(parents=True)
+    c.daos('cont', 'create-snap', 'tank', daemon, '--snap', 'predecessor', check=True)
+    (whole / 'team').rename(whole / 'former')
+    (whole / 'team').mkdir()
+    c.umount(whole)
+    with Supervised(c, 'confined', 'tank', daemon, '-o', 'subdir=team') as m:
+        with paused(m.supervisor.pid):
+            if daemon == 'dead':
+                daemon_kill(m)
+            c.daos('cont', 'rollback', 'tank', daemon, '--snap', 'predecessor', '--evict', check=True)
+        assert errno_of(os.stat, m.mnt / 'secret') != 0
+        if daemon == 'dead':
+            assert c.procs.pop(m.name).wait(60) == 1
+
+
 # ---- mounts without a supervisor ----
 
 def test_every_mount_can_be_upgraded_on_an_old_kernel(c, there):

@@ -4,6 +4,7 @@ import itertools, os, pathlib, re, statistics, typing
 import cluster
 
 FILES = 100
+ORPHAN_REQUESTS = 3  # at most, to free one removed file in the background
 
 
 def write(path: str) -> None:
@@ -45,6 +46,7 @@ def measure() -> dict[str, int]:
                 call(f'{m}/{i}')
                 counts.append(sent(log))
             found[name] = statistics.median_low(after - before for before, after in itertools.pairwise(counts))
+            assert (counts[-1] - counts[0]) / FILES < found[name] + (ORPHAN_REQUESTS if name == 'unlink' else 0.5), (name, counts)
         seen = os.stat(c.mount(name='other') / '0')
         assert (seen.st_mode & 0o777, seen.st_size, seen.st_atime, seen.st_mtime) == (0o600, 3000, 1, 2), seen
     return found

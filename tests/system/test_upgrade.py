@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A system is upgraded from an earlier release. OLD is the folder with the programs of that release; without it, hosts are
 restarted with the same programs. tests/formats/release names the tests for each release, and scripts/soak runs them."""
-import os, signal, sys, time
+import contextlib, os, shutil, signal, subprocess, sys, time
 import pytest
 import cluster
 from cluster import wait_until
 from copier import Copier, check
+from defects import paused
 from hosts import Hosts
 
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
 import stored, stored_features
 from life_cycle import wait_redundant
 from test_import import Moving
+from test_mount_restart import Supervised, is_locked
 
 OLD = os.environ.get('OLD', str(cluster.bindir))
 
@@ -187,6 +189,82 @@ def test_mounts_between_releases():
         assert c.run('dfuse', refused, 'tank', 'home', env=old).rc != 0
         assert any(f"upgrade host '{host}" in log.read_text() for log in c.dir.glob('*.log'))
         assert (c.mount('tank', 'home', '--read-only', name='reader', env=old) / 'file').read_text() == 'new'
+
+
+@contextlib.contextmanager
+def old_supervised_mounts(*options):
+    """Yields a system, and one mount of the earlier release for each of @options. The package has been upgraded under them."""
+    if 'OLD' not in os.environ or cluster.kernel_version() < (6, 9):
+        pytest.skip('needs the programs of an earlier release, and Linux 6.9')
+    with stored.new_cluster() as c, contextlib.ExitStack() as stack:
+        c.up()
+        c.pool(size='100MB')
+        c.run(f'{OLD}/daos', 'cont', 'create', 'tank', 'home', '--type', 'POSIX', check=True)
+        program = shutil.copy(f'{OLD}/dfuse', c.dir)
+        mounts = [stack.enter_context(Supervised(c, f'old{nr}', 'tank', 'home', '-t', '2', '-o', option, program=program))
+                  for nr, option in enumerate(options)]
+        os.rename(shutil.copy(cluster.bindir / 'dfuse', c.dir / 'new'), program)
+        yield c, *mounts
+
+
+WRITER = """import fcntl, os
+with open('locked', 'w+b', 0) as locked, open('removed', 'w+b', 0) as removed:
+    os.unlink('removed')
+    fcntl.flock(locked, fcntl.LOCK_EX)
+    for f in locked, removed:
+        f.write(b'before')
+    print(flush=True)
+    input()
+    for f in locked, removed:
+        f.write(b' after')
+        os.fsync(f.fileno())
+        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        assert os.pread(f.fileno(), 100, 0) == b'before after', f.name
+"""
+
+
+@contextlib.contextmanager
+def files_in_use(mnt):
+    """Another process keeps the dirty files open, because each command that this one starts would flush them."""
+    writer = subprocess.Popen([sys.executable, '-c', WRITER], cwd=mnt, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    try:
+        assert writer.stdout.readline()
+        yield
+        writer.communicate(b'\n', 60)
+        assert writer.returncode == 0
+    finally:
+        writer.kill()
+
+
+@pytest.mark.parametrize('restart', [Supervised.crash, Supervised.upgrade])
+def test_old_supervised_mount_is_taken_over(restart):
+    with old_supervised_mounts('read_leases') as (c, m), files_in_use(m.mnt):
+        restart(m)
+        assert os.path.samefile(f'/proc/{m.daemon()}/exe', c.dir / 'dfuse')
+        m.upgrade()  # under the old supervisor
+        assert is_locked(c, c.mount() / 'locked')
+
+
+def test_old_supervised_mount_with_write_back_keeps_its_release():
+    with old_supervised_mounts('rw', 'rw') as (c, m, other):
+        with files_in_use(m.mnt):
+            m.crash()
+            refused = c.run('dfuse', '--upgrade', m.mnt)
+            assert refused.rc == 1 and 'keeps working' in refused.err and 'mount it again' in refused.err, refused
+            assert 'write-back cache' in (c.dir / 'client.log').read_text()
+            assert is_locked(c, other.mnt / 'locked')
+        assert (other.mnt / 'locked').read_text() == 'before after'
+
+
+def test_old_supervised_mount_loses_nothing_while_it_is_refused():
+    """The way around the defect old-mount-cannot-restart."""
+    with old_supervised_mounts('rw') as (c, m), files_in_use(m.mnt):
+        with paused(m.supervisor.pid):
+            m.crash()
+            c.wait_closed('tank', 'home')
+            new = c.mount()
+        wait_until('the old daemon is refused', lambda: 'cannot resume' in (c.dir / 'client.log').read_text())
+        c.umount(new)
 
 
 def test_all_at_once():

@@ -3,7 +3,7 @@
 The kernel's part in this differs between versions, so scripts/soak also runs these tests on Debian's kernel."""
 import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, random, signal, subprocess, sys, threading
 import pytest
-import cluster, configurations
+import cluster
 from cluster import wait_until
 from configurations import System
 
@@ -190,7 +190,7 @@ def test_o_append_can_be_set_later(mode, way, name):
     assert theirs.read_bytes() == records
 
 
-@pytest.mark.skipif(configurations.NAME == 'pod', reason='the kernel does not tell dfuse there that a program is killed')
+@pytest.mark.known_defect('unseen-writer-waits', under='pod')
 def test_a_killed_program_does_not_hold_up_a_mapping(name):
     """Its unlock waits until the dirty pages are written, one after the other. So the second page must not wait for the unlock."""
     path = mount_of('default') / name
@@ -202,7 +202,7 @@ def test_a_killed_program_does_not_hold_up_a_mapping(name):
     assert program.stdout.readline()
     with deadlock_guard('default'), opened(path, os.O_RDWR) as fd, mmap.mmap(fd, 0) as mapping:
         mapping[0] = mapping[2 * PAGE] = ord('m')
-        with system().engines_stopped():
+        with system().engines_stopped(failure=cluster.WrongResult):
             os.write(program.stdin.fileno(), b'\n')
             wait_until('it waits for dfuse', lambda: (proc / 'wchan').read_text().startswith(('request_wait_answer', 'fuse_')))
             program.kill()

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "dc/dc_call.h"
 #include "dfuse/dfuse_snap.h"
+#include "dfuse/dfuse_top.h"
 #include "object/obj_read_lease_step.h"
 #include "pool/pool_client.h"
 
@@ -424,6 +425,13 @@ root_replace(struct dfuse *d, const struct restart_record *record)
 		rc = dfuse_snap_get(d, cont, saved->snap, saved->snap != 0 ? NULL : d->args.snap, &cont);
 	if (rc == 0)
 		rc = dfuse_root_make(d, cont->pool, cont);
+	if (rc == 0 && dfuse_is_confined(d) && dfs_oid2ino(d->root->ie.oid) != dfs_oid2ino(saved->facts.oid))
+		rc = ENOENT;
+	if (dfuse_is_confined(d) && (rc == ENOENT || rc == ENOTDIR || rc == EXDEV)) {
+		D_ERROR("since the rollback, subdir %s is not the directory that was mounted; mount it again\n", d->args.subdir);
+		restart_end(d);
+		return ESTALE;
+	}
 	if (rc != 0)
 		return rc;
 	dfuse_itable_get(d->itable, &d->root->ie); /* for node_release() */

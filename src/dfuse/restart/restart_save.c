@@ -22,6 +22,22 @@ has_kernel_write_back(const struct restart_state *state)
 	return record != NULL && ((const struct saved_session *)(const void *)record->data)->wb_cache != 0;
 }
 
+/** The client has not opened the log yet, and in the background nobody reads the standard error. */
+static void
+refusal_log(int error)
+{
+	bool has_log = d_log_init() == 0;
+
+	if (error == ENOTSUP)
+		D_ERROR("release 3 has turned on the kernel's write-back cache for this mount; unmount it to use this release\n");
+	else if (error == EPROTO)
+		D_ERROR("another release of dfuse has written the state of this mount; unmount it to use this release\n");
+	else
+		D_ERROR("cannot read the state of the mount: %s\n", strerror(error));
+	if (has_log)
+		d_log_fini();
+}
+
 int
 restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 {
@@ -33,11 +49,9 @@ restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
 	rc = header == MAP_FAILED ? errno : restart_state_attach(&restart.state, header, RESTART_STATE_BYTES);
 	(void)fcntl(inherited->state_fd, F_SETFD, FD_CLOEXEC);
 	if (rc == 0 && has_kernel_write_back(&restart.state))
-		rc = EPROTO;
-	if (rc == EPROTO)
-		D_ERROR("another release of dfuse has written the state of this mount; unmount it to use this release\n");
-	else if (rc != 0)
-		D_ERROR("cannot read the state of the mount: %s\n", strerror(rc));
+		rc = ENOTSUP;
+	if (rc != 0)
+		refusal_log(rc);
 	if (rc == EIO)
 		header->phase = RESTART_ENDING;
 	if (rc != 0)

@@ -292,7 +292,8 @@ restart_upgrade_ask(const char *mount_path)
 	else if (result.is_fallback)
 		fprintf(stderr,
 			"dfuse: the installed dfuse did not take over %s, which keeps working with the dfuse that mounted it; "
-			"its log says why\n",
+			"its log says why\n"
+			"dfuse: if release 3 has mounted it without -o read_leases, unmount it and mount it again\n",
 			mount_path);
 	else
 		printf("%s is now served by process %u\n", mount_path, result.pid);
