@@ -62,7 +62,7 @@ def test_a_pool_gets_full():
         for i in range(30):
             (m / f'file{i}').write_bytes(b'x' * 10_000_000)
             assert 'pool_space_low' not in ids(c)
-        for i in range(30, 44):
+        for i in range(30, 40):  # 85 %, which fits however the files are placed
             (m / f'file{i}').write_bytes(b'x' * 10_000_000)
         low = wait_until('a warning', lambda: [e for e in events(c) if e['id'] == 'pool_space_low'])
         assert len(low) == 1 and low[0]['severity'] == 'WARNING' and '80 % full' in low[0]['msg'], low
