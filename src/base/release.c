@@ -47,3 +47,9 @@ d_compat_3480b63(void)
 {
 	return release_selected() <= RELEASE_3480B63;
 }
+
+bool
+d_compat_d558e95(void)
+{
+	return release_selected() <= RELEASE_D558E95;
+}

@@ -14,3 +14,5 @@
 bool d_compat_is_valid(void);
 /** Does it name 3480b63 or an earlier release? Each call reads the environment. */
 bool d_compat_3480b63(void);
+/** The same for d558e95. */
+bool d_compat_d558e95(void);

@@ -9,6 +9,7 @@
 #include <daos_errno.h>
 #include "object/obj_check.h"
 #include "placement/pl_class.h"
+#include "base/release.h"
 
 struct coverage {
 	const daos_iod_t *iod;
@@ -92,7 +93,7 @@ read_check(struct obj_call *call, struct ds_cont_doubt doubt)
 MAY_YIELD int
 obj_loss_check(struct obj_call *call)
 {
-	bool                 of_holes = call->in->settled != OBJ_TRUSTS_HOLES;
+	bool                 of_holes = call->in->settled != OBJ_TRUSTS_HOLES && !d_compat_d558e95();
 	struct ds_cont_doubt doubt, confirmed;
 	int                  rc;
 

@@ -59,3 +59,17 @@ def test_weak_objects_are_missed(end):
         c.daos(*accept, check=True)
         assert for_each(c, 'len(cont[name])') == {'2', '1'}
         assert status(c, 'things') == 'HEALTHY' and damaged(c, 'things') == [] and backup().rc == 0
+
+
+def test_engines_can_read_an_accepted_loss_as_release_3_did():
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        c.env |= {'PYTHONPATH': str(cluster.build / 'python'), 'DAOS_COMPAT': '3'}
+        c.up().pool('tank', '300MB', '--properties=rd_fac:1')
+        c.daos('cont', 'create', 'tank', 'things', '--type', 'PYTHON', check=True)
+        for_each(c, "cont.dict(name, {'key': 'value'}, cid='OC_S1')")
+        c.lose(2)
+        wait_for_pool(c, 'available', [2])
+        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
+        c.dmg('pool', 'accept-loss', 'tank', '--ranks=2', '--force', check=True)
+        wait_until('all groups take writes', lambda: for_each(c, "cont[name].put('new', 'written')") == {'None'}, 120)
+        assert for_each(c, 'len(cont[name])') == {'2', '1'}
