@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "cart/crt_path.h"
+#include "dc/dc_ending.h"
 #include "dc/dc_internal.h"
 #include "dc/dc_outage.h"
 #include "na/auth/na_secure.h"
@@ -412,6 +413,12 @@ client_default_init(const struct client_attr *attr)
 	return rc;
 }
 
+bool
+client_is_default(const struct client *cl)
+{
+	return cl == __atomic_load_n(&default_client, __ATOMIC_ACQUIRE);
+}
+
 int
 client_default_fini(void)
 {
@@ -419,6 +426,8 @@ client_default_fini(void)
 	int	       rc = 0;
 
 	pthread_mutex_lock(&default_lock);
+	if (default_ref == 1)
+		dc_endings_run();
 	if (default_ref == 0)
 		rc = -DER_UNINIT;
 	else if (--default_ref == 0)

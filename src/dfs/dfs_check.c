@@ -683,7 +683,8 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		if (rc == 0)
 			rc = with_table(&c, name);
 		if (rc == EAGAIN)
-			printf("DFS checker: a client does not respond; `daos filesystem clients` shows it, and can evict it\n");
+			printf("DFS checker: a client does not respond; `daos filesystem clients` shows it. "
+			       "If its host is gone, run `dmg system cleanup HOST`\n");
 		dfs_lock_release_tagged(c.dfs, dfs_creator_of(0), 0);
 		(void)dfs_umount(c.dfs);
 		free(c.damaged);

@@ -13,6 +13,7 @@
 #include "dfs/writeback/wb_ops.h"
 
 #define FOLLOW_NR_MAX 100 /* renames that one call follows */
+#define SIZE_HELD     0x400 /* of a file: a mount of release 3 has stored that it has the file open */
 
 static int
 row_open(dfs_t *dfs, daos_obj_id_t oid, struct dfs_row *ret_row)
@@ -198,6 +199,28 @@ dfs_obj_had_hard_links(const dfs_obj_t *obj)
 
 /* ---- counting names ---- */
 
+/** Such a mount answers no question. It looks for the removed file in the table, and frees it when it closes it. */
+static bool
+is_held_by_release_3(dfs_t *dfs, const struct dfs_entry *entry)
+{
+	return dfs_file_has_flag(entry, SIZE_HELD) && !dfs_session_was_admitted(dfs);
+}
+
+static int
+held_move_to_table(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, struct dfs_entry entry)
+{
+	struct dfs_row row;
+	int            rc = row_open(dfs, entry.oid, &row);
+
+	if (rc != 0)
+		return rc;
+	entry.size |= DFS_SIZE_UNLINKED;
+	entry.ctime = dfs_now();
+	rc = dfs_entry_copy(oh, name, &entry, th, &row);
+	dfs_row_close(&row);
+	return rc;
+}
+
 /** The entry in the table gets @by more names, and goes with its last. @param ret_gone  is needed only if @by is negative */
 static int
 count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_gone *ret_gone)
@@ -214,10 +237,14 @@ count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_
 	if (rc == 0) {
 		entry.link_nr += (uint32_t)by;
 		entry.ctime = dfs_now();
-		if (entry.link_nr == 0)
+		if (entry.link_nr == 0 && is_held_by_release_3(dfs, &entry)) {
+			entry.size |= DFS_SIZE_UNLINKED;
+			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELD(SIZE) | DFS_FIELDS_CTIME, &entry);
+		} else if (entry.link_nr == 0) {
 			rc = dfs_orphan_add(dfs, th, row.oh, row.key, &entry, ret_gone) ?: dfs_entry_remove(row.oh, th, row.key);
-		else
+		} else {
 			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELDS_CTIME, &entry);
+		}
 	}
 	dfs_row_close(&row);
 	return rc;
@@ -239,9 +266,11 @@ dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *
 {
 	int rc;
 
+	*ret_gone = (struct dfs_gone){.oid = entry->oid};
+	if (!entry->is_pointer && is_held_by_release_3(dfs, entry))
+		return held_move_to_table(dfs, th, oh, name, *entry);
 	if (!entry->is_pointer)
 		return dfs_orphan_add(dfs, th, oh, name, entry, ret_gone);
-	*ret_gone = (struct dfs_gone){.oid = entry->oid};
 	rc = count_names(dfs, th, entry->oid, -1, ret_gone);
 	return rc == ENOENT ? 0 : rc; /* a pointer to nothing can be removed */
 }

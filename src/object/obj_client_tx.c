@@ -19,6 +19,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "base/invariants.h"
 #include "base/list.h"
+#include "container/cont_client_fence.h"
 #include "dc/dc_call.h"
 #include "tse/tse.h"
 #include "object/csum/csum_client.h"
@@ -664,10 +665,14 @@ static int
 fill_commit(struct obj_op *op, struct obj_part *part, void *in_)
 {
 	struct obj_tx_in *in = in_;
+	int               rc = 0;
 
 	in->ops = (struct obj_tx_ops){.nr = part->nr, .v = op->buf};
 	in->cell_bytes = (uint32_t)op->obj->cont->dc_props.ec_cell_bytes;
-	return 0;
+	for (uint32_t i = 0; rc == 0 && i < part->nr; i++) /* The caller has checked only the first object that changes. */
+		if (in->ops.v[i].kind != OBJ_TX_READ)
+			rc = dc_cont_fence_check(op->obj->cont, in->ops.v[i].oid.id_pub, &(uint64_t){0});
+	return rc;
 }
 
 static int

@@ -197,7 +197,7 @@ finish_file(struct s3_bucket *b, dfs_obj_t *dir, enum s3_intent intent, struct s
 		return rc;
 	if (obj->st.st_size <= S3_SMALL_BYTES)
 		return read_content(b, obj);
-	(void)!dfs_session_start(b->dfs, &(struct dfs_session_conf){0}); /* without one, only a removal breaks the download */
+	(void)!dfs_session_try_start(b->dfs); /* without one, only a removal breaks the download */
 	rc = dfs_session_pin(obj->file);
 	obj->is_pinned = rc == 0;
 	return rc == ENOENT ? ESTALE : rc;

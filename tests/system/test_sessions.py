@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client sessions on an installed system: locks, their queue, fencing, elections, and `daos filesystem clients`."""
-import concurrent.futures, contextlib, errno, fcntl, os, signal
+import concurrent.futures, contextlib, errno, fcntl, os, signal, sys
 import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
@@ -163,8 +163,33 @@ def test_a_client_is_listed_and_evicted(c, mount, file):
     store(unlocked, b'goes on')
 
 
+def test_an_evicted_client_stays_listed_while_it_can_return(c, mount):
+    """That keeps a check from freeing the data of its new files."""
+    hung = mount()
+    with stopped(daemon_of(hung)):
+        c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, hung)['id'], check=True)
+        client = client_of(c, hung)
+    assert client['state'] == 'fenced'
+
+
 def test_an_unmount_ends_the_session(c):
     mnt = c.mount(name='brief')
     assert client_of(c, mnt)
     c.umount(mnt)
     wait_until('it has left', lambda: client_of(c, mnt) is None)
+
+
+KEEPS_A_FILE = '''
+import ctypes, os, sys
+lib, dfs, file = ctypes.CDLL(sys.argv[1]), ctypes.c_void_p(), ctypes.c_void_p()
+assert lib.dfs_init() == 0 and lib.dfs_connect(b'tank', None, b'home', os.O_RDWR, None, ctypes.byref(dfs)) == 0
+assert lib.dfs_open(dfs, None, b'kept', 0o100600, os.O_RDWR | os.O_CREAT, 0, 0, None, ctypes.byref(file)) == 0
+assert lib.dfs_keep_open(file) == 0
+'''
+
+
+@pytest.mark.parametrize('end', ['pass', 'assert lib.daos_fini() == 0'], ids=['exit', 'fini'])
+def test_a_program_ends_without_an_unmount(c, end):
+    library = cluster.build.resolve() / 'src/dfs/libdaos.so.2'
+    c.run(sys.executable, '-c', KEEPS_A_FILE + end, library, check=True)
+    assert 'python' not in c.daos('filesystem', 'clients', 'tank', 'home', check=True).out

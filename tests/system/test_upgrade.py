@@ -267,6 +267,25 @@ def test_old_supervised_mount_loses_nothing_while_it_is_refused():
         c.umount(new)
 
 
+def test_mounts_older_than_the_servers():
+    """Earlier servers have not recorded that these clients are of this release."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+
+    def gets_lock(mnt):
+        return c.run('flock', '-n', mnt / 'file', 'true').rc == 0
+    with Releases(replicas=1, nr=1) as c:
+        c.up()
+        c.pool(size='100MB')
+        c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', env=c.old_env(), check=True)
+        c.new = True
+        mounts = [c.mount(name=name) for name in ('one', 'two')]
+        c.stop('server0')
+        c.start_again(0)
+        wait_until('both mounts can lock', lambda: all(map(gets_lock, mounts)), 30)
+        assert gets_lock(c.mount(name='three'))
+
+
 def test_all_at_once():
     """For a release whose engines cannot work together with later ones."""
     with stored.new_cluster() as c:

@@ -46,21 +46,40 @@ old_host_note(struct rdb_tx *tx, const uuid_t uuid, char hosts[HOSTS_BYTES])
 	return 0;
 }
 
+/** A service of an earlier release has opened the sender's handle, and so has not stored that its client knows sessions. */
+MAY_YIELD static int
+sender_mark(struct svc_request *req)
+{
+	struct cont_hdl_df hdl;
+	struct rdb_tx     *tx;
+	int                rc = pool_tx_begin(req->roster->svc, true, &tx);
+
+	if (rc != 0)
+		return rc;
+	rc = cont_hdl_get(tx, req->in->cont_hdl.b, &hdl);
+	if (rc == 0) {
+		hdl.flags |= CONT_HDL_KNOWS_SESSIONS;
+		rc = cont_hdl_put(tx, req->in->cont_hdl.b, &hdl);
+	}
+	return pool_tx_end(req->roster->svc, tx, true, rc);
+}
+
 MAY_YIELD int
 svc_releases_admit_session(struct svc_request *req)
 {
 	char            *hosts = crt_req_alloc(req->rpc, HOSTS_BYTES);
 	struct cont_hdls hdls = {0};
 	struct rdb_tx   *tx;
-	int              rc = hosts == NULL ? -DER_NOMEM : pool_tx_begin(req->roster->svc, false, &tx);
+	int              rc = is_old_writer(&req->hdl) ? sender_mark(req) : 0;
 
+	if (rc == 0)
+		rc = hosts == NULL ? -DER_NOMEM : pool_tx_begin(req->roster->svc, false, &tx);
 	if (rc != 0)
 		return rc;
 	hosts[0] = '\0';
 	rc = cont_hdls_find(tx, req->roster->cont, NULL, 0, &hdls);
 	for (uint32_t i = 0; rc == 0 && i < hdls.nr; i++)
-		if (uuid_compare(hdls.v[i], req->in->cont_hdl.b) != 0)
-			rc = old_host_note(tx, hdls.v[i], hosts);
+		rc = old_host_note(tx, hdls.v[i], hosts);
 	free(hdls.v);
 	d_iov_set(&req->out->text, hosts, strlen(hosts));
 	return pool_tx_end(req->roster->svc, tx, false, rc == 0 && hosts[0] != '\0' ? -DER_MISMATCH : rc);

@@ -562,6 +562,7 @@ eviction_check(struct svc_request *req, struct rdb_tx *tx, const struct svc_sess
 	return rights.is_owner || strcmp(sender.owner.user, session->df.owner.user) == 0 ? 0 : -DER_NO_PERM;
 }
 
+/** The row stays while the client can return, because `daos fs check` must not free what that client has stored without a name. */
 MAY_YIELD int
 svc_session_evict(struct svc_request *req)
 {
@@ -574,5 +575,9 @@ svc_session_evict(struct svc_request *req)
 	rc = pool_tx_end(req->roster->svc, tx, false, eviction_check(req, tx, session));
 	if (rc == 0)
 		rc = session_fence(req->roster, session);
-	return rc != 0 ? rc : session_remove(req->roster, session);
+	if (rc != 0)
+		return rc;
+	svc_claims_prune(req->roster, session);
+	session->report.nr = 0;
+	return hdl_is_closed(req->roster, session) ? session_remove(req->roster, session) : 0;
 }

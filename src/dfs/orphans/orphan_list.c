@@ -133,7 +133,7 @@ dfs_unnamed_add(dfs_obj_t *file, const struct dfs_entry *entry)
 	int rc;
 
 	/* Without a session, a reaper can take the file. The call that names it then fails, so nothing is lost unnoticed. */
-	(void)!dfs_session_start(file->dfs, &(struct dfs_session_conf){0});
+	(void)!dfs_session_try_start(file->dfs);
 	rc = dfs_unnamed_resume(file);
 	return rc != 0 ? rc : dfs_tx_run(file->dfs, add_tx, &(struct adding){file->dfs, DFS_ORPHAN_UNNAMED, *entry});
 }

@@ -260,6 +260,23 @@ session_free(struct dfs_session *session)
 	free(session);
 }
 
+/** Leaving also makes the service reply to the keeper. If it fails, the session ends with its handle, or expires. */
+static void
+session_leave(struct dc_ending *ending)
+{
+	struct dfs_session    *session = CONTAINER_OF(ending, struct dfs_session, ending);
+	struct cont_session_in in = {.step = CONT_SESSION_LEAVE};
+
+	if (ult_eventual_is_set(&session->stop))
+		return;
+	ult_eventual_set(&session->stop, 0);
+	in.flags = session_has_locks(session) ? CONT_LEAVE_LOCKED : 0;
+	if (session->token != 0)
+		(void)!session_call(session->dfs, &in, NULL, NULL);
+	if (session->keeper != NULL)
+		plat_thread_join(session->keeper);
+}
+
 /** The caller holds dfs->lock. */
 static int
 session_create(dfs_t *dfs, const struct dfs_session_conf *conf)
@@ -279,6 +296,8 @@ session_create(dfs_t *dfs, const struct dfs_session_conf *conf)
 	session->pid = getpid();
 	session->state = dfs->snap != 0 ? SESSION_LOCAL : SESSION_NEW;
 	session->fence.check = fence_check;
+	session->ending.run = session_leave;
+	d_list_init(&session->ending.link);
 	ult_mutex_init(&session->start_lock);
 	ult_eventual_init(&session->stop);
 	pthread_mutex_init(&session->lock, NULL);
@@ -304,10 +323,11 @@ dfs_session_prepare(dfs_t *dfs, const struct dfs_session_conf *conf)
 	return rc;
 }
 
+/** The keeper of an optional session also starts if the service does not reply, so that later calls need not wait for it. */
 static int
-session_launch(struct dfs_session *session)
+session_launch(struct dfs_session *session, bool is_optional)
 {
-	uint64_t until_ns = plat_now_ns() + START_NS;
+	uint64_t until_ns = plat_now_ns() + (is_optional ? CONT_SESSION_QUIET_NS : START_NS);
 	int      rc;
 
 	do
@@ -316,13 +336,13 @@ session_launch(struct dfs_session *session)
 	if (rc == 0) /* An earlier process may have answered for the files that this one has taken over. */
 		session->complete_from = ++session->clock;
 	state_update(session, rc);
-	if (rc == 0 || session->state == SESSION_REFUSED)
+	if (rc == 0 || session->state == SESSION_REFUSED || (is_optional && daos_rc_ask_again(rc)))
 		rc = plat_thread_create("dfs-session", keeper_run, session, &session->keeper);
 	return daos_der2errno(rc);
 }
 
-int
-dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf)
+static int
+session_start(dfs_t *dfs, const struct dfs_session_conf *conf, bool is_optional)
 {
 	int                 rc = dfs_session_prepare(dfs, conf);
 	struct dfs_session *session = dfs->session;
@@ -331,7 +351,7 @@ dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf)
 		return rc;
 	ult_mutex_lock(&session->start_lock);
 	if (session->keeper == NULL)
-		rc = session_launch(session);
+		rc = session_launch(session, is_optional);
 	ult_mutex_unlock(&session->start_lock);
 	return rc == 0 && session->refusal == -DER_MISMATCH ? EPROTONOSUPPORT : rc;
 }
@@ -353,21 +373,35 @@ dfs_session_make_resumable(dfs_t *dfs)
 	return daos_der2errno(session_call(dfs, &in, NULL, NULL));
 }
 
-/** Leaving also makes the service reply to the keeper. If it fails, the session ends with its handle, or expires. */
+int
+dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf)
+{
+	return session_start(dfs, conf, false);
+}
+
+int
+dfs_session_try_start(dfs_t *dfs)
+{
+	return session_start(dfs, &(struct dfs_session_conf){0}, true) ?: dfs->session->state == SESSION_NEW ? EAGAIN : 0;
+}
+
+bool
+dfs_session_was_admitted(dfs_t *dfs)
+{
+	const struct dfs_session *session = dfs->session;
+
+	return session != NULL && session->token != 0 && session->refusal == 0;
+}
+
 void
 dfs_session_end(dfs_t *dfs)
 {
-	struct dfs_session    *session = dfs->session;
-	struct cont_session_in in = {.step = CONT_SESSION_LEAVE};
+	struct dfs_session *session = dfs->session;
 
 	if (session == NULL || session->pid != getpid()) /* A forked child has no keeper, and the session is its parent's. */
 		return;
-	ult_eventual_set(&session->stop, 0);
-	in.flags = session_has_locks(session) ? CONT_LEAVE_LOCKED : 0;
-	if (session->token != 0)
-		(void)!session_call(dfs, &in, NULL, NULL);
-	if (session->keeper != NULL)
-		plat_thread_join(session->keeper);
+	dc_ending_remove(&session->ending);
+	session_leave(&session->ending);
 	(void)!dc_cont_fence_set(session->client, dfs->coh, NULL);
 	dfs->session = NULL;
 	session_free(session);

@@ -44,6 +44,10 @@ int dfs_session_prepare(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CH
 int dfs_session_start(dfs_t *dfs, const struct dfs_session_conf *conf) MUST_CHECK;
 /** From now on the session outlives this process. EAGAIN: it is joining a new leader */
 int dfs_session_make_resumable(dfs_t *dfs) MUST_CHECK;
+/** For a call that can do without a session. Only the first one waits for the service, for a few seconds. EAGAIN: not joined yet */
+int dfs_session_try_start(dfs_t *dfs) MUST_CHECK;
+/** If so, no client of an earlier release writes to the container. */
+bool dfs_session_was_admitted(dfs_t *dfs);
 /** For dfs_umount(). */
 void dfs_session_end(dfs_t *dfs);
 

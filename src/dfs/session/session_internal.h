@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "container/cont_client_fence.h"
 #include "container/cont_session.h"
+#include "dc/dc_ending.h"
 #include "dfs/session/dfs_session.h"
 #include "ult/ult.h"
 
@@ -38,6 +39,7 @@ struct dfs_session {
 	struct plat_thread        *keeper;
 	struct ult_eventual        stop;
 	struct dc_fence            fence;
+	struct dc_ending           ending;
 	_Atomic enum session_state state;
 	_Atomic int                refusal; /**< why the state is SESSION_REFUSED, or 0 */
 	_Atomic uint64_t           token, generation, serial;

@@ -116,8 +116,15 @@ dfs_session_pin(dfs_obj_t *file)
 int
 dfs_keep_open(dfs_obj_t *file)
 {
-	int rc = file == NULL || !S_ISREG(file->mode) ? EINVAL : dfs_session_start(file->dfs, &(struct dfs_session_conf){0});
+	struct dfs_session *session;
+	int                 rc;
 
+	if (file == NULL || !S_ISREG(file->mode))
+		return EINVAL;
+	rc = dfs_session_try_start(file->dfs);
+	session = file->dfs->session;
+	if (session != NULL)
+		dc_ending_add(session->client, &session->ending);
 	if (rc != 0)
 		return rc;
 	rc = dfs_session_pin(file);

@@ -2,11 +2,14 @@
 /** Files without a name stay while a session has them open, and are freed afterwards. */
 #include "dfs_mounted.h"
 
+#include <daos_fs_session.h>
 #include "client/client_array.h"
+#include "container/cont_session.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/session/dfs_session.h"
 #include "platform/platform.h"
+#include "tse/tse.h"
 
 #define OK(call) assert_int_equal(call, 0)
 
@@ -28,16 +31,38 @@ __wrap_dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool
 	return is_silent ? EAGAIN : __real_dfs_session_find_open(dfs, inos, nr, ret_is_open);
 }
 
+static _Atomic bool           has_no_leader;
+static _Thread_local uint32_t own_request_nr;
+
+typeof(dc_cont_session) __wrap_dc_cont_session, __real_dc_cont_session;
+
+int
+__wrap_dc_cont_session(tse_task_t *task)
+{
+	own_request_nr++;
+	if (!has_no_leader)
+		return __real_dc_cont_session(task);
+	dfs_pause(100 * NSEC_PER_MSEC);
+	tse_task_complete(task, -DER_TIMEDOUT);
+	return -DER_TIMEDOUT;
+}
+
 static dfs_t     *user; /* a mount with a session */
 static dfs_obj_t *file; /* open there */
 
 static void
-user_start(void)
+user_mount(void)
 {
 	daos_handle_t coh;
 
 	OK(daos_cont_open(m.poh, "cont", DAOS_COO_RW, &coh, NULL, NULL));
 	OK(dfs_mount(m.poh, coh, O_RDWR, &user));
+}
+
+static void
+user_start(void)
+{
+	user_mount();
 	OK(dfs_session_start(user, &(struct dfs_session_conf){0}));
 }
 
@@ -196,6 +221,79 @@ only_a_file_on_the_list_is_freed(void **state)
 	assert_true(stored_bytes(named.oid) == 4 && stored_bytes(removed) == 0);
 }
 
+static void
+a_file_that_release_3_holds_is_left_to_it(void **state)
+{
+	for (int has_link = 0; has_link < 2; has_link++) {
+		daos_obj_id_t oid = file_make("f", 4);
+		struct stat   st;
+
+		OK(dfs_entry_change_tx(m.fs->root.oh, DAOS_TX_NONE, "f", DFS_FIELD(SIZE), &(struct dfs_entry){.size = 0x400}));
+		OK(dfs_lookup_rel(m.fs, NULL, "f", O_RDWR, &file, NULL, NULL));
+		if (has_link) {
+			OK(dfs_hard_link(m.fs, file, NULL, "g"));
+			OK(dfs_remove(m.fs, NULL, "g", false, NULL));
+		}
+		OK(dfs_remove(m.fs, NULL, "f", false, NULL));
+		assert_int_equal(orphan_nr_after_search(), 0);
+		OK(dfs_ostat(m.fs, file, &st));
+		assert_true(st.st_nlink == 0 && st.st_size == 4);
+		OK(dfs_release(file));
+		OK(dfs_cont_check(m.poh, "cont", DFS_CHECK_REMOVE, NULL)); /* that mount has crashed */
+		assert_int_equal(stored_bytes(oid), 0);
+	}
+}
+
+/* ---- sessions ---- */
+
+static void
+only_the_first_reader_waits_for_a_leader(void **state)
+{
+	int rc;
+
+	file_make("read", 4);
+	user_mount();
+	OK(dfs_lookup_rel(user, NULL, "read", O_RDONLY, &file, NULL, NULL));
+	has_no_leader = true;
+	assert_int_equal(dfs_keep_open(file), EAGAIN);
+	own_request_nr = 0;
+	assert_int_equal(dfs_keep_open(file), EAGAIN);
+	assert_int_equal(own_request_nr, 0);
+	has_no_leader = false;
+	while ((rc = dfs_keep_open(file)) == EAGAIN)
+		dfs_pause(10 * NSEC_PER_MSEC);
+	OK(rc);
+	user_stop();
+}
+
+static int
+change_root_and_file(daos_handle_t th, void *oh)
+{
+	OK(dfs_entry_remove(user->root.oh, th, "locked"));
+	return daos_der2errno(daos_obj_punch(*(daos_handle_t *)oh, th, 0, NULL));
+}
+
+static void
+a_transaction_cannot_change_a_file_whose_lock_is_lost(void **state)
+{
+	daos_obj_id_t    oid = file_make("locked", 4);
+	struct cont_lock all = {.last = CONT_LOCK_END, .type = CONT_LOCK_WRITE};
+	daos_handle_t    oh;
+
+	user_mount();
+	OK(dfs_session_prepare(user, &(struct dfs_session_conf){0}));
+	OK(dfs_lock_restore(user, &(struct dfs_saved_locks){.ino = dfs_oid2ino(oid), .set = {.v = &all, .nr = 1}}));
+	OK(dfs_session_start(user, NULL)); /* the service does not believe the lock */
+	OK(dfs_lookup_rel(user, NULL, "locked", O_RDWR, &file, NULL, NULL));
+	OK(daos_obj_open(user->coh, oid, DAOS_OO_RW, &oh, NULL));
+	assert_int_equal(dfs_tx_run(user, change_root_and_file, &oh), EIO);
+	assert_int_equal(stored_bytes(oid), 4);
+	OK(dfs_lock_release(user, dfs_oid2ino(oid), &all));
+	OK(dfs_tx_run(user, change_root_and_file, &oh));
+	OK(daos_obj_close(oh, NULL));
+	user_stop();
+}
+
 /* ---- files that get their name later ---- */
 
 static daos_obj_id_t
@@ -289,6 +387,9 @@ main(void)
 		cmocka_unit_test(a_search_frees_what_a_crash_has_left_once_all_clients_respond),
 		cmocka_unit_test(a_file_that_was_taken_for_small_is_freed_whole),
 		cmocka_unit_test(only_a_file_on_the_list_is_freed),
+		cmocka_unit_test(a_file_that_release_3_holds_is_left_to_it),
+		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
+		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
 		cmocka_unit_test(a_new_file_is_either_named_or_freed),
 		cmocka_unit_test(a_check_removes_only_what_nobody_uses),
