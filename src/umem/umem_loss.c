@@ -30,10 +30,15 @@ span_look(void *arg)
 	(void)pages_have(span->u->pages, span->off, span->bytes);
 }
 
-/** A loose cable must not cost keys, so a page counts as lost only while the rest of the disk is readable. */
+/**
+ * A loose cable must not cost keys, so a page counts as lost only if a readable disk returns wrong bytes for it. Read errors prove
+ * nothing: a volume can lack one of its disks for a while, and have its header on another.
+ */
 MAY_YIELD static int
 page_judge(struct umem_loss *loss, uint32_t page, void *block)
 {
+	bool is_corrupt = false;
+
 	for (uint32_t i = 0; i < CONFIRM_NR; i++) {
 		int rc = umem_warm(loss->u, span_look, &(struct span){loss->u, (uint64_t)page << loss->u->pages->shift, 1});
 
@@ -41,6 +46,12 @@ page_judge(struct umem_loss *loss, uint32_t page, void *block)
 			return rc;
 		if (umem_sight(loss->u) != 0 || bio_readv(loss->u->table->blob, 0, &(struct iovec){block, BIO_BLOCK_BYTES}, 1) != 0)
 			return -DER_AGAIN;
+		is_corrupt |= rc == -DER_CSUM;
+	}
+	if (!is_corrupt) {
+		D_ERROR("%s: page %u cannot be read but may be intact, so it is kept. Check the disk, and restart the engine",
+			bio_blob_name(loss->u->table->blob), page);
+		return -DER_DF_INVAL;
 	}
 	loss->pages[page / 64] |= 1ULL << (page % 64);
 	loss->nr++;

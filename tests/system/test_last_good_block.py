@@ -3,7 +3,7 @@
 import errno, mmap, os, random
 from concurrent.futures import ThreadPoolExecutor
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, expect_right, wait_until
 from defects import outcome
 from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
@@ -106,8 +106,10 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
             reintegration.result()
 
 
-@pytest.mark.parametrize('used, has_checksum', [(BLOCK, True), (2, True), (2, False)])
-def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used, has_checksum):
+@pytest.mark.parametrize('used, has_checksum, grows', [
+    (BLOCK, True, True), (2, True, True), (2, False, False),
+    pytest.param(2, False, True, marks=pytest.mark.known_defect('lost-mark-replaces-good-block'))])
+def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used, has_checksum, grows):
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
     def state(rank):
         return c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}').json['response']['infos'][0]['target_state']
@@ -138,7 +140,7 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         exclude(marked)
         data = append_in_pieces(mnt / 'file', 0)
         exclude(intact)
-        if has_checksum:  # A merged extent gets the epoch of this write, which the intact rank has missed.
+        if grows:  # A merged extent gets the epoch of this write, which the intact rank has missed.
             write_at(mnt / 'file', len(data), blocks(FILE_BLOCKS, PIECE_BLOCKS))
         aggregate_now(mnt)
         for at in (n * BLOCK for n in damaged if used < BLOCK):  # Only the last bytes of these blocks stay in use.
@@ -148,6 +150,8 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
 
         assert set(damaged) <= set(blocks_on(disk_of(intact)))
         places = blocks_on(disk_of(corrupt))
+        if grows and not has_checksum and places[FILE_BLOCKS] - places[damaged[-1]] != (FILE_BLOCKS - damaged[-1]) * BLOCK:
+            pytest.skip('the missed write is no neighbour on the disk, so it was not merged')
         turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
         if not has_checksum:  # Rot in the unused bytes spoils it. Earlier releases stored none at all.
             for n in damaged:
@@ -160,7 +164,7 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         exclude(corrupt)
         reintegrate(intact)
         reintegrate(corrupt)
-        assert unreadable() == []
+        expect_right(unreadable() == [], 'the last intact copy of a block is gone')
 
 
 def test_replicas_that_have_merged_differently_are_not_copied():

@@ -2,8 +2,9 @@
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
 import mmap, os
 import pytest
-from cluster import wait_until
+from cluster import expect_right, wait_until
 from defects import outcome
+from file_trees import write_at
 from installed import Installed
 from test_damaged_shards import ERASED, SHARD_MB, events
 from test_scrub import all_serve, turn_bits_of_small_values
@@ -73,3 +74,21 @@ def test_a_rebuild_passes_a_lost_page_and_a_retired_host_restores_its_keys():
         wait_until('no shard lacks keys', lambda: events(c).count(REPAIRED) >= 2 and all_serve(c, 3))
         c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
         assert attributes(mnt / 'marked') == right
+
+
+@pytest.mark.known_defect('cut-drops-readable-data')
+def test_the_last_copy_keeps_the_blocks_beside_a_lost_write():
+    head, mark = os.urandom(1 << 16), b'the middle of a small write'
+    with Installed(hosts=1, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{SHARD_MB}MB')
+        c.cont('tank', 'home')
+        path = c.mount('tank', 'home', '--disable-caching') / 'file'
+        write_at(path, 0, head)
+        for n in range(24):
+            write_at(path, (1 << 17) + n * 8192, (mark if n == 14 else b'').center(3000))
+        c.dmg('system', 'stop', check=True)
+        turn_bits_of_small_values(c.disks_of(0)[0], mark)
+        c.dmg('system', 'start', check=True)
+        wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
+        with open(path, 'rb', buffering=0) as file:
+            expect_right(outcome(file.read, len(head)) == head, 'intact blocks are unreadable')

@@ -7,7 +7,7 @@ vos_timeline_test = executable('vos_timeline_test', 'vos_timeline_test.c', inclu
 test('vos/timeline', vos_timeline_test, suite: 'vos', protocol: 'exitcode', timeout: 300)
 test('vos/timeline_paged', vos_timeline_test, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)
 foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend', 'draft', 'full',
-  'surplus', 'excise']
+  'surplus']
   exe = executable('test_vos_' + name, 'test_vos_' + name + '.c', include_directories: inc,
     link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep])
   test('vos/' + name, exe, suite: 'vos', protocol: 'exitcode', timeout: 300)
@@ -15,6 +15,8 @@ foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'pow
     test('vos/' + name + '_paged', exe, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)
   endif
 endforeach
+test('vos/excise', executable('test_vos_excise', 'test_vos_excise.c', include_directories: inc, link_with: vos_test_util,
+  link_args: '-Wl,--wrap=bio_ram_readv', dependencies: [vos_dep, cmocka_dep]), suite: 'vos', protocol: 'exitcode', timeout: 300)
 test('vos/grow', executable('vos_grow_test', 'vos_grow_test.c', include_directories: inc, link_with: vos_test_util,
   dependencies: [vos_dep, cmocka_dep]), suite: 'vos', protocol: 'exitcode', timeout: 600)
 test('vos/burst', executable('vos_burst_test', 'vos_burst_test.c', include_directories: inc, link_with: vos_test_util,

@@ -179,10 +179,82 @@ a_lost_page_costs_its_own_keys(void **state)
 	assert_true(refused_nr <= 5 && small_nr > page_nr * 2 / 3);
 }
 
+static const uint8_t *unreadable;
+
+__typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
+
+int
+__wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)
+{
+	const uint8_t *from = bio_ram_data(ram) + off, *end = from;
+
+	for (int i = 0; i < nr; i++)
+		end += iov[i].iov_len;
+	return unreadable != NULL && from <= unreadable && unreadable < end ? -DER_IO : __real_bio_ram_readv(ram, off, iov, nr);
+}
+
+static void
+a_passing_read_error_costs_no_key(void **state)
+{
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	assert_int_equal(d_log_setmasks("FATAL"), 0);
+	for (uint32_t page = 20; page < 26; page++) {
+		struct rig rig;
+		int        rc;
+
+		rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+		unreadable = fill(&rig, page, page % 2 == 0);
+		rc = vos_pool_excise(&rig.store, rig.pool_uuid, LATER);
+		unreadable = NULL;
+		assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+		assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+		assert_int_equal(work_after_loss(&rig), 0);
+		assert_int_equal(rc, -DER_DF_INVAL);
+		rig_fini(&rig);
+	}
+	assert_int_equal(d_log_setmasks("ERR"), 0);
+}
+
+/** A target stores ranges as another one has sent them. */
+static void
+malformed_ranges_give_no_wrong_data(void **state)
+{
+	unsigned   seed = 1;
+	uint32_t   refused_nr = 0;
+	struct rig rig;
+
+	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	for (uint64_t i = 0; i < KEY_NR; i++)
+		assert_int_equal(put(&rig, i, WRITTEN, 0), 0);
+	for (uint32_t i = 0; i < 4 * KEY_NR; i++) {
+		struct item          *it = item_of(i % KEY_NR, 0);
+		struct vos_lost_range range = {.epoch = WRITTEN};
+
+		vos_span_of(it->oid, &it->dkey, &it->iods[1].iod_name, &range.span);
+		for (uint32_t nr = 1U << rand_r(&seed) % 10; nr > 0; nr--) {
+			size_t at = rand_r(&seed) % sizeof(range);
+
+			((uint8_t *)&range)[at] = rand_r(&seed);
+		}
+		if (rand_r(&seed) % 2 == 0)
+			range.span.hi = range.span.lo;
+		range.oid = it->oid;
+		uuid_copy(range.cont, rig.cont_uuid);
+		assert_int_equal(vos_lost_set(rig.pool, range.cont, range.oid, &(struct vos_lost_list){&range, 1}), 0);
+		refused_nr += !is_readable(&rig, i % KEY_NR, WRITTEN);
+		lists_check(&rig);
+	}
+	assert_true(refused_nr > 0);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+}
+
 static int
 group(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys),
+					   cmocka_unit_test(a_passing_read_error_costs_no_key),
+					   cmocka_unit_test(malformed_ranges_give_no_wrong_data)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
