@@ -64,6 +64,12 @@ int dfs_upgrade_layout(dfs_t *dfs);
  */
 int dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail);
 
+/**
+ * Has a loss hit the container that it had not accepted at @epoch? Then names and the ends of sparse files can be missing,
+ * although all reads succeed. The result is as new as the client's pool map. Returns 0 or an errno.
+ */
+int dfs_loss_is_open(daos_handle_t coh, daos_epoch_t epoch, bool *is_open);
+
 #if defined(__cplusplus)
 }
 #endif

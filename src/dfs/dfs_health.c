@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Whether a container has unreadable data although all its redundancy groups are active. */
+#include <daos/dfs_lib_int.h>
 #include "client/client_layout.h"
 #include "client/client_unreadable.h"
 #include "container/cont_client.h"
@@ -51,6 +52,25 @@ facts_query(daos_handle_t coh, daos_epoch_t epoch, struct facts *ret_facts)
 		ret_facts->lost_at = MAX_OF(ret_facts->lost_at, loss->epoch);
 		ret_facts->is_suspect |= ret_facts->status.dcs_pm_ver <= pool_map_version(loss->map);
 		ret_facts->is_open |= cont_loss_is_open(record, epoch);
+	}
+	free(own.v);
+	return daos_der2errno(rc);
+}
+
+int
+dfs_loss_is_open(daos_handle_t coh, daos_epoch_t epoch, bool *ret_is_open)
+{
+	const struct accepted_loss *loss = client_cont_losses(coh).accepted;
+	struct cont_losses          own = {0};
+	int                         rc;
+
+	if (ret_is_open == NULL || !daos_handle_is_valid(coh))
+		return EINVAL;
+	rc = loss == NULL ? 0 : client_cont_losses_ask(coh, CONT_LOSSES_QUERY, &own);
+	for (*ret_is_open = false; loss != NULL; loss = loss->older) {
+		const struct cont_loss *record = record_if_hit(&own, loss);
+
+		*ret_is_open |= record != NULL && cont_loss_is_open(record, epoch);
 	}
 	free(own.v);
 	return daos_der2errno(rc);

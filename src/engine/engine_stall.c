@@ -118,9 +118,11 @@ engine_stall_publish(struct engine *eng)
 	struct broken        broken = {0};
 
 	client_publish(eng);
+	if (engine_watchdog_overdue(eng) != NULL)
+		stall->slow_peer = crt_rank_self(dss_crt(eng)) + 1ull;
 	crt_paths_foreach(dss_crt(eng), broken_note, &broken);
 	gauge_set(eng, &stall->tm_silent, "silent_peer", "1 + a rank that does not answer, or 0", broken.silent_peer);
 	gauge_set(eng, &stall->tm_lossy, "lossy_peer", "1 + a rank to which packets are lost, or 0", broken.lossy_peer);
-	gauge_set(eng, &stall->tm_slow, "slow_peer", "1 + a rank for which writes wait, or 0",
+	gauge_set(eng, &stall->tm_slow, "slow_peer", "1 + a rank for which requests wait, or 0",
 		  atomic_exchange(&stall->slow_peer, 0));
 }

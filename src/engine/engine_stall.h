@@ -22,3 +22,5 @@ void dss_wait_has_reason(void);
  * The caller then ends the process: the xstream may hold any lock, and all work on the whole engine waits for it.
  */
 const char *engine_watchdog_tick(struct engine *eng);
+/** Returns the name of an xstream with a request that has lasted for minutes without a known reason, or NULL. Any thread. */
+const char *engine_watchdog_overdue(const struct engine *eng);

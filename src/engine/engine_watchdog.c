@@ -13,7 +13,7 @@
 #define LOOK_TICK_NR 3u  /**< So often an xstream gets a ULT. An idle one would otherwise stand still too. */
 #define BUSY_FACTOR  20u /**< A busy thread gets so much longer than a sleeping one. Only time reveals an endless loop. */
 #define HUNG_FACTOR    8u  /**< The same for a request in one wait, */
-#define OVERDUE_FACTOR 5u  /**< and beyond that for any request. No sender waits so long. */
+#define OVERDUE_FACTOR 5u  /**< and beyond that until any request is reported. */
 
 /* ---- requests ---- */
 
@@ -71,7 +71,10 @@ suspect_note(const struct crt_path_info *path, void *is_excused)
 	*(bool *)is_excused |= crt_path_is_suspect(path->state);
 }
 
-/** Finds any other request that never ends. While a rank is silent, it may be waiting for that rank or for a quorum. */
+/**
+ * Finds any other request that lasts long. Its age cannot tell a hang from slow work elsewhere, so it never ends the engine.
+ * While a rank is silent, the request may be waiting for that rank or for a quorum.
+ */
 static void
 age_check(struct engine_xs *exs, bool is_same, crt_opcode_t opc)
 {
@@ -83,10 +86,22 @@ age_check(struct engine_xs *exs, bool is_same, crt_opcode_t opc)
 		exs->pulse.overdue_nr = 0;
 	} else if (!exs->bio_open || bio_ctx_is_idle(exs->pub.dx_bio)) {
 		if (exs->pulse.overdue_nr + 1 == hung_limit(eng) * OVERDUE_FACTOR)
-			D_CRIT("%s: a request with opcode %#x does not end on xstream %s, although all ranks reply", eng->name, opc,
-			       exs->name);
+			D_ERROR("%s: a request with opcode %#x is overdue on xstream %s, although all ranks reply", eng->name, opc,
+				exs->name);
 		exs->pulse.overdue_nr++;
 	}
+}
+
+const char *
+engine_watchdog_overdue(const struct engine *eng)
+{
+	for (uint32_t i = 0; i < eng->xs_nr; i++) {
+		uint32_t nr = eng->xss[i]->pulse.overdue_nr;
+
+		if (nr > 0 && nr >= hung_limit(eng) * OVERDUE_FACTOR) /* A starting engine has no limit yet. */
+			return eng->xss[i]->name;
+	}
+	return NULL;
 }
 
 /** Only the oldest request counts, because the others may be waiting for it. */
@@ -159,8 +174,7 @@ engine_watchdog_tick(struct engine *eng)
 
 		if (pulse->still_nr > 0)
 			pulse->points += is_slow ? 1 : BUSY_FACTOR;
-		if (pulse->points >= eng->stall.stuck_tick_nr * BUSY_FACTOR || pulse->hung_nr >= hung_limit(eng) ||
-		    pulse->overdue_nr >= hung_limit(eng) * OVERDUE_FACTOR)
+		if (pulse->points >= eng->stall.stuck_tick_nr * BUSY_FACTOR || pulse->hung_nr >= hung_limit(eng))
 			return eng->xss[i]->name;
 	}
 	return NULL;

@@ -62,6 +62,7 @@ def test_a_backup_after_a_loss_equals_its_source():
     for path in c.mnt.iterdir():  # A backup refuses lost files. Those that went back in time remain.
         if outcome(path.read_bytes) == 'EIO':
             path.unlink()
+    c.daos('cont', 'accept-loss', 'tank', 'home', '--force', check=True)
     notices = [c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True).err for _ in range(2)]
     assert 'a loss was accepted' in notices[0] and 'full' not in notices[1], notices
     c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True)

@@ -16,15 +16,17 @@ def after_a_loss():
     pool_led_by_rank_0(c)
     c.cont('tank', 'home', '--oclass=RP_4G1', '--file-oclass=RP_2G1')
     c.cont('tank', 'sparse', '--oclass=RP_4G1', '--file-oclass=RP_2G2', f'--chunk-size={CHUNK}')
-    c.cont('tank', 'names', '--oclass=RP_4G1', '--dir-oclass=RP_4G1')
-    c.daos('fs', 'set-attr', 'tank', 'names', '--dfs-path=/', '--oclass=RP_2G1', check=True)
+    for cont in 'names', 'copied':
+        c.cont('tank', cont, '--oclass=RP_4G1', '--dir-oclass=RP_4G1')
+        c.daos('fs', 'set-attr', 'tank', cont, '--dfs-path=/', '--oclass=RP_2G1', check=True)
     c.names = write_files(c, 'home', 80, 5000)
-    c.roots = {cont: c.mount('tank', cont, '--disable-caching', name=cont) for cont in ('home', 'sparse', 'names')}
+    c.roots = {cont: c.mount('tank', cont, '--disable-caching', name=cont) for cont in ('home', 'sparse', 'names', 'copied')}
     retire_rank_3(c)
     for n, name in enumerate(c.names):
         os.truncate(c.roots['home'] / name, 0)
-        (c.roots['names'] / name).mkdir()
-        (c.roots['names'] / name / 'link').symlink_to('target')
+        for cont in 'names', 'copied':
+            (c.roots[cont] / name).mkdir()
+            (c.roots[cont] / name / 'link').symlink_to('target')
         with open(c.roots['sparse'] / name, 'wb', buffering=0) as file:
             file.write(b'head')
             os.pwrite(file.fileno(), b'tail', (2 + n % 8) * CHUNK)
@@ -53,3 +55,24 @@ def test_a_sparse_file_is_whole_or_fails():
 def test_a_directory_is_whole_or_fails():
     sizes = outcomes('names', lambda path: len(os.listdir(path)))
     expect_right(sizes <= {1, 'EIO'}, f'directories are empty: {sizes}')
+
+
+def test_copies_warn_until_the_container_accepts_the_loss():
+    c = after_a_loss()
+    backup = 'cont', 'backup', 'tank', 'copied', f'--to={c.dir}/backups'
+
+    def copies(name):
+        return [c.daos(*backup), c.daos('cont', 'clone', '--src=daos://tank/copied', f'--dst=daos://tank/{name}'),
+                c.daos('fs', 'copy', '--src=daos://tank/copied', f'--dst={c.dir}/{name}')]
+    c.daos('cont', 'create-snap', 'tank', 'copied', '--snap=doubted', check=True)
+    for r in copies('doubted'):
+        assert r.rc == 1 and 'was written, but it may lack names' in r.err, r
+    assert set(os.listdir(c.dir / 'doubted')) == set(c.names)
+    assert 'may lack names' in c.daos('cont', 'restore', 'tank', 'restored', f'--from={c.dir}/backups', check=True).err
+    c.daos('fs', 'copy', '--src=daos://tank/restored', f'--dst={c.dir}/younger', check=True)
+
+    c.daos('cont', 'accept-loss', 'tank', 'copied', '--force', check=True)
+    for r in copies('accepted'):
+        assert r.rc == 0, r
+    r = c.daos(*backup, '--snap=doubted')
+    assert r.rc == 1 and 'may lack names' in r.err, r

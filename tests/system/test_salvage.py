@@ -38,7 +38,7 @@ def use_gateway(c, user, name, *options):
 
 def follow(c, name, *options):
     c.start(name, 'daos', 'cont', 'backup', 'tank', 'home', '--follow', '--to=daos://tank/copy', *options)
-    verdict = wait_until('the follower decides', lambda: re.search('has lost data|with --full|the copy follows', c.console(name)))[0]
+    verdict = wait_until('the follower decides', lambda: re.search('has lost data|may lack names|with --full|the copy follows', c.console(name)))[0]
     c.stop(name)
     return verdict
 
@@ -178,8 +178,10 @@ def seen():
         s.new = {outcome((m / f'{kind}{n}').read_bytes) for kind in ('empty', 'sparse') for n in range(30)}
         c.umount(m)
         s.left, s.repaired = damaged(c), read_all(c)
-        s.followed = [*followed, follow(c, 'repaired'), follow(c, 'anew', '--full')]
         s.statuses.append(status(c))
+        followed.append(follow(c, 'doubted', '--full'))
+        c.daos('cont', 'accept-loss', 'tank', 'home', '--force', check=True)
+        s.followed = [*followed, follow(c, 'repaired'), follow(c, 'anew', '--full')]
         s.copies.append(c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/past', '--snap=damaged'))
         m = c.mount('tank', 'home', '--disable-caching')
         of_each_size = {len(FILES[name]): name for name in sorted(s.lost)}.values()
@@ -222,7 +224,7 @@ def test_restored_and_new_files_are_not_affected(seen):
 
 def test_no_copy_has_zeros_in_place_of_lost_data(seen):
     assert all(r.rc == 1 and 'has lost data' in r.err for r in seen.copies), seen.copies
-    assert seen.followed == ['the copy follows', 'has lost data', 'with --full', 'the copy follows']
+    assert seen.followed == ['the copy follows', 'has lost data', 'may lack names', 'with --full', 'the copy follows']
     assert all(r.rc == 1 and 'Input/output error' in r.err for r in seen.undone), seen.undone
     assert seen.cloned == expected([], None)
 

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_times.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
@@ -72,6 +73,8 @@ backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_
 const char *
 backup_doubt(const json_t *desc)
 {
+	if (json_is_true(json_object_get(desc, "open_loss")))
+		return SALVAGE_DOUBT_TEXT;
 	if (json_is_true(json_object_get(desc, "incomplete")))
 		return "may lack objects: more ranks had failed than the container's weakest objects survive, or files were "
 		       "damaged";

@@ -374,12 +374,15 @@ write_salvaged(struct writing *w, struct export_args export, struct export_count
 }
 
 static int
-describe_backup(struct writing *w, bool is_incomplete)
+describe_backup(struct writing *w, bool is_incomplete, bool has_open_loss)
 {
 	int     format = w->stats->since != 0 || w->key.is_set ? BACKUP_FORMAT_EXTENDED : BACKUP_FORMAT_PLAIN;
-	json_t *more = json_pack("{s:i, s:I, s:i, s:I, s:b}", "format", format, "epoch", (json_int_t)w->epoch, "since",
-				 w->stats->since, "object_count", (json_int_t)w->stats->obj_nr, "incomplete", is_incomplete);
+	json_t *more =
+		json_pack("{s:i, s:I, s:i, s:I, s:b}", "format", format, "epoch", (json_int_t)w->epoch, "since", w->stats->since,
+			  "object_count", (json_int_t)w->stats->obj_nr, "incomplete", is_incomplete || has_open_loss);
 
+	if (has_open_loss && !is_incomplete)
+		json_object_set_new(more, "open_loss", json_true());
 	return json_object_update_new(w->desc, more) == 0 ? 0 : -DER_NOMEM;
 }
 
@@ -397,7 +400,7 @@ write_snapshot(struct writing *w)
 	struct export_args export = {.poh = args->poh, .coh = args->coh, .epoch = w->epoch, .sink_arg = w};
 	struct export_counts counts = {0};
 	uint64_t             layout = 0, examined = 0;
-	bool                 is_incomplete = table_may_lack_objects(args->coh);
+	bool                 is_incomplete = table_may_lack_objects(args->coh), has_open_loss = false;
 	int                  rc = settings_read(args->coh, w->desc, &layout) ?: check_losses(w, &examined);
 
 	export.worker_nr = args->worker_nr;
@@ -417,7 +420,9 @@ write_snapshot(struct writing *w)
 	w->stats->changed_nr = counts.visited_nr;
 	w->stats->obj_nr += (uint64_t)counts.added_nr;
 	if (rc == 0) /* ranks may have failed while the objects were read */
-		rc = check_losses(w, &examined) ?: describe_backup(w, is_incomplete || table_may_lack_objects(args->coh));
+		rc = check_losses(w, &examined) ?: salvage_doubts_source(args->coh, w->epoch, &has_open_loss);
+	if (rc == 0)
+		rc = describe_backup(w, is_incomplete || table_may_lack_objects(args->coh), has_open_loss);
 	return rc != 0 ? rc : publish_backup(w);
 }
 

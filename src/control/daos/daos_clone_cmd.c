@@ -132,7 +132,7 @@ copy_fail(struct cli *cli, int err, const char *why)
 
 /** Make and fill the destination. After an error nothing of it is left. An exit code. */
 static int
-copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table *t, char ret_uuid[37])
+copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table *t, char ret_uuid[37], bool *ret_has_open_loss)
 {
 	uuid_t made = {0};
 	uint64_t examined = 0;
@@ -150,6 +150,8 @@ copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table 
 	err = copy_content(src, dst, t);
 	if (err == 0) /* A loss may have been accepted meanwhile. */
 		err = salvage_check_source(src->poh, src->coh, t->epoch, &examined, why, sizeof(why));
+	if (err == 0)
+		err = salvage_doubts_source(src->coh, t->epoch, ret_has_open_loss);
 	if (err == 0 && dst->link != NULL)
 		err = daos_errno2der(duns_link_cont(dst->poh, ret_uuid, dst->link));
 	if (err == 0)
@@ -199,7 +201,7 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 {
 	struct obj_table t;
 	char             uuid[37];
-	bool             incomplete;
+	bool             incomplete, has_open_loss = false;
 	json_t          *doc;
 	int              err, rc = resolve(cli, src, dst);
 
@@ -215,7 +217,7 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 	if (err != 0)
 		return daos_cli_error(cli, "source", cli_get(cli, "src"), err);
 	incomplete = table_may_lack_objects(src->coh);
-	rc = copy_to_new(cli, src, dst, &t, uuid);
+	rc = copy_to_new(cli, src, dst, &t, uuid, &has_open_loss);
 	if (rc == CLI_OK && !incomplete) /* ranks may have failed while the objects were read */
 		incomplete = table_may_lack_objects(src->coh);
 	err = table_close(&t);
@@ -228,6 +230,8 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 				"container %s was written, but it may lack objects: more ranks have failed than the source's "
 				"weakest objects survive",
 				uuid);
+	if (has_open_loss)
+		return cli_fail(cli, CLI_FAILED, -DER_DATA_LOSS, "container %s was written, but it " SALVAGE_DOUBT_TEXT, uuid);
 	if (src->times_rc != 0)
 		return cli_fail(cli, CLI_FAILED, src->times_rc,
 				"container %s was written, but its files have new modification times: those of the source "

@@ -7,7 +7,21 @@
 #include "control/daos/daos_copy.h"
 #include "base/prop_table.h"
 #include "control/daos/daos_fs_cmd.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_settings.h"
+
+static int
+losses_report(struct cli *cli, const struct place *src)
+{
+	daos_handle_t coh;
+	bool          has_open_loss = false;
+	int err = daos_errno2der(place_container(src, &coh)) ?: salvage_doubts_source(coh, DAOS_EPOCH_MAX, &has_open_loss);
+
+	if (err != 0)
+		return daos_cli_error(cli, "query the losses of", cli_get(cli, "src"), err);
+	return has_open_loss ? cli_fail(cli, CLI_FAILED, -DER_DATA_LOSS, "the copy was written, but it " SALVAGE_DOUBT_TEXT)
+			     : CLI_OK;
+}
 
 static int
 print(struct cli *cli, const struct copy *c)
@@ -28,6 +42,8 @@ print(struct cli *cli, const struct copy *c)
 				"all files were copied, but the destination cannot store the permissions of %llu files; "
 				"--ignore-unsupported accepts that",
 				(unsigned long long)n->mode_lost_nr);
+	if (c->src->sys != NULL && (rc = losses_report(cli, c->src)) != CLI_OK)
+		return rc;
 	if (!cli->json)
 		printf("Successfully copied to %s: %s\n    Directories: %llu\n    Files:       %llu\n    Links:       %llu\n",
 		       c->dst->sys != NULL ? "DAOS" : "POSIX", cli_get(cli, "dst"), (unsigned long long)n->dir_nr,

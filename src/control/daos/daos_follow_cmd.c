@@ -272,8 +272,13 @@ static int
 check_losses(struct follower *f, daos_epoch_t epoch)
 {
 	daos_epoch_t base = f->metrics.copied_epoch;
+	bool         has_open_loss = false;
 	int          rc = salvage_check_source(f->poh, f->coh, epoch, &f->examined, f->why, sizeof(f->why));
 
+	if (rc == 0)
+		rc = salvage_doubts_source(f->coh, epoch, &has_open_loss);
+	if (has_open_loss)
+		return fail_with(f, -DER_DATA_LOSS, "a new copy " SALVAGE_DOUBT_TEXT);
 	if (rc != 0 || base == 0 || f->examined < base || f->wants_full)
 		return rc;
 	return fail_with(f, -DER_DATA_LOSS,

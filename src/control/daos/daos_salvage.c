@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_salvage.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos/dfs_mtime.h>
 #include <daos_damage.h>
 #include <errno.h>
@@ -125,4 +126,10 @@ salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, u
 		 shown != NULL ? shown : "a file");
 	free(shown);
 	return -DER_DATA_LOSS;
+}
+
+int
+salvage_doubts_source(daos_handle_t coh, daos_epoch_t epoch, bool *ret_doubts)
+{
+	return daos_errno2der(dfs_loss_is_open(coh, epoch, ret_doubts));
 }

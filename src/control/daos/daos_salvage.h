@@ -13,3 +13,9 @@ bool salvage_omits_entry(const struct oid_list *omitted, const daos_iod_t *iod, 
 /** dfs_find_lost_file() for the source of a copy. Errors: DATA_LOSS @why names the file and what to do | others, without @why */
 int salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, uint64_t *examined, char *why,
 			 size_t why_bytes) MUST_CHECK;
+
+#define SALVAGE_DOUBT_TEXT \
+	"may lack names, or the ends of sparse files, because of a loss in the source's pool. Check the source, and then run " \
+	"`daos container accept-loss` on it"
+/** Does SALVAGE_DOUBT_TEXT apply to a copy of the state at @epoch? Call this after the last read. */
+int salvage_doubts_source(daos_handle_t coh, daos_epoch_t epoch, bool *ret_doubts) MUST_CHECK;

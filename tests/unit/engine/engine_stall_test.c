@@ -70,6 +70,7 @@ CRT_RPC_DEFINE(test_wait, WAIT_FIELDS, WAIT_FIELDS)
 static struct ult_eventual gate;
 static const char         *culprit = "daos_tgt_0";
 static bool                has_reason;
+static uint32_t            quiet_nr; /**< ticks before a request was overdue */
 
 static void
 reason_give(void *arg)
@@ -172,6 +173,11 @@ ticks_until_exit(struct engine *eng, uint32_t busy_xs)
 		for (uint32_t i = 0; i < eng->xs_nr; i++)
 			while (i != busy_xs && __real_plat_thread_look(eng->xss[i]->pulse.thread_id).is_busy)
 				sched_yield();
+		name = engine_watchdog_overdue(eng);
+		if (name == NULL)
+			quiet_nr = nr + 1;
+		else
+			assert_string_equal(name, culprit);
 		name = engine_watchdog_tick(eng);
 		if (name != NULL) {
 			assert_string_equal(name, culprit);
@@ -198,6 +204,19 @@ ticks_of_thread(enum bio_kind kind, uint32_t roles, void (*stuck)(void *arg))
 	return nr;
 }
 
+/** Returns the metric that `dmg status` reads: 1 + a rank, or 0. */
+static int
+slow_peer_read(void *arg)
+{
+	struct engine    *eng = arg;
+	struct d_tm_value metric = {0};
+
+	engine_stall_publish(eng);
+	if (eng->stall.tm_slow != NULL)
+		d_tm_read(eng->stall.tm_slow, &metric);
+	return (int)metric.value;
+}
+
 MAY_YIELD static uint32_t
 ticks_of_request(enum wait wait)
 {
@@ -210,6 +229,7 @@ ticks_of_request(enum wait wait)
 	assert_int_equal(dss_ult_create(eng, DSS_TAG_SYS, ULT_POOL_IO, request_ult, &wait, &ult), 0);
 	sem_wait(&blocked);
 	nr = ticks_until_exit(eng, UINT32_MAX);
+	assert_int_equal(dss_ult_execute(eng, DSS_TAG_MON, slow_peer_read, eng), quiet_nr < nr);
 	ult_eventual_set(&gate, 0);
 	ult_join(ult);
 	et_world_fini(&w);
@@ -257,14 +277,21 @@ a_hung_request_ends_the_engine(void **state)
 	assert_in_range(ticks_of_request(FOR_NOBODY), 120, 399);
 }
 
-static void
-any_other_request_gets_ten_minutes(void **state)
+MAY_YIELD static void
+expect_report(enum wait wait)
 {
-	assert_in_range(ticks_of_request(PATIENTLY), 600, NEVER - 1);
-	assert_in_range(ticks_of_request(WITH_TIMEOUT), 600, NEVER - 1);
-	assert_in_range(ticks_of_request(POLLING), 600, NEVER - 1);
+	assert_int_equal(ticks_of_request(wait), NEVER);
+	assert_in_range(quiet_nr, 600, NEVER - 1);
+}
+
+static void
+a_slow_request_is_only_reported(void **state)
+{
+	expect_report(PATIENTLY);
+	expect_report(WITH_TIMEOUT);
+	expect_report(POLLING);
 	culprit = "daos_sys";
-	assert_in_range(ticks_of_request(IN_A_SERVICE), 600, NEVER - 1);
+	expect_report(IN_A_SERVICE);
 	culprit = "daos_tgt_0";
 }
 
@@ -272,8 +299,10 @@ static void
 a_wait_with_a_reason_does_not(void **state)
 {
 	has_reason = true;
-	for (enum wait wait = PATIENTLY; wait <= FOR_A_SERVICE; wait++)
+	for (enum wait wait = PATIENTLY; wait <= FOR_A_SERVICE; wait++) {
 		assert_int_equal(ticks_of_request(wait), NEVER);
+		assert_int_equal(quiet_nr, NEVER);
+	}
 	has_reason = false;
 }
 
@@ -288,7 +317,7 @@ main(void)
 		cmocka_unit_test(computing_gets_minutes),
 		cmocka_unit_test(a_hung_request_ends_the_engine),
 		cmocka_unit_test(a_wait_with_a_reason_does_not),
-		cmocka_unit_test(any_other_request_gets_ten_minutes),
+		cmocka_unit_test(a_slow_request_is_only_reported),
 	};
 
 	sem_init(&blocked, 0, 0);

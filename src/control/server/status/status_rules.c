@@ -300,7 +300,7 @@ check_slow_link(struct verdict *v, const struct status_link *link)
 {
 	static const char *const reasons[] = {[STATUS_LINK_SILENT] = "it does not respond",
 					      [STATUS_LINK_LOSSY] = "packets are lost",
-					      [STATUS_LINK_SLOW] = "writes have waited for more than 10 s"};
+					      [STATUS_LINK_SLOW] = "some have waited for more than 10 s"};
 	const char              *from = link->from->name, *to = link->to->host->name;
 
 	/* An earlier kind names the cause better. But lost packets can make a port look closed. */
@@ -314,6 +314,8 @@ check_slow_link(struct verdict *v, const struct status_link *link)
 		add_advice(v, "Check the disks and the load of %s, and its network to the clients.", to);
 	else
 		add_advice(v, "Check the cables, switch ports and firewalls between %s and %s.", from, to);
+	if (link->kind == STATUS_LINK_SLOW && link->from == link->to->host)
+		add_advice(v, "If the host is idle and the engine has logged an overdue request, restart rank %u.", link->to->rank);
 }
 
 static void
