@@ -6,8 +6,7 @@
  * again.
  *
  * A record that crosses the border of a chunk is stored by one transaction, so a client that pauses or dies leaves all of it or
- * nothing. If the record is too large for that, the transaction stores the last byte of its first piece and of its last one. Others
- * then append behind it, and an ordinary write fills the gap.
+ * nothing. The caller divides what is too large for that.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
 #include <endian.h>
@@ -18,6 +17,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "client/client_array.h"
+#include "client/client_array_append.h"
 #include "client/client_array_receipt.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
@@ -164,10 +164,23 @@ piece_write(const struct append *a, daos_handle_t th, size_t from)
 
 /* ---- records that cross a border ---- */
 
-static bool
-fits_one_tx(const struct append *a)
+static size_t
+record_bytes_max(const struct client_array *array)
 {
-	return a->bytes <= WHOLE_BYTES_MAX && a->bytes / a->array->chunk_cells <= WHOLE_CHUNK_NR_MAX;
+	return array->chunk_cells > WHOLE_BYTES_MAX / WHOLE_CHUNK_NR_MAX ? WHOLE_BYTES_MAX
+									 : array->chunk_cells * WHOLE_CHUNK_NR_MAX;
+}
+
+size_t
+client_array_append_fit(daos_handle_t oh, size_t bytes)
+{
+	struct client_array *array = client_array_get(client_current(), oh);
+
+	if (array != NULL) {
+		bytes = MIN_OF(bytes, record_bytes_max(array));
+		client_array_put(array);
+	}
+	return bytes;
 }
 
 /** Reads the end of the last chunk in @th, and follows it if it has grown. EXIST: the array may end in another chunk by now */
@@ -198,10 +211,7 @@ crossing_commit(struct append *a, daos_handle_t th)
 {
 	int rc = end_confirm(a, th);
 
-	if (rc == 0)
-		rc = piece_write(a, th, fits_one_tx(a) ? 0 : piece_bytes(a, 0) - 1);
-	for (size_t from = fits_one_tx(a) ? piece_bytes(a, 0) : a->bytes - 1; rc == 0 && from < a->bytes;
-	     from += piece_bytes(a, from))
+	for (size_t from = 0; rc == 0 && from < a->bytes; from += piece_bytes(a, from))
 		rc = piece_write(a, th, from);
 	return rc != 0 ? rc : daos_tx_commit(th, NULL);
 }
@@ -222,21 +232,9 @@ crossing_write(struct append *a)
 	return rc;
 }
 
-/** Writes a large record to the place that its transaction has reserved. */
-static int
-gap_fill(const struct append *a)
-{
-	daos_range_t range = {.rg_idx = a->off, .rg_len = a->bytes};
-	d_iov_t      iov;
-
-	d_iov_set(&iov, (void *)a->buf, a->bytes);
-	return daos_array_write(a->oh, DAOS_TX_NONE, &(daos_array_iod_t){.arr_nr = 1, .arr_rgs = &range},
-				&(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL);
-}
-
 /* ---- appending ---- */
 
-/** The groups answer one after the other. So an end at a border may lie inside a reserved place, which a second query shows. */
+/** The groups answer one after the other. So an end at a border may lie inside a new record, which a second query shows. */
 static int
 end_find(struct append *a)
 {
@@ -270,12 +268,7 @@ inner_write(const struct append *a)
 static int
 append_try(struct append *a)
 {
-	int rc;
-
-	if (piece_bytes(a, 0) == a->bytes)
-		return inner_write(a);
-	rc = crossing_write(a);
-	return rc != 0 || fits_one_tx(a) ? rc : gap_fill(a);
+	return piece_bytes(a, 0) == a->bytes ? inner_write(a) : crossing_write(a);
 }
 
 int
@@ -286,7 +279,7 @@ client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *o
 
 	if (a.array == NULL)
 		return -DER_NO_HDL;
-	if (!client_array_is_bytes(a.array) || bytes == 0)
+	if (!client_array_is_bytes(a.array) || bytes == 0 || bytes > record_bytes_max(a.array))
 		rc = -DER_INVAL;
 	else
 		rc = a.off == CLIENT_ARRAY_END_UNKNOWN ? -DER_EXIST : append_try(&a);
@@ -303,18 +296,16 @@ client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *o
 }
 
 int
-client_array_receipt_redeem(daos_handle_t oh, const struct client_array_receipt *receipt, const void *buf, size_t bytes)
+client_array_receipt_redeem(daos_handle_t oh, const struct client_array_receipt *receipt, size_t *bytes)
 {
-	struct append a = {
-		.array = client_array_get(client_current(), oh), .oh = oh, .buf = buf, .bytes = bytes, .off = receipt->off};
-	int rc;
+	struct client_array *array = client_array_get(client_current(), oh);
+	int                  rc;
 
-	if (a.array == NULL)
+	if (array == NULL)
 		return -DER_NO_HDL;
-	rc = receipt_find(a.array, receipt);
-	if (rc == 0 && !fits_one_tx(&a))
-		rc = gap_fill(&a);
-	client_array_put(a.array);
+	rc = receipt_find(array, receipt);
+	*bytes = MIN_OF(*bytes, record_bytes_max(array));
+	client_array_put(array);
 	return rc;
 }
 

@@ -13,6 +13,8 @@ struct client_array_receipt {
 
 /** The appends through @oh use @receipt from now on. If that is NULL, they stop using @old. */
 void client_array_receipt_set(daos_handle_t oh, struct client_array_receipt *old, struct client_array_receipt *receipt);
-/** Completes the append of a dead process, whose handles are closed. NONEXIST: it had no effect */
-int client_array_receipt_redeem(daos_handle_t oh, const struct client_array_receipt *receipt, const void *buf,
-				size_t bytes) MUST_CHECK;
+/**
+ * Finds the append of a dead process, whose handles are closed. NONEXIST: it had no effect
+ * @param bytes  [in] how many it was given [out] how many it has stored
+ */
+int client_array_receipt_redeem(daos_handle_t oh, const struct client_array_receipt *receipt, size_t *bytes) MUST_CHECK;

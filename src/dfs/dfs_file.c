@@ -6,6 +6,7 @@
 #include "dfs/writeback/wb_ops.h"
 
 #include "client/client_array.h"
+#include "client/client_array_append.h"
 #include "dfs/diff/diff_hint.h"
 #include "dfs/session/read_leases.h"
 
@@ -402,6 +403,7 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 		dfs_file_note_write(obj, *ret_off, bytes);
 	if (rc != WB_NOT_CACHED)
 		return rc;
+	*ret_bytes = bytes = client_array_append_fit(obj->oh, bytes);
 	dfs_loss_before_write(obj);
 	rc = dfs_loss_check_end(obj);
 	if (rc == 0 && dfs_may_have_quotas(dfs))

@@ -17,7 +17,7 @@ dfs_receipt_detach(dfs_obj_t *file, struct client_array_receipt *receipt)
 }
 
 int
-dfs_receipt_redeem(dfs_obj_t *file, const struct client_array_receipt *receipt, const void *buf, size_t bytes)
+dfs_receipt_redeem(dfs_obj_t *file, const struct client_array_receipt *receipt, size_t *bytes)
 {
-	return daos_der2errno(client_array_receipt_redeem(file->oh, receipt, buf, bytes));
+	return daos_der2errno(client_array_receipt_redeem(file->oh, receipt, bytes));
 }

@@ -9,4 +9,4 @@
 int  dfs_receipt_attach(dfs_obj_t *file, struct client_array_receipt *receipt) MUST_CHECK;
 void dfs_receipt_detach(dfs_obj_t *file, struct client_array_receipt *receipt);
 /** ENOENT: the append had no effect */
-int dfs_receipt_redeem(dfs_obj_t *file, const struct client_array_receipt *receipt, const void *buf, size_t bytes) MUST_CHECK;
+int dfs_receipt_redeem(dfs_obj_t *file, const struct client_array_receipt *receipt, size_t *bytes) MUST_CHECK;

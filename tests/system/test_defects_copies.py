@@ -163,17 +163,17 @@ def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
     expect_right('good' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the good file is replaced')
 
 
-@pytest.mark.known_defect('large-append-leaves-zeros')
 def test_a_large_append_fails_in_a_full_pool(c):
     program = '''if True:
         import contextlib, fsspec
         fs = fsspec.filesystem('daos')
         with contextlib.suppress(OSError), fs.open('small/logs/log', 'ab') as file:
             file.write(b'x' * (128 << 20))
-        print(fs.cat('small/logs/log').count(0))'''
+        print(len(data := fs.cat('small/logs/log')), data.count(b'x'))'''
     c.pool('small', '100MB')
     c.daos('cont', 'create', 'small', 'logs', '--type', 'POSIX', check=True)
-    expect_right(int(c.run('/usr/bin/python3', '-c', program, check=True).out) == 0, 'the file has zeros')
+    size, written = map(int, c.run('/usr/bin/python3', '-c', program, check=True).out.split())
+    assert 0 < size == written < 128 << 20
 
 
 @pytest.mark.known_defect('array-appends-overwrite')

@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal,
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, expect_right, wait_until
-from defects import attempts, outcome, paused, run_tree_oracle, write_synced
+from defects import attempts, has_stopped, outcome, paused, run_tree_oracle, write_synced
 from test_health import NO_URING
 from test_mount_restart import Supervised, is_mounted, text_of
 
@@ -265,23 +265,65 @@ def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, nam
 
 # ---- locks ----
 
-@pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
-@pytest.mark.known_defect('conflict-drops-a-doubted-batch')
-def test_a_conflict_during_a_restart_spares_other_names(c, name):
-    """The first batch of a new directory reads before it commits. The daemon dies in that read."""
+@contextlib.contextmanager
+def crash_in_batch(c, name, make, is_stored):
+    """Yields a directory on another mount, while the daemon that was storing the names of make(fd) in it is dead.
+
+    The daemon never sees the reply to its first request. That is the commit, except in the first batch of a new directory.
+    """
+    if cluster.kernel_version() < (6, 9):
+        pytest.skip('the kernel cannot repeat requests')
     with Supervised(c, 'doubted', 'tank', 'home') as m, concurrent.futures.ThreadPoolExecutor(1) as pool:
-        for nr in attempts():
+        for nr in range(10):  # until the crash comes at the wanted step
             here, there = (mnt / f'{name}{nr}' for mnt in (m.mnt, c.plain))
             here.mkdir()
+            if is_stored:
+                write_synced(here / 'earlier', b'')
+                (here / 'earlier').unlink()
             daemon, fd = m.daemon(), os.open(here, os.O_RDONLY)
             os.fstat(fd)
             with paused(m.supervisor.pid):
                 with cluster.stopped(c.engine_pid(), may_wait=True):
-                    for file in 'contested', 'bystander':
-                        os.close(os.open(file, os.O_CREAT | os.O_WRONLY, dir_fd=fd))
+                    make(fd)
                     concurrent.futures.wait([synced := pool.submit(outcome, os.fsync, fd)], timeout=0.5)
-                    os.kill(daemon, signal.SIGKILL)
-                write_synced(there / 'contested', b'theirs')
+                    os.kill(daemon, signal.SIGSTOP)
+                    wait_until('the daemon has stopped', lambda: has_stopped(daemon))
+                is_hit = bool(os.listdir(there)) == is_stored and not synced.done()
+                os.kill(daemon, signal.SIGKILL)
+                if is_hit:
+                    yield there
             synced.result()
             os.close(fd)
-            expect_right((there / 'bystander').exists(), 'a file without a conflict is dropped')
+            if is_hit:
+                return
+    pytest.fail('no crash came within a batch')
+
+
+def create(fd, *names):
+    for name in names:
+        os.close(os.open(name, os.O_CREAT | os.O_WRONLY, dir_fd=fd))
+
+
+def test_a_conflict_during_a_restart_spares_other_names(c, name):
+    with crash_in_batch(c, name, lambda fd: create(fd, 'contested', 'bystander'), is_stored=False) as there:
+        write_synced(there / 'contested', b'theirs')
+    assert {path.name.split('-')[0]: path.read_text() for path in there.iterdir()} == {
+        'bystander': '', 'contested': 'theirs', 'contested.conflict': ''}
+
+
+@pytest.mark.parametrize('how', ['rename', 'link', 'open'])
+def test_a_file_that_loses_its_name_during_a_restart_does_not_get_it_again(c, name, stack, how):
+    with crash_in_batch(c, name, lambda fd: create(fd, 'old'), is_stored=True) as there:
+        if how == 'open':
+            stack.enter_context(unbuffered(there / 'old'))
+        else:
+            getattr(os, how)(there / 'old', there / 'new')
+        (there / 'old').unlink(missing_ok=True)
+    assert os.listdir(there) == ([] if how == 'open' else ['new'])
+
+
+@pytest.mark.known_defect('doubted-batch-returns')
+def test_a_directory_that_is_removed_during_a_restart_stays_removed(c, name):
+    with crash_in_batch(c, name, lambda fd: os.mkdir('sub', dir_fd=fd), is_stored=True) as there:
+        (there / 'sub').rmdir()
+    expect_right(not os.listdir(there), 'the directory has returned')

@@ -7,6 +7,7 @@ from cluster import Cluster, wait_until
 
 MIB = 1 << 20
 OLD = b'o' * (4 * MIB)
+NO_TIMER = {'DFS_TEST_NO_FLUSH_TIMER': '1'}  # a batch between a create and its write would make the write wait for a stopped engine
 
 
 @pytest.fixture(scope='module')
@@ -48,7 +49,7 @@ def holder(c, request, observer):
     mnt = c.dir / 'holder'
     mnt.mkdir(exist_ok=True)
     with cluster.kernel_offers_io_uring(os.environ.get('FUSE_URING')):
-        process = c.start('holder', 'dfuse', '-f', mnt, 'tank', 'cached')
+        process = c.start('holder', 'dfuse', '-f', mnt, 'tank', 'cached', env=NO_TIMER)
         wait_until('it is mounted', lambda: is_mounted(mnt))
         (mnt / request.node.name).mkdir()
     sync(mnt)
@@ -268,7 +269,7 @@ def test_a_user_who_has_lost_a_lock_name_cannot_go_on(c, holder, take, release):
 def test_a_sync_of_the_mount_point_ends_the_errors_of_a_lost_lock_in_a_subdirectory(c, observer):
     (observer / 'team').mkdir()
     (mnt := c.dir / 'team').mkdir()
-    process = c.start('team', 'dfuse', '-f', '-o', 'subdir=/team', mnt, 'tank', 'cached')
+    process = c.start('team', 'dfuse', '-f', '-o', 'subdir=/team', mnt, 'tank', 'cached', env=NO_TIMER)
     wait_until('it is mounted', lambda: is_mounted(mnt))
     (mnt / 'dir').mkdir()
     with unsent(c, process, mnt / 'dir', 'lock'):
@@ -280,25 +281,30 @@ def test_a_sync_of_the_mount_point_ends_the_errors_of_a_lost_lock_in_a_subdirect
     assert (results, process.wait(60)) == ([errno.EIO, errno.EIO, 0], 1)
 
 
-def test_the_files_of_a_removed_directory_are_kept(c, holder):
+@pytest.mark.parametrize('substitute', ['free', 'taken'])
+def test_the_files_of_a_removed_directory_are_kept(c, holder, substitute):
     process, dir, observed = holder
     fd = os.open(dir, os.O_RDONLY)
     with unsent(c, process, dir, 'sub'):
         (dir / 'sub').mkdir()
         append(dir / 'sub/inner', 'inner')
+    taken = observed.with_name(f'{observed.name}.conflict-{observed.stat().st_ino:x}')
+    if substitute == 'taken':
+        taken.touch()
     observed.rmdir()
     process.send_signal(signal.SIGCONT)
     assert errno_of(os.fsync, fd) == errno.EIO
     os.close(fd)
     c.run('umount', dir.parent, check=True)
-    [kept] = observed.parent.glob(f'{observed.name}.conflict-*')
+    [kept] = (path for path in observed.parent.iterdir() if path.name.startswith(f'{observed.name}.conflict-') and path.is_dir())
+    assert (kept == taken) == (substitute == 'free')
     assert (kept.stat().st_mode & 0o777, (kept / 'first').read_text(), (kept / 'sub/inner').read_text()) == (0o700, 'first', 'inner')
 
 
 def test_files_that_the_engines_do_not_take_are_kept_on_the_host(c):
     c.cont('tank', 'evicted')
     (mnt := c.dir / 'evicted').mkdir()
-    process = c.start('evicted', 'dfuse', '-f', mnt, 'tank', 'evicted')
+    process = c.start('evicted', 'dfuse', '-f', mnt, 'tank', 'evicted', env=NO_TIMER)
     wait_until('it is mounted', lambda: is_mounted(mnt))
     (mnt / 'dir').mkdir()
     with unsent(c, process, mnt / 'dir', 'result'):
@@ -460,7 +466,7 @@ def test_cached_files_outlast_a_pool_that_fills(c):
     c.pool('filling', '240MB', '--tier-ratio', '50')
     c.cont('filling')
     (mnt := c.dir / 'filling').mkdir()
-    process = c.start('filling', 'dfuse', '-f', mnt, 'filling', 'home')
+    process = c.start('filling', 'dfuse', '-f', mnt, 'filling', 'home', env=NO_TIMER)
     wait_until('it is mounted', lambda: is_mounted(mnt))
     (dir := mnt / 'dir').mkdir()
     (dir / 'source').write_text('source')

@@ -209,15 +209,15 @@ read_der(int err)
 	return err == EPERM ? -DER_NO_PERM : -DER_AGAIN;
 }
 
-/** Gives each name its fate. DER_ALREADY: the batch is stored. DER_MISMATCH: nothing shows whether it is. */
-static int
+/** Gives each name its fate. DER_ALREADY: the batch is stored. */
+static MAY_YIELD int
 names_compare(struct batch_tx *s)
 {
 	const struct wb_name *name;
 	int                   err = wb_merge_judge(&s->merge);
 
-	if (err == EALREADY || err == EEXIST)
-		return err == EALREADY ? -DER_ALREADY : -DER_MISMATCH;
+	if (err == EALREADY)
+		return -DER_ALREADY;
 	d_list_for_each(name, &s->dir->batch, link)
 		if (name->fate == WB_FATE_ASIDE && s->record == RECORD_UNUSED)
 			s->record = RECORD_GUARD;
@@ -470,7 +470,7 @@ name_report_aside(struct wb_cache *wb, const struct wb_merge *merge, struct wb_n
 
 	if (merge->dir_is_removed)
 		D_ERROR("conflict: another client has removed directory \"%s\", so \"%s\" is kept in \"/%s\"\n", dir->name,
-			name->text, wb_aside_place(wb->dfs->root.oid, dir->name, dir->oid).name);
+			name->text, merge->substitute_place.name);
 	else
 		D_ERROR("conflict: \"%s\" in directory \"%s\" cannot have that name, and is kept as \"%s\"\n", name->text,
 			dir->name, wb_merge_place(merge, name).name);
@@ -573,9 +573,7 @@ batch_end(struct batch_tx *s, int rc)
 	struct wb_file  *file;
 
 	if (rc != 0) {
-		D_ERROR("changes of directory \"%s\" that were not synced are lost: %s\n", dir->name,
-			rc == -DER_MISMATCH ? "their commit got no answer, and another client has changed the same names"
-					    : d_errdesc(rc));
+		D_ERROR("changes of directory \"%s\" that were not synced are lost: %s\n", dir->name, d_errdesc(rc));
 		batch_add_dirty(dir);
 	}
 	d_list_for_each(name, &dir->batch, link) {

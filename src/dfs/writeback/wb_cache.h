@@ -243,6 +243,7 @@ struct wb_cache {
 	struct ult_cond  changed, timer_wake;
 	dfs_t           *dfs;
 	dfs_spawn_t      spawn;
+	uint64_t         delay_ns; /**< how long a change waits for further changes */
 	dfs_lease_cb_t   watch; /**< called when a directory enters or leaves the cache; may be NULL */
 	void            *watch_arg;
 	struct d_hash    dirs, files;
@@ -384,10 +385,12 @@ struct wb_merge {
 	daos_handle_t  th;
 	bool           dir_is_removed;
 	daos_obj_id_t  substitute; /**< the directory that gets the new names of a removed one; nil: there is none yet */
+
+	struct dfs_place substitute_place;
 };
 
-/** Reads the stored entries, and gives each name its fate. EALREADY: the batch is stored | EEXIST: it may be stored */
-int wb_merge_judge(struct wb_merge *merge) MUST_CHECK;
+/** Reads the stored entries, and gives each name its fate. EALREADY: the batch is stored */
+MAY_YIELD int wb_merge_judge(struct wb_merge *merge) MUST_CHECK;
 int wb_merge_store_aside(struct wb_merge *merge, const struct wb_name *name) MUST_CHECK;
 /** Returns where the batch stores the entry of @name. */
 struct dfs_place wb_merge_place(const struct wb_merge *merge, const struct wb_name *name);

@@ -8,8 +8,90 @@
 #include "dfs/writeback/wb_cache.h"
 
 #include "dfs/dfs_record.h"
+#include "dfs/orphans/orphan_list.h"
+#include "platform/platform.h"
 
 #define STEM_BYTES_MAX 220 /* leaves room for the suffix */
+
+/* ---- tracing the new objects of a commit that got no answer: 0 says that it was stored, ENOENT that nothing shows that ---- */
+
+#define ASIDE_MARK ".conflict-"
+
+/** Each rename notes the new place. So does a commit that stores the object aside, which must still be reported. */
+static int
+place_trace(struct wb_merge *m, struct wb_name *name)
+{
+	dfs_t           *dfs = m->dir_obj->dfs;
+	struct dfs_place place, above;
+	int rc = dfs_place_noted(&(dfs_obj_t){.dfs = dfs, .oid = name->entry.oid, .mode = name->entry.mode}, m->th, &place);
+
+	if (rc == 0)
+		rc = dfs_place_confirm(dfs, m->th, &place, name->entry.oid);
+	if (rc != 0)
+		return rc;
+	if (dfs_same_oid(place.dir, m->dir->oid)) {
+		if (strstr(place.name, ASIDE_MARK) != NULL)
+			name->fate = WB_FATE_ASIDE;
+		return 0;
+	}
+	rc = dfs_record_get(dfs, m->th, place.dir, &above);
+	if (rc == 0 && dfs_is_root(dfs, above.dir) && strstr(above.name, ASIDE_MARK) != NULL) {
+		name->fate = WB_FATE_ASIDE;
+		m->dir_is_removed = true;
+		m->substitute = place.dir;
+		m->substitute_place = above;
+	}
+	return rc == ENOENT ? 0 : rc;
+}
+
+/** Closes @row. */
+static int
+row_trace(const struct wb_merge *m, struct dfs_row *row)
+{
+	struct dfs_entry entry;
+	int              rc = dfs_entry_fetch_tx(row->oh, m->th, row->key, false, &entry);
+
+	dfs_row_close(row);
+	return rc;
+}
+
+/** Has another client renamed, linked or removed the object? */
+static int
+object_trace(struct wb_merge *m, struct wb_name *name)
+{
+	uint64_t       ino = dfs_oid2ino(name->entry.oid);
+	struct dfs_row row;
+	int            rc = place_trace(m, name);
+
+	if (rc == ENOENT)
+		rc = dfs_row_open(m->dir_obj->dfs, DFS_ROW_ENTRY, ino, &row) ?: row_trace(m, &row);
+	if (rc != ENOENT)
+		return rc;
+	rc = dfs_orphan_row_open(m->dir_obj->dfs, DFS_ORPHAN_REMOVED, ino, &row) ?: row_trace(m, &row);
+	return rc == EIO ? ENOENT : rc; /* removals do not use a lost part of the list */
+}
+
+/** None of the new objects was under its name. If the lease is still valid, nobody can have taken them from there. */
+static MAY_YIELD int
+batch_trace(struct wb_merge *m)
+{
+	struct wb_cache *wb = m->dir_obj->dfs->wb;
+	struct wb_name  *name;
+	bool             is_late, is_stored = false;
+
+	wb_lock(wb);
+	is_late = plat_boot_ns() >= m->dir->lease->until_ns;
+	wb_unlock(wb);
+	d_list_for_each(name, &m->dir->batch, link) {
+		bool is_new = name->state == WB_NAME_PRESENT && wb_batch_old_name(m->dir, name->entry.oid) == NULL;
+		int  rc = is_late && is_new ? object_trace(m, name) : ENOENT;
+
+		if (rc != 0 && rc != ENOENT)
+			return rc;
+		is_stored |= rc == 0;
+	}
+	return is_stored ? 0 : ENOENT;
+}
 
 /* ---- judging ---- */
 
@@ -95,24 +177,23 @@ renames_drop(const struct wb_dir *dir)
 	return has_dropped;
 }
 
-int
+MAY_YIELD int
 wb_merge_judge(struct wb_merge *m)
 {
 	struct wb_name *name;
-	bool            lacks_data = false, differs = m->dir_is_removed, is_unsent = !m->dir->commit_in_doubt, adds = false;
+	bool            lacks_data = false, is_unsent = !m->dir->commit_in_doubt;
+	int             rc;
 
 	d_list_for_each(name, &m->dir->batch, link) {
-		int rc = name_compare(m, name);
-
+		rc = name_compare(m, name);
 		if (rc != 0 || name->found == WB_FOUND_OURS)
 			return rc != 0 ? rc : EALREADY;
 		lacks_data |= name->lacks_data;
-		differs |= name->found != WB_FOUND_UNCHANGED || name->fate == WB_FATE_ASIDE;
 		is_unsent |= name->had && name->found == WB_FOUND_UNCHANGED && name->fate == WB_FATE_STORE;
-		adds |= is_present(name);
 	}
-	if (differs && adds && !is_unsent) /* another client may have moved our files, and they must not get a second name */
-		return EEXIST;
+	rc = is_unsent ? ENOENT : batch_trace(m); /* another client may have moved our files, and they must not get a second name */
+	if (rc != ENOENT)
+		return rc != 0 ? rc : EALREADY;
 	d_list_for_each(name, &m->dir->batch, link)
 		name->fate = D_PLANTED(D_PLANTED_NO_COMPARE) ? WB_FATE_STORE : fate_of(m, name, lacks_data);
 	while (renames_drop(m->dir))
@@ -130,7 +211,7 @@ wb_aside_place(daos_obj_id_t dir, const char *name, daos_obj_id_t oid)
 
 	while (len > 0 && (name[len] & 0xc0) == 0x80) /* the middle of a UTF-8 character */
 		len--;
-	snprintf(place.name, sizeof(place.name), "%.*s.conflict-%jx", len, name, (uintmax_t)dfs_oid2ino(oid));
+	snprintf(place.name, sizeof(place.name), "%.*s" ASIDE_MARK "%jx", len, name, (uintmax_t)dfs_oid2ino(oid));
 	return place;
 }
 
@@ -150,12 +231,15 @@ entry_insert_at(const struct wb_merge *m, const struct dfs_place *place, struct 
 	return rc;
 }
 
-/** Finds or creates the substitute of a removed directory. It is private, because the path to that directory may have been. */
+/**
+ * Finds or creates the substitute of a removed directory. It is private, because the path to that directory may have been.
+ * Its name has the number of object @id. EEXIST: that name belongs to another user, or to a file
+ */
 static int
-substitute_get(struct wb_merge *m, const struct dfs_entry *owner)
+substitute_get(struct wb_merge *m, const struct dfs_entry *owner, daos_obj_id_t id)
 {
 	dfs_t           *dfs = m->dir_obj->dfs;
-	struct dfs_place place = wb_aside_place(dfs->root.oid, m->dir_obj->name, m->dir_obj->oid);
+	struct dfs_place place = wb_aside_place(dfs->root.oid, m->dir_obj->name, id);
 	struct timespec  now = dfs_now();
 	struct dfs_entry entry = {0};
 	int              rc = dfs_entry_fetch_tx(dfs->root.oh, m->th, place.name, false, &entry);
@@ -170,6 +254,7 @@ substitute_get(struct wb_merge *m, const struct dfs_entry *owner)
 			rc = entry_insert_at(m, &place, entry);
 	}
 	m->substitute = entry.oid;
+	m->substitute_place = place;
 	return rc;
 }
 
@@ -185,8 +270,11 @@ wb_merge_place(const struct wb_merge *m, const struct wb_name *name)
 int
 wb_merge_store_aside(struct wb_merge *m, const struct wb_name *name)
 {
-	int              rc = m->dir_is_removed && daos_obj_id_is_nil(m->substitute) ? substitute_get(m, &name->entry) : 0;
-	struct dfs_place place = wb_merge_place(m, name);
+	int rc = m->dir_is_removed && daos_obj_id_is_nil(m->substitute) ? substitute_get(m, &name->entry, m->dir->oid) : 0;
+	struct dfs_place place;
 
+	if (rc == EEXIST)
+		rc = substitute_get(m, &name->entry, name->entry.oid);
+	place = wb_merge_place(m, name);
 	return rc != 0 ? rc : entry_insert_at(m, &place, name->entry);
 }

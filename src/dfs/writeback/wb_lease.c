@@ -17,7 +17,7 @@
 #include "platform/platform.h"
 
 #define TICK_NS         (50 * NSEC_PER_MSEC)
-#define DELAY_NS        (100 * NSEC_PER_MSEC) /* how long a change waits for further changes */
+#define DELAY_NS        (100 * NSEC_PER_MSEC)
 #define DELETE_DELAY_NS NSEC_PER_SEC          /* how long a pending delete may wait for the mount to become idle */
 #define DELETE_NR_MAX   8192u
 #define IDLE_NS         (3 * NSEC_PER_SEC)
@@ -163,7 +163,7 @@ wb_batch_start_if_due(struct wb_cache *wb, struct wb_dir *dir)
 {
 	struct wb_dir *oldest = d_list_first(&wb->waiting, struct wb_dir, queue_link);
 	bool           is_heavy = wb->dirty_bytes > WB_DIRTY_BYTES_MAX / 4;
-	bool           is_old = !d_list_empty(&dir->queue_link) && dir->queued_ns + DELAY_NS - TICK_NS / 2 <= dir->lease->used_ns;
+	bool is_old = !d_list_empty(&dir->queue_link) && dir->queued_ns + wb->delay_ns - TICK_NS / 2 <= dir->lease->used_ns;
 
 	if (is_heavy && oldest != NULL && oldest != dir)
 		wb_dir_queue(wb, oldest, true);
@@ -364,7 +364,7 @@ timer_tick(struct wb_cache *wb)
 	struct wb_lease *lease;
 	struct wb_dir   *dir;
 
-	while ((dir = d_list_first(&wb->waiting, struct wb_dir, queue_link)) != NULL && dir->queued_ns + DELAY_NS <= now_ns) {
+	while ((dir = d_list_first(&wb->waiting, struct wb_dir, queue_link)) != NULL && dir->queued_ns + wb->delay_ns <= now_ns) {
 		d_list_del(&dir->queue_link);
 		wb_dir_queue(wb, dir, true);
 	}
@@ -573,6 +573,7 @@ dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn)
 	d_list_init(&wb->retained);
 	wb->dfs = dfs;
 	wb->spawn = spawn;
+	wb->delay_ns = getenv("DFS_TEST_NO_FLUSH_TIMER") == NULL ? DELAY_NS : UINT64_MAX / 2;
 	dfs->wb = wb;
 	return 0;
 }

@@ -149,7 +149,7 @@ wb_charges_commit(const struct wb_merge *m, struct wb_charges *charges, bool is_
 	if (!dfs_may_have_quotas(dfs))
 		return;
 	if (!daos_obj_id_is_nil(m->substitute))
-		dfs_charge_placed(dfs, wb_aside_place(dfs->root.oid, m->dir_obj->name, m->dir->oid), m->substitute);
+		dfs_charge_placed(dfs, m->substitute_place, m->substitute);
 	d_list_for_each(name, &m->dir->batch, link)
 		if (is_kept(name) && (is_late || name->missed_quotas || (name->charge.dir == 0 && !wb_name_is_stored(name))))
 			dfs_charge_placed(dfs, wb_merge_place(m, name), name->entry.oid);

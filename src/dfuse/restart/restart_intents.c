@@ -296,7 +296,8 @@ append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct
 {
 	const struct fuse_write_in *in = body_of(run);
 	struct dfuse_inode         *inode = run->inodes[0];
-	int rc = run->intent->bytes < sizeof(*intent) ? EIO : dfs_receipt_redeem(inode->obj, &intent->receipt, in + 1, in->size);
+	size_t                      bytes = in->size;
+	int rc = run->intent->bytes < sizeof(*intent) ? EIO : dfs_receipt_redeem(inode->obj, &intent->receipt, &bytes);
 
 	if (rc == ENOENT)
 		return false;
@@ -304,12 +305,12 @@ append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct
 		restart_reply_send(d, run->unique, dfuse_errno(rc), NULL, 0);
 		return true;
 	}
-	dfuse_file_wrote(inode, in->size);
+	dfuse_file_wrote(inode, bytes);
 	if (in->fh & DFUSE_FH_PAST)
-		dfuse_pages_passed(d, inode, (off_t)in->offset, (off_t)intent->receipt.off, in->size);
+		dfuse_pages_passed(d, inode, (off_t)in->offset, (off_t)intent->receipt.off, bytes);
 	else /* the kernel keeps a page locked until it has the reply */
 		dfuse_pages_misplaced(d, inode);
-	restart_reply_send(d, run->unique, 0, &(struct fuse_write_out){.size = in->size}, sizeof(struct fuse_write_out));
+	restart_reply_send(d, run->unique, 0, &(struct fuse_write_out){.size = (uint32_t)bytes}, sizeof(struct fuse_write_out));
 	return true;
 }
 

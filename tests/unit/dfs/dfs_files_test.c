@@ -252,23 +252,23 @@ an_append_enters_a_punched_chunk(void **state)
 	end(f, "punched");
 }
 
-#define LARGE_BYTES (1010 * CHUNK + 1) /* too many chunks for one transaction */
+#define LARGE_BYTES (1000 * CHUNK) /* the most that one transaction stores */
 
 static void
 write_large(void *arg)
 {
 	struct writer *w = arg;
-	char          *record = memset(malloc(LARGE_BYTES), 'a' + w->id, LARGE_BYTES);
+	char          *record = memset(malloc(LARGE_BYTES + 1), 'a' + w->id, LARGE_BYTES + 1);
 	daos_off_t     off;
 	size_t         got;
 
 	client_set_current(client);
-	w->errors = dfs_append(fs, w->file, record, LARGE_BYTES, &off, &got) != 0 || got != LARGE_BYTES;
+	w->errors = dfs_append(fs, w->file, record, LARGE_BYTES + 1, &off, &got) != 0 || got != LARGE_BYTES;
 	free(record);
 }
 
 static void
-large_appends_stay_in_one_piece(void **state)
+large_appends_store_one_whole_piece(void **state)
 {
 	struct writer writers[2];
 	dfs_obj_t    *f = make(NULL, "large");
@@ -507,7 +507,7 @@ main(void)
 		cmocka_unit_test(appends_find_the_end),
 		cmocka_unit_test(a_dead_client_is_passed),
 		cmocka_unit_test(an_append_enters_a_punched_chunk),
-		cmocka_unit_test(large_appends_stay_in_one_piece),
+		cmocka_unit_test(large_appends_store_one_whole_piece),
 		cmocka_unit_test(forgotten_writes_are_recognized),
 		cmocka_unit_test(holes_are_found),
 		cmocka_unit_test(holes_in_long_files),
