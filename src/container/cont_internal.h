@@ -64,6 +64,8 @@ MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const
 MAY_YIELD int cont_hdls_find_unrevised(struct rdb_tx *tx, struct cont_hdls *ret_hdls) MUST_CHECK;
 /** A recovered service must not hand out the object IDs that its lost leader may have handed out. */
 MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
+/** Nor may it accept the writes of a session that only the lost leader has known. */
+MAY_YIELD int cont_hdls_fence_all(struct rdb_tx *tx) MUST_CHECK;
 /** ds_pool_cont_ops.redun_facs */
 MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
 /** ds_pool_cont_ops.weakest */

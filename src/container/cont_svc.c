@@ -837,7 +837,9 @@ cont_recover(struct rdb_tx *tx)
 {
 	int rc = cont_skip_oids(tx);
 
-	return rc != 0 ? rc : cont_creations_recover(tx);
+	if (rc == 0)
+		rc = cont_creations_recover(tx);
+	return rc != 0 ? rc : cont_hdls_fence_all(tx);
 }
 
 static int

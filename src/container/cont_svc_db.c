@@ -300,6 +300,29 @@ cont_skip_oids(struct rdb_tx *tx)
 	return rc;
 }
 
+/** More fences of one handle than a lost leader can have made without its other replicas hearing of them. */
+#define SKIPPED_FENCE_NR 1024ull
+
+MAY_YIELD int
+cont_hdls_fence_all(struct rdb_tx *tx)
+{
+	struct cont_hdls hdls = {0};
+	int              rc = cont_hdls_find(tx, NULL, NULL, 0, &hdls);
+
+	for (uint32_t i = 0; i < hdls.nr && rc == 0; i++) {
+		struct cont_hdl_df df;
+
+		rc = cont_hdl_get(tx, hdls.v[i], &df);
+		if (rc != 0 || !(df.flags & CONT_HDL_KNOWS_SESSIONS))
+			continue;
+		df.flags += SKIPPED_FENCE_NR << CONT_HDL_FENCES_SHIFT;
+		df.capas |= CONT_HDL_REVISED;
+		rc = cont_hdl_put(tx, hdls.v[i], &df);
+	}
+	free(hdls.v);
+	return rc;
+}
+
 /* ---- snapshots ---- */
 
 struct snaps {
