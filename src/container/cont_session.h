@@ -40,7 +40,7 @@ enum cont_session_step {
 };
 
 enum cont_session_flag {
-	CONT_JOIN_RESUMABLE = 1 << 0,     /**< Another process may continue the session with another handle. */
+	CONT_JOIN_RESUMABLE = 1 << 0,     /**< The session outlives its handle, so that another process can continue it. */
 	CONT_JOIN_INHERITS = 1 << 1,      /**< A new session may reclaim locks, which a mount of an earlier release has taken. */
 	CONT_RENEW_REPORTS = 1 << 2,      /**< @report is valid. */
 	CONT_CLAIM_TESTS = 1 << 3,        /**< @want is not taken. */

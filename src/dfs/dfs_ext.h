@@ -151,7 +151,7 @@ bool dfs_obj_relocate(dfs_obj_t *obj);
 /**
  * Write at the end of a file, wherever it is: what others append at the same time lies before or behind.
  * @param ret_off    where the bytes are
- * @param ret_bytes  how many: fewer than @bytes if the rest failed
+ * @param ret_bytes  how many: one call stores at most 4 MiB or 1,000 chunks
  */
 int dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off, size_t *ret_bytes) MUST_CHECK;
 /** The next byte at or behind @from that is data (else: that is in a hole, as is the end). ENXIO: there is none. */

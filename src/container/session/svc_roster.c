@@ -471,12 +471,12 @@ session_begin(struct svc_request *req, const struct svc_session_df *df, struct s
 	return rc;
 }
 
-/** Only its own user continues a session with another handle, and only after the first one is closed. */
+/** Only its own user continues a session with another handle, once the first one is closed. A mount does so after a rollback. */
 MAY_YIELD static int
 session_continue(struct svc_roster *roster, struct svc_session *session, struct svc_session_df *df)
 {
 	if (uuid_compare(session->df.hdl, df->hdl) != 0 &&
-	    (!session->df.is_resumable || strcmp(session->df.owner.user, df->owner.user) != 0 || !hdl_is_closed(roster, session)))
+	    (strcmp(session->df.owner.user, df->owner.user) != 0 || !hdl_is_closed(roster, session)))
 		return -DER_EXIST;
 	df->is_fenced = session->df.is_fenced;
 	return session_store(roster, session, df);
