@@ -202,8 +202,8 @@ rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const
 /* ---- taking over the ranges of the leaders ---- */
 
 /**
- * The target has all writes before @since. After a migration, nobody knows that epoch. The record above the range then shows
- * whether the target has missed a write.
+ * The target has all writes before @since. After a migration, nobody knows that epoch. Only a range that stands for one write
+ * can then be compared.
  */
 static bool
 has_keys_of(const struct rebuild_round *round, const struct vos_lost_range *range, daos_epoch_t since)

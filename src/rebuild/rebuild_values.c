@@ -256,68 +256,6 @@ version_offer(struct akey_copy *akey, const struct version *own, const daos_recx
 	return rc != 0 ? rc : rebuild_array_add(&akey->refused, &part, sizeof(part));
 }
 
-/**
- * Did the local shard get the write of @epoch before it left service? An interrupted copy leaves versions too, but it does not
- * change the object's epoch.
- */
-MAY_YIELD static bool
-had_write_of(const struct akey_copy *akey, daos_epoch_t epoch)
-{
-	const struct rebuild_copy *copy = akey->copy;
-	daos_epoch_t               newest = 0;
-
-	return ((const struct version *)akey->own.v)[akey->own.nr - 1].epoch >= epoch &&
-	       vos_obj_query_key(copy->vos, copy->to, 0, DAOS_EPOCH_MAX, NULL, NULL, NULL, NULL, &newest) == 0 && newest >= epoch &&
-	       newest < vos_pool_return_epoch(copy->round->child->spc_vos);
-}
-
-/** The local version that has the bytes of @w: the one that is alive at its epoch, or else the one that it was merged into. */
-static const struct version *
-twin_find(const struct akey_copy *akey, const struct vos_wanted *w)
-{
-	for (size_t i = 0; i < akey->own.nr; i++) {
-		const struct version *own = (const struct version *)akey->own.v + i;
-		uint64_t              nr = version_within(own, w->iod.iod_recxs, 0).recx.rx_nr;
-
-		if (nr > 0 && own->death > w->epoch)
-			return nr == w->iod.iod_recxs->rx_nr && own->rsize == w->iod.iod_size && may_be_merged(akey, own) ? own
-															  : NULL;
-	}
-	return NULL;
-}
-
-/**
- * The members have refused the local bytes of @w. That proves nothing if their block has no usable checksum. A shard that has
- * missed no write up to that epoch then stores its own bytes at that epoch, and the members repair their blocks from it later.
- * Errors: CSUM the local bytes may be outdated, or are damaged too
- */
-MAY_YIELD static int
-own_adopt(struct akey_copy *akey, const struct vos_wanted *w)
-{
-	const struct version *twin = w->iod.iod_recxs == NULL ? NULL : twin_find(akey, w);
-	struct vos_fragment   fragment;
-	daos_iod_t            iod = w->iod;
-	d_iov_t               bytes;
-	int                   rc;
-
-	if (twin == NULL || akey->copy->round->salvages || !had_write_of(akey, w->epoch))
-		return -DER_CSUM;
-	rc = obj_peer_fragment(&akey->copy->source, w, 0, false, NULL, &fragment);
-	if (rc != 0 || vos_fragment_has_csum(&fragment))
-		return rc == 0 || rc == -DER_NONEXIST || daos_rc_is_damage(rc) ? -DER_CSUM : rc;
-	d_iov_set(&bytes, calloc(1, obj_wanted_bytes(w)), obj_wanted_bytes(w));
-	if (bytes.iov_buf == NULL)
-		return -DER_NOMEM;
-	rc = vos_obj_fetch(akey->copy->vos, w->oid, MAX_OF(twin->epoch, w->epoch), 0, &w->dkey, 1, &iod,
-			   &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &bytes});
-	if (daos_rc_is_damage(rc) || (rc == 0 && bytes.iov_len != obj_wanted_bytes(w)))
-		rc = -DER_CSUM;
-	if (rc == 0)
-		rc = value_store(akey->copy, w, bytes.iov_buf);
-	free(bytes.iov_buf);
-	return rc;
-}
-
 /** Copies a piece of the least size that may be damaged on all members. */
 MAY_YIELD static int
 damaged_copy(struct akey_copy *akey, struct vos_wanted w)
@@ -344,11 +282,8 @@ damaged_copy(struct akey_copy *akey, struct vos_wanted w)
 	/* The local records of the same epoch are the very ones that the members cannot read, so they stay. */
 	w.iod.iod_recxs = w.iod.iod_recxs == NULL ? NULL : &gap;
 	for (gap = gap_find(&akey->own, &like, like.recx.rx_idx); gap.rx_nr > 0 && rc == 0;
-	     gap = gap_find(&akey->own, &like, end_of(&gap))) {
-		rc = own_adopt(akey, &w);
-		if (rc == -DER_CSUM)
-			rc = piece_copy(akey, &w, true);
-	}
+	     gap = gap_find(&akey->own, &like, end_of(&gap)))
+		rc = piece_copy(akey, &w, true);
 	return rc;
 }
 

@@ -32,7 +32,7 @@ span_look(void *arg)
 
 /**
  * A loose cable must not cost keys, so a page counts as lost only if a readable disk returns wrong bytes for it. Read errors prove
- * nothing: a volume can lack one of its disks for a while, and have its header on another.
+ * nothing: a volume can lack one of its disks for a while, and have its header on another. That holds for parity too.
  */
 MAY_YIELD static int
 page_judge(struct umem_loss *loss, uint32_t page, void *block)
@@ -46,10 +46,11 @@ page_judge(struct umem_loss *loss, uint32_t page, void *block)
 			return rc;
 		if (umem_sight(loss->u) != 0 || bio_readv(loss->u->table->blob, 0, &(struct iovec){block, BIO_BLOCK_BYTES}, 1) != 0)
 			return -DER_AGAIN;
-		is_corrupt |= rc == -DER_CSUM;
+		if (rc == -DER_CSUM && !is_corrupt)
+			is_corrupt = stripes_probe(loss->u->ckpt->stripes, page_place(loss->u->pages, page)) == -DER_CSUM;
 	}
 	if (!is_corrupt) {
-		D_ERROR("%s: page %u cannot be read but may be intact, so it is kept. Check the disk, and restart the engine",
+		D_ERROR("%s: page %u or its parity cannot be read, so the page is kept. Check the disk, and restart the engine",
 			bio_blob_name(loss->u->table->blob), page);
 		return -DER_DF_INVAL;
 	}

@@ -12,7 +12,7 @@ struct umem_loss {
 
 /** As umem_open_damaged(), but checkpoints, which may need a lost page, begin only with umem_loss_prepare(). */
 MAY_YIELD int umem_open_for_repair(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem) MUST_CHECK;
-/** Reads all pages. Errors: AGAIN other reads of the disk fail too | DF_INVAL a page gives only read errors | NOMEM | NVME_IO */
+/** Reads all pages. Errors: AGAIN other reads of the disk fail too | DF_INVAL a page or parity is unreadable | NOMEM | NVME_IO */
 MAY_YIELD int umem_loss_find(struct umem *u, struct umem_loss *ret_loss) MUST_CHECK;
 /** A range outside the heap counts as lost. */
 bool umem_loss_hits(const struct umem_loss *loss, umem_off_t off, uint64_t bytes);

@@ -40,6 +40,7 @@ struct umem_stripes {
 	uint32_t           free[META_STRIPE_SLOTS], free_nr; /**< In descending order. */
 	uint8_t           *area;                             /**< Of the open stripe: META_AREA_SLOTS pages. */
 	uint8_t           *stored;                           /**< As large, for the area that a stripe has on the device. */
+	uint32_t           read_error_nr;                    /**< While stripes were opened. */
 
 	/* The parity of a full stripe is written while the next stripe is read and filled. */
 	uint32_t         sent_stripe; /**< NO_STRIPE: no such write is in flight. */
@@ -182,9 +183,9 @@ area_store(struct umem_stripes *st)
 
 /* ---- restoring a page ---- */
 
-/** An unreadable slot gives zeroes, which the checksums then refuse. */
+/** An unreadable slot gives zeroes, which the checksums then refuse. With @is_strict, it gives DER_IO. */
 static int
-slots_read_now(const struct umem_stripes *st, uint32_t first, uint32_t nr, uint8_t *buf)
+slots_read_now(const struct umem_stripes *st, uint32_t first, uint32_t nr, bool is_strict, uint8_t *buf)
 {
 	const struct umem_table *t = st->t;
 
@@ -193,7 +194,7 @@ slots_read_now(const struct umem_stripes *st, uint32_t first, uint32_t nr, uint8
 	for (uint32_t i = 0; i < nr; i++, buf += st->page_bytes) {
 		int rc = bio_read_now(t->blob, table_slot_off(t, first + i), buf, st->page_bytes);
 
-		if (rc == -DER_IO)
+		if (rc == -DER_IO && !is_strict)
 			memset(buf, 0, st->page_bytes);
 		else if (rc != 0)
 			return rc;
@@ -202,19 +203,19 @@ slots_read_now(const struct umem_stripes *st, uint32_t first, uint32_t nr, uint8
 }
 
 static int
-area_read_now(const struct umem_stripes *st, uint32_t stripe, uint8_t *area)
+area_read_now(const struct umem_stripes *st, uint32_t stripe, bool is_strict, uint8_t *area)
 {
 	if (stripe == st->open)
 		area_finish(st, memcpy(area, st->area, META_AREA_SLOTS * st->page_bytes));
 	else if (stripe == st->sent_stripe)
 		memcpy(area, st->sent, META_AREA_SLOTS * st->page_bytes);
 	else
-		return slots_read_now(st, area_first(st, stripe), META_AREA_SLOTS, area);
+		return slots_read_now(st, area_first(st, stripe), META_AREA_SLOTS, is_strict, area);
 	return 0;
 }
 
 static int
-restore_with(const struct umem_stripes *st, struct table_place place, uint8_t *buf, uint8_t *ret_image)
+restore_with(const struct umem_stripes *st, struct table_place place, bool is_strict, uint8_t *buf, uint8_t *ret_image)
 {
 	uint32_t             stripe = (place.slot1 - 1) / META_STRIPE_SLOTS, idx = (place.slot1 - 1) % META_STRIPE_SLOTS;
 	uint32_t             first = stripe * META_STRIPE_SLOTS;
@@ -222,22 +223,23 @@ restore_with(const struct umem_stripes *st, struct table_place place, uint8_t *b
 				  .rows = buf + st->page_bytes,
 				  .scratch = buf + META_AREA_SLOTS * st->page_bytes,
 				  .images = buf + (META_AREA_SLOTS + META_PARITY_NR) * st->page_bytes};
-	int                  rc = area_read_now(st, stripe, buf);
+	int                  rc = area_read_now(st, stripe, is_strict, buf);
 
 	if (rc != 0)
 		return rc;
 	s.df = descriptor_find(st, stripe, buf);
 	if (s.df == NULL || !bit_get(s.df->members, idx) || s.df->page_crcs[idx] != place.crc) /* invariant 1 */
 		return -DER_CSUM;
-	rc = slots_read_now(st, first, stripe_end(st, first) - first, s.images);
+	rc = slots_read_now(st, first, stripe_end(st, first) - first, is_strict, s.images);
 	if (rc != 0 || !parity_restore(&s, idx))
 		return rc != 0 ? rc : -DER_CSUM;
-	memcpy(ret_image, s.images + idx * st->page_bytes, st->page_bytes);
+	if (ret_image != NULL)
+		memcpy(ret_image, s.images + idx * st->page_bytes, st->page_bytes);
 	return 0;
 }
 
-int
-stripes_restore(const struct umem_stripes *st, struct table_place place, uint8_t *ret_image)
+static int
+restore(const struct umem_stripes *st, struct table_place place, bool is_strict, uint8_t *ret_image)
 {
 	uint8_t *buf;
 	int      rc;
@@ -246,8 +248,22 @@ stripes_restore(const struct umem_stripes *st, struct table_place place, uint8_t
 	if (place.slot1 > st->parity_first)
 		return -DER_CSUM;
 	buf = aligned_alloc(BIO_BLOCK_BYTES, (META_AREA_SLOTS + META_PARITY_NR + META_STRIPE_SLOTS) * st->page_bytes);
-	rc = buf == NULL ? -DER_NOMEM : restore_with(st, place, buf, ret_image);
+	rc = buf == NULL ? -DER_NOMEM : restore_with(st, place, is_strict, buf, ret_image);
 	free(buf);
+	return rc;
+}
+
+int
+stripes_probe(const struct umem_stripes *st, struct table_place place)
+{
+	return restore(st, place, true, NULL);
+}
+
+int
+stripes_restore(const struct umem_stripes *st, struct table_place place, uint8_t *ret_image)
+{
+	int rc = restore(st, place, false, ret_image);
+
 	if (rc == 0)
 		table_note_repair(st->t, "a page", table_slot_off(st->t, place.slot1 - 1));
 	return rc;
@@ -314,7 +330,8 @@ slots_keep(struct opening *o, uint32_t first, uint32_t nr, bool with_parity)
 		slots_start(st, &group, bio_group_read, area_first(st, o->stripe), META_AREA_SLOTS, st->stored);
 	read_rc = bio_group_wait(&group);
 	if (with_parity && read_rc != 0)
-		rc = area_read_now(st, o->stripe, st->stored);
+		rc = area_read_now(st, o->stripe, false, st->stored);
+	st->read_error_nr += read_rc != 0;
 	o->old = rc == 0 ? descriptor_find(st, o->stripe, st->stored) : NULL;
 	for (uint32_t i = 0; rc == 0 && i < nr; i++)
 		if (bit_get(st->t->taken, first + i))
@@ -347,10 +364,26 @@ stripe_open(struct umem_stripes *st, uint32_t first)
 	return rc;
 }
 
+/** Does the new parity of the open stripe lack the right bytes of one of its pages? */
+static bool
+lacks_a_page(struct umem_stripes *st)
+{
+	const struct meta_stripe_df *df = (const void *)st->area;
+	struct opening               o = {.st = st, .stripe = st->open};
+
+	for (uint32_t idx = 0; idx < META_STRIPE_SLOTS; idx++) {
+		struct table_place place = place_in(&o, st->open * META_STRIPE_SLOTS + idx);
+
+		if (place.slot1 != 0 && (!bit_get(df->members, idx) || df->page_crcs[idx] != place.crc))
+			return true;
+	}
+	return false;
+}
+
 MAY_YIELD int
 stripes_renew(struct umem_stripes *st, uint32_t stripe)
 {
-	uint32_t first = stripe * META_STRIPE_SLOTS, end = stripe_end(st, first);
+	uint32_t first = stripe * META_STRIPE_SLOTS, end = stripe_end(st, first), error_nr = st->read_error_nr;
 	int      rc;
 
 	if (!has_area(st, first) || bit_next(st->t->taken, first, end) == end)
@@ -360,6 +393,11 @@ stripes_renew(struct umem_stripes *st, uint32_t stripe)
 		rc = stripe_open(st, first);
 	if (rc != 0)
 		return rc;
+	if (st->read_error_nr != error_nr && lacks_a_page(st)) { /* The old parity may restore it when the errors have passed. */
+		st->open = NO_STRIPE;
+		st->is_dirty = false;
+		return 0;
+	}
 	area_finish(st, st->area);
 	st->is_dirty = memcmp(st->area, st->stored, META_AREA_SLOTS * st->page_bytes) != 0;
 	return area_store(st);

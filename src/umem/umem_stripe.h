@@ -25,3 +25,5 @@ bool stripes_want_moved(const struct umem_stripes *st, struct table_place place)
 MAY_YIELD int stripes_renew(struct umem_stripes *st, uint32_t stripe) MUST_CHECK;
 /** Computes the page at @place from the rest of its stripe, while the thread waits. Errors: CSUM it is lost | NOMEM | NVME_IO */
 int stripes_restore(const struct umem_stripes *st, struct table_place place, uint8_t *ret_image) MUST_CHECK;
+/** Could it be restored? Errors: IO a part of its stripe is unreadable, so that is unknown | those of stripes_restore() */
+int stripes_probe(const struct umem_stripes *st, struct table_place place) MUST_CHECK;

@@ -3,13 +3,15 @@
  * Cuts lost pages out of the trees. A walk over copies of all records plans patches that remove each reference to such a page, and
  * notes the keys that go with them. One transaction then replaces the pages, applies the patches and stores the lost ranges.
  *
- * The unit of loss is an akey. Records below a lost one are not found any more, so their heap space stays allocated.
+ * The unit of loss is an akey, so nothing is cut if one has both lost and readable values. Records below a lost one are not found
+ * any more, so their heap space stays allocated.
  * Throughout, DATA_LOSS means that the record at hand is lost, and DF_INVAL that the shard cannot do without it.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
 #include <stdlib.h>
 #include "base/log.h"
+#include "bio/bio.h"
 #include "umem/umem_loss.h"
 #include "vos/vos_change_index.h"
 #include "vos/vos_dtx_rec.h"
@@ -34,6 +36,7 @@ struct excision {
 	struct vos_lost_range at; /**< The container, the object and the dkey at which the walk stands. */
 	struct vos_live_df    last_extent;
 	uint32_t              node_nr;
+	bool                  is_in_garbage;
 	bool                  needs_recount;
 };
 
@@ -226,12 +229,76 @@ values_check(struct excision *ex, struct vos_key_df *akey)
 	return rc ?: tree_check(ex, vos_sv_tree(ex->pool, &akey->sv), single_visit);
 }
 
+/** An extent in the heap that is larger than a block can be read in parts. */
+static bool
+has_parts(uint32_t flags, uint64_t bytes)
+{
+	return vos_media_is(flags, VOS_MEDIA_HEAP) && bytes > BIO_BLOCK_BYTES;
+}
+
+MAY_YIELD static int
+live_part_visit(struct walk *walk, const void *ent)
+{
+	const struct vos_live_df *live = ent;
+
+	return has_parts(live->flags, (live->hi - live->lo) * live->rsize) ? -DER_EXIST : live_visit(walk, ent) ?: -DER_EXIST;
+}
+
+MAY_YIELD static int
+hist_part_visit(struct walk *walk, const void *ent)
+{
+	const struct vos_hist_df *hist = ent;
+
+	return has_parts(hist->flags, (hist->hi - hist->lo) * hist->rsize) ? -DER_EXIST : hist_visit(walk, ent) ?: -DER_EXIST;
+}
+
+MAY_YIELD static int
+single_part_visit(struct walk *walk, const void *ent)
+{
+	return single_visit(walk, ent) ?: -DER_EXIST;
+}
+
+static int
+silent_drop(struct walk *walk, const void *first, const void *end)
+{
+	return 0;
+}
+
+/** @visit ends the walk with EXIST at the first readable entry. No entry stays, so no patch is planned. */
+MAY_YIELD static int
+readable_find(struct excision *ex, struct vos_btree tree, int (*visit)(struct walk *walk, const void *ent))
+{
+	struct walk walk = {ex, tree.cls->ent_bytes, tree.cls->key_bytes, visit, silent_drop};
+	bool        stays;
+
+	return tree.df->depth == 0 ? 0 : node_walk(&walk, tree.df->root, tree.df->depth, NULL, NULL, &stays);
+}
+
+/** This may be the last copy of @akey. Errors: DF_INVAL one of its extents or versions is readable */
+MAY_YIELD static int
+values_confirm_lost(struct excision *ex, struct vos_key_df *akey)
+{
+	struct vos_evt evt = vos_akey_evt(ex->pool, akey);
+	int            rc;
+
+	if (ex->is_in_garbage)
+		return 0;
+	if (akey->type == VOS_AKEY_ARRAY) {
+		rc = readable_find(ex, evt_live_tree(&evt), live_part_visit);
+		rc = rc ?: readable_find(ex, evt_hist_tree(&evt), hist_part_visit);
+	} else {
+		rc = akey->sv.cur.epoch == 0 ? -DER_DATA_LOSS : single_part_visit(&(struct walk){ex}, &akey->sv.cur);
+		if (rc == -DER_DATA_LOSS)
+			rc = readable_find(ex, vos_sv_tree(ex->pool, &akey->sv), single_part_visit);
+	}
+	return rc == -DER_EXIST ? require(ex, -DER_DATA_LOSS, "a part of an akey whose other parts are readable") : rc;
+}
+
 /* ---- keys ---- */
 
 struct key_walk {
 	struct walk        walk;
 	enum vos_key_level level;
-	struct vos_parent  parent;
 	daos_epoch_t       epoch;               /**< of the parent's newest change */
 	uint8_t            from[VOS_POS_BYTES]; /**< the position after the last readable key */
 	size_t             open_nr;             /**< So many of the last ranges end before the next readable key. */
@@ -260,7 +327,7 @@ range_add(struct key_walk *keys)
 	if (vos_lost_list_add(&ex->lost, &ex->at) != 0)
 		return NULL;
 	range = &ex->lost.v[ex->lost.nr - 1];
-	range->parent = keys->parent;
+	range->parent.level = keys->level == VOS_DKEY ? VOS_PARENT_OBJ : VOS_PARENT_DKEY;
 	range->epoch = MIN_OF(keys->epoch, ex->pool->df->epoch_max);
 	memset(half_of(keys, &range->span.lo), 0, VOS_POS_BYTES);
 	memset(half_of(keys, &range->span.hi), 0xff, VOS_POS_BYTES);
@@ -357,10 +424,15 @@ akey_drop(struct key_walk *keys, struct vos_key_df *akey, const uint8_t *pos)
 		return -DER_NOMEM;
 	memcpy(range->span.lo.akey, pos, VOS_POS_BYTES);
 	memcpy(range->span.hi.akey, pos, VOS_POS_BYTES);
-	range->parent = vos_parent_of_key(akey);
+	range->parent.level = VOS_PARENT_AKEY;
+	/* Writes arrive in any order, so the newest change vouches only for an akey that consists of that one write. */
+	if (akey->type == VOS_AKEY_SINGLE && akey->inc.punch_nr == 0 && akey->sv.cur.epoch == akey->inc.change_epoch &&
+	    vos_sv_tree(ex->pool, &akey->sv).df->nr == 0)
+		range->parent.change_epoch = akey->inc.change_epoch;
 	if (akey->inc.punch_nr == 0)
 		range->epoch = akey->inc.change_epoch;
-	if (akey->inc.punch_nr == 0 && range->parent.child_nr > 0 && tree_check(ex, evt_live_tree(&evt), last_visit) == 0) {
+	if (akey->inc.punch_nr == 0 && akey->type == VOS_AKEY_ARRAY && akey->evt.live.nr > 0 &&
+	    tree_check(ex, evt_live_tree(&evt), last_visit) == 0) {
 		range->array_end = ex->last_extent.hi;
 		range->rsize = ex->last_extent.rsize;
 	}
@@ -368,7 +440,7 @@ akey_drop(struct key_walk *keys, struct vos_key_df *akey, const uint8_t *pos)
 	return -DER_DATA_LOSS;
 }
 
-MAY_YIELD static int keys_walk(struct excision *ex, struct vos_parent parent, const struct vos_inc_df *inc, struct vos_btree_df df,
+MAY_YIELD static int keys_walk(struct excision *ex, enum vos_key_level level, const struct vos_inc_df *inc, struct vos_btree_df df,
 			       umem_off_t off);
 
 MAY_YIELD static int
@@ -376,7 +448,7 @@ key_walk_below(struct excision *ex, struct vos_key_df *key, umem_off_t off)
 {
 	if (key->level == VOS_AKEY)
 		return values_check(ex, key);
-	return keys_walk(ex, vos_parent_of_key(key), &key->inc, key->akeys, off + offsetof(struct vos_key_df, akeys));
+	return keys_walk(ex, VOS_AKEY, &key->inc, key->akeys, off + offsetof(struct vos_key_df, akeys));
 }
 
 MAY_YIELD static int
@@ -401,16 +473,15 @@ key_visit(struct walk *walk, const void *entry)
 		memcpy(walk->ex->at.span.hi.dkey, pos, VOS_POS_BYTES);
 	}
 	rc = key_walk_below(walk->ex, &key, ent->key);
-	return rc == -DER_DATA_LOSS ? akey_drop(keys, &key, pos) : rc;
+	return rc == -DER_DATA_LOSS ? (values_confirm_lost(walk->ex, &key) ?: akey_drop(keys, &key, pos)) : rc;
 }
 
 MAY_YIELD static int
-keys_walk(struct excision *ex, struct vos_parent parent, const struct vos_inc_df *inc, struct vos_btree_df df, umem_off_t off)
+keys_walk(struct excision *ex, enum vos_key_level level, const struct vos_inc_df *inc, struct vos_btree_df df, umem_off_t off)
 {
 	const struct vos_btree_class *cls = vos_key_tree(ex->pool, &df).cls;
-	struct key_walk               keys = {.walk = {ex, cls->ent_bytes, cls->key_bytes, key_visit, keys_drop}, .parent = parent};
+	struct key_walk               keys = {.walk = {ex, cls->ent_bytes, cls->key_bytes, key_visit, keys_drop}, .level = level};
 
-	keys.level = parent.level == VOS_PARENT_OBJ ? VOS_DKEY : VOS_AKEY;
 	keys.epoch = vos_inc_newest(inc);
 	return tree_walk(&keys.walk, df, off);
 }
@@ -429,8 +500,7 @@ obj_visit(struct walk *walk, const void *entry)
 	vos_span_of(ent->oid, NULL, NULL, &ex->at.span);
 	if (rc != 0)
 		return rc;
-	return keys_walk(ex, (struct vos_parent){obj.inc.change_epoch, obj.dkeys.nr, VOS_PARENT_OBJ}, &obj.inc, obj.dkeys,
-			 ent->obj + offsetof(struct vos_obj_df, dkeys));
+	return keys_walk(ex, VOS_DKEY, &obj.inc, obj.dkeys, ent->obj + offsetof(struct vos_obj_df, dkeys));
 }
 
 /** Without a node of this tree, nobody can name the objects that are lost. */
@@ -516,8 +586,10 @@ garbage_walk(struct excision *ex)
 	size_t              range_nr = ex->lost.nr;
 	int                 rc = 0;
 
+	ex->is_in_garbage = true;
 	for (uint64_t i = 0; i < df->gc_nr && rc == 0; i++)
 		rc = umem_loss_read(&ex->loss, gc.next, sizeof(gc), &gc) ?: garbage_item_walk(ex, &gc);
+	ex->is_in_garbage = false;
 	ex->lost.nr = range_nr;
 	_Static_assert(offsetof(struct vos_pool_df, gc_nr) == offsetof(struct vos_pool_df, gc_head) + 16, "head, tail and count");
 	return rc != -DER_DATA_LOSS ? rc
@@ -550,17 +622,11 @@ ranges_visit(struct walk *walk, const void *entry)
 	return bytes_check(walk->ex, ent->ranges, ent->nr * sizeof(struct vos_lost_range));
 }
 
-static int
-table_drop(struct walk *walk, const void *first, const void *end)
-{
-	return 0;
-}
-
 /** A tree of the root that maps one number to another, and whose entries can be found again. */
 MAY_YIELD static int
 table_walk(struct excision *ex, struct vos_btree_df *df, int (*visit)(struct walk *walk, const void *ent))
 {
-	struct walk walk = {ex, 2 * sizeof(uint64_t), sizeof(uint64_t), visit, table_drop};
+	struct walk walk = {ex, 2 * sizeof(uint64_t), sizeof(uint64_t), visit, silent_drop};
 	int         rc = tree_walk(&walk, *df, umem_off(ex->pool->umem, df));
 
 	ex->needs_recount |= df == &ex->pool->df->packs && walk.left_nr != df->nr;

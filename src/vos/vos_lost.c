@@ -70,14 +70,6 @@ vos_span_clip(struct vos_span *span, const struct vos_span *other)
 		span->hi = other->hi;
 }
 
-struct vos_parent
-vos_parent_of_key(const struct vos_key_df *key)
-{
-	if (key->level == VOS_DKEY)
-		return (struct vos_parent){key->inc.change_epoch, key->akeys.nr, VOS_PARENT_DKEY};
-	return (struct vos_parent){key->inc.change_epoch, key->type == VOS_AKEY_ARRAY ? key->evt.live.nr : 0, VOS_PARENT_AKEY};
-}
-
 int
 vos_lost_list_add(struct vos_lost_list *list, const struct vos_lost_range *range)
 {

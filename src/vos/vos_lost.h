@@ -25,8 +25,8 @@ enum vos_parent_level { VOS_PARENT_NONE, VOS_PARENT_OBJ, VOS_PARENT_DKEY, VOS_PA
 
 /** The deepest record above a lost range that was still readable. */
 struct vos_parent {
-	uint64_t change_epoch;
-	uint32_t child_nr; /**< keys, or extents that are not overwritten */
+	uint64_t change_epoch; /**< of an akey with one version of a single value; else 0 */
+	uint32_t unused;
 	uint32_t level;    /**< enum vos_parent_level */
 };
 
@@ -68,7 +68,7 @@ MAY_YIELD int vos_lost_set(struct vos_pool *pool, const uuid_t cont, daos_unit_o
 MAY_YIELD int vos_lost_prune(struct vos_pool *pool) MUST_CHECK;
 /** Is all of @range deleted or overwritten for a reader at @epoch? */
 bool vos_lost_is_replaced(struct vos_cont *cont, const struct vos_lost_range *range, daos_epoch_t epoch);
-/** Is the local record above another target's @range as that target's was at its loss, and not by an interrupted copy? */
+/** Does this shard have the one write that another target's @range stands for, and not by an interrupted copy? */
 bool vos_lost_parent_matches(struct vos_cont *cont, const struct vos_lost_range *range);
 
 /** When a target that had all its data began to return to service. VOS only stores this. 0: unknown */

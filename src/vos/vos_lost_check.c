@@ -346,9 +346,10 @@ bool
 vos_lost_parent_matches(struct vos_cont *cont, const struct vos_lost_range *range)
 {
 	struct path              path = path_find(&(struct question){cont, DAOS_EPOCH_MAX}, range);
-	const struct vos_key_df *key = range->parent.level == VOS_PARENT_DKEY ? path.dkey : path.akey;
-	struct vos_parent        own;
+	const struct vos_key_df *key = path.akey;
 
+	if (range->parent.change_epoch == 0 || key == NULL || key->type != VOS_AKEY_SINGLE)
+		return false;
 	/* An object notes the epochs of quiet changes only roughly. */
 	if (path.obj == NULL || vos_inc_newest(&path.obj->inc) + (1ULL << VOS_INC_QUIET_SHIFT) <= range->epoch)
 		return false;
@@ -357,12 +358,5 @@ vos_lost_parent_matches(struct vos_cont *cont, const struct vos_lost_range *rang
 	    (path.obj->inc.change_epoch < range->parent.change_epoch ||
 	     path.obj->inc.change_epoch >= vos_pool_return_epoch(cont->pool)))
 		return false;
-	if (range->parent.level == VOS_PARENT_OBJ)
-		own = (struct vos_parent){path.obj->inc.change_epoch, path.obj->dkeys.nr, VOS_PARENT_OBJ};
-	else if (key != NULL &&
-		 MAX_OF(key->inc.change_epoch, vos_inc_punch_last(cont->pool->umem, &key->inc).epoch) >= range->epoch)
-		own = vos_parent_of_key(key);
-	else
-		return false;
-	return memcmp(&own, &range->parent, sizeof(own)) == 0;
+	return key->inc.change_epoch == range->parent.change_epoch && key->sv.cur.epoch == range->epoch;
 }

@@ -23,7 +23,6 @@ void vos_pos_set(uint8_t *pos, const struct vos_key_probe *key);
 const struct vos_lost_range *vos_lost_find(const struct vos_pool *pool, const uuid_t cont, daos_unit_oid_t oid, uint32_t *ret_nr);
 /** vos_lost_set() inside a transaction. */
 int vos_lost_put(struct vos_pool *pool, const uuid_t cont, daos_unit_oid_t oid, const struct vos_lost_list *list) MUST_CHECK;
-struct vos_parent vos_parent_of_key(const struct vos_key_df *key);
 
 /* ---- vos_lost_check.c. The checks return IO if the answer depends on a lost range. @dkey and @akey may be NULL. ---- */
 

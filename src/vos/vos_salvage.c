@@ -72,12 +72,6 @@ vos_fragment_read(struct vos_cont *cont, const struct vos_wanted *wanted, uint64
 	return vos_sighted(cont->pool, 0);
 }
 
-bool
-vos_fragment_has_csum(const struct vos_fragment *fragment)
-{
-	return fragment->bytes == BIO_BLOCK_BYTES && fragment->csum != ~d_crc32c(0, zeros, BIO_BLOCK_BYTES);
-}
-
 /** A lost block is stored with the complement of its CRC. Running the CRC backwards over a block gives its first four bytes. */
 void
 vos_fragment_stand_in(const struct vos_fragment *lost, char *buf)

@@ -20,8 +20,6 @@ struct vos_fragment {
  */
 MAY_YIELD int vos_fragment_read(struct vos_cont *cont, const struct vos_wanted *wanted, uint64_t off, char *buf,
 				struct vos_fragment *ret_fragment) MUST_CHECK;
-/** Earlier releases stored lost blocks without a checksum. That of a part of a block is wrong if the rest is damaged. */
-bool vos_fragment_has_csum(const struct vos_fragment *fragment);
 /**
  * Fills at least four bytes of @buf with a stand-in for the fragment @lost. If vos_lost_store() puts that at the
  * start of a block, the block gets the checksum of the right bytes, so vos_extent_offer() can repair it.

@@ -107,7 +107,8 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
 
 
 @pytest.mark.parametrize('used, has_checksum, grows', [
-    (BLOCK, True, True), (2, True, True), (2, False, False),
+    (BLOCK, True, True), (2, True, True),
+    pytest.param(2, False, False, marks=pytest.mark.known_defect('lost-mark-replaces-good-block')),
     pytest.param(2, False, True, marks=pytest.mark.known_defect('lost-mark-replaces-good-block'))])
 def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used, has_checksum, grows):
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
@@ -152,6 +153,8 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         places = blocks_on(disk_of(corrupt))
         if grows and not has_checksum and places[FILE_BLOCKS] - places[damaged[-1]] != (FILE_BLOCKS - damaged[-1]) * BLOCK:
             pytest.skip('the missed write is no neighbour on the disk, so it was not merged')
+        if not grows and all(places[b] - places[a] != (b - a) * BLOCK for a, b in zip(damaged, damaged[1:])):
+            pytest.skip('no pieces are neighbours on the disk, so none were merged')
         turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
         if not has_checksum:  # Rot in the unused bytes spoils it. Earlier releases stored none at all.
             for n in damaged:

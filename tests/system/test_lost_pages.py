@@ -2,7 +2,7 @@
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
 import mmap, os
 import pytest
-from cluster import expect_right, wait_until
+from cluster import wait_until
 from defects import outcome
 from file_trees import write_at
 from installed import Installed
@@ -76,7 +76,6 @@ def test_a_rebuild_passes_a_lost_page_and_a_retired_host_restores_its_keys():
         assert attributes(mnt / 'marked') == right
 
 
-@pytest.mark.known_defect('cut-drops-readable-data')
 def test_the_last_copy_keeps_the_blocks_beside_a_lost_write():
     head, mark = os.urandom(1 << 16), b'the middle of a small write'
     with Installed(hosts=1, targets=1, disk='512MiB') as c:
@@ -89,6 +88,6 @@ def test_the_last_copy_keeps_the_blocks_beside_a_lost_write():
         c.dmg('system', 'stop', check=True)
         turn_bits_of_small_values(c.disks_of(0)[0], mark)
         c.dmg('system', 'start', check=True)
-        wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
+        wait_until('the cut is refused', lambda: 'It keeps serving readable data' in events(c))
         with open(path, 'rb', buffering=0) as file:
-            expect_right(outcome(file.read, len(head)) == head, 'intact blocks are unreadable')
+            assert file.read(len(head)) == head

@@ -5,6 +5,7 @@
 #include "umem/umem_int.h"
 #include "../umem/parity_erase.h"
 #include "vos/vos_lost_int.h"
+#include "vos/vos_probe.h"
 #include "vos_test_util.h"
 
 #define KEY_NR  240U
@@ -180,6 +181,7 @@ a_lost_page_costs_its_own_keys(void **state)
 }
 
 static const uint8_t *unreadable;
+static bool           is_parity_unreadable;
 
 __typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
 
@@ -190,6 +192,9 @@ __wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov,
 
 	for (int i = 0; i < nr; i++)
 		end += iov[i].iov_len;
+	for (const uint8_t *at = from; is_parity_unreadable && at < end; at += BIO_BLOCK_BYTES)
+		if (memcmp(at, &(uint64_t){META_STRIPE_MAGIC}, sizeof(uint64_t)) == 0)
+			return -DER_IO;
 	return unreadable != NULL && from <= unreadable && unreadable < end ? -DER_IO : __real_bio_ram_readv(ram, off, iov, nr);
 }
 
@@ -213,6 +218,108 @@ a_passing_read_error_costs_no_key(void **state)
 		rig_fini(&rig);
 	}
 	assert_int_equal(d_log_setmasks("ERR"), 0);
+}
+
+#define MARKED_IDX 4U
+#define MARKED_NR  40U
+#define MARK       0x6b72616d6b72616dULL
+
+/** Writes versions of one item, or the first version of many. Closes the pool, and corrupts the middle write. */
+static void
+marked_corrupt(struct rig *rig, bool are_versions)
+{
+	uint8_t *at, *end;
+
+	rig_init(rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	for (uint64_t i = 0; i < MARKED_NR; i++) {
+		uint64_t     idx = MARKED_IDX + (are_versions ? 0 : 5 * i), epoch = WRITTEN + (are_versions ? i : 0);
+		struct item *it = item_of(idx, idx + epoch);
+
+		it->values[0][1] = i == MARKED_NR / 2 ? MARK : 0;
+		assert_int_equal(vos_obj_update(rig->cont, it->oid, epoch, 0, &it->dkey, 2, it->iods, it->sgls), 0);
+	}
+	assert_int_equal(umem_checkpoint(rig->pool->umem), 0);
+	at = bio_ram_data(rig->ram) + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES;
+	end = bio_ram_data(rig->ram) + bio_ram_bytes(rig->ram);
+	vos_cont_close(rig->cont);
+	vos_pool_close(rig->pool);
+	at = memmem(at, end - at, &(uint64_t){MARK}, sizeof(uint64_t));
+	assert_non_null(at);
+	memset(at, 0, sizeof(uint64_t));
+}
+
+static void
+unreadable_parity_costs_no_key(void **state)
+{
+	struct rig rig;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	marked_corrupt(&rig, false);
+	is_parity_unreadable = true;
+	assert_int_equal(vos_pool_open_damaged(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	(void)!vos_pool_scrub_meta(rig.pool, &(struct umem_scrub){0}, UINT64_MAX); /* as an engine does before a cut */
+	vos_pool_close(rig.pool);
+	assert_int_equal(vos_pool_excise(&rig.store, rig.pool_uuid, LATER), -DER_DF_INVAL);
+	is_parity_unreadable = false;
+	assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+	for (uint64_t i = 0; i < MARKED_NR; i++)
+		assert_true(is_readable(&rig, MARKED_IDX + 5 * i, WRITTEN));
+	rig_fini(&rig);
+}
+
+static void
+a_lost_version_costs_no_other(void **state)
+{
+	struct rig rig;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	marked_corrupt(&rig, true);
+	parity_erase(rig.ram, NULL);
+	assert_int_equal(vos_pool_excise(&rig.store, rig.pool_uuid, LATER), -DER_DF_INVAL);
+	assert_int_equal(vos_pool_open_damaged(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+	assert_true(is_readable(&rig, MARKED_IDX, WRITTEN) && is_readable(&rig, MARKED_IDX, WRITTEN + MARKED_NR - 1));
+	rig_fini(&rig);
+}
+
+/** The returning shard has all keys and the newest change of each object and dkey, but an older single value. */
+static void
+a_missed_overwrite_never_counts_as_current(void **state)
+{
+	struct rig returning;
+	size_t     range_nr = 0;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	rig_init(&returning, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	for (uint64_t i = 0; i < KEY_NR; i++) {
+		struct item *it;
+
+		assert_int_equal(put(&returning, i, WRITTEN - 1, 0), 0);
+		it = item_of(i, i + WRITTEN);
+		assert_int_equal(vos_obj_update(returning.cont, it->oid, WRITTEN, 0, &it->dkey, 1, &it->iods[1], &it->sgls[1]), 0);
+	}
+	assert_int_equal(vos_pool_set_return_epoch(returning.pool, LATER + 1), 0);
+	for (uint32_t page = 8; page < 40; page += 3) {
+		struct vos_lost_list lost = {0};
+		struct rig           rig;
+		uint8_t             *at;
+
+		rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+		at = fill(&rig, page, false);
+		*at ^= 1;
+		if (vos_pool_excise(&rig.store, rig.pool_uuid, LATER) != 0)
+			*at ^= 1;
+		assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+		assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+		assert_int_equal(vos_lost_get_all(rig.pool, &lost), 0);
+		for (size_t i = 0; i < lost.nr; i++, range_nr++)
+			assert_false(vos_lost_parent_matches(returning.cont, &lost.v[i]));
+		free(lost.v);
+		rig_fini(&rig);
+	}
+	assert_true(range_nr > 0);
+	rig_fini(&returning);
 }
 
 /** A target stores ranges as another one has sent them. */
@@ -254,6 +361,9 @@ group(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys),
 					   cmocka_unit_test(a_passing_read_error_costs_no_key),
+					   cmocka_unit_test(unreadable_parity_costs_no_key),
+					   cmocka_unit_test(a_lost_version_costs_no_other),
+					   cmocka_unit_test(a_missed_overwrite_never_counts_as_current),
 					   cmocka_unit_test(malformed_ranges_give_no_wrong_data)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
