@@ -104,6 +104,10 @@ def test_random_changes(oclass, options):
     for i in range(ROUNDS + 1):
         change_files(c, mounts[i % 2], rng, 25)
         c.run(client_program(c), 'change', 'tank', oclass, oclass, rng.getrandbits(31), check=True)
+        if i == ROUNDS:  # Mounts free removed files in the background, which would change the count of objects below.
+            for mount in mounts:
+                c.umount(mount)
+            c.wait_closed('tank', oclass)
         last = backup(c, oclass, '--workers', rng.choice([1, 3, 8]))
         assert last['since'] == i, last
         states.append((contents(c, oclass), values(oclass)))

@@ -179,7 +179,7 @@ def test_what_no_name_leads_to():
     (m / 'dir/kept').write_text('kept')
     (m / 'dir/big').write_bytes(big)
     (m / 'dir/sub/inner').write_bytes(inner)
-    assert fs(c, 'check', 'tank', 'leaky').rc == 1, 'it is mounted'
+    assert 'leaked OIDs in namespace = 0' in fs(c, 'check', 'tank', 'leaky', check=True).out, 'while it is mounted'
     c.umount(m)
     c.wait_closed('tank', 'leaky')
     assert 'leaked OIDs in namespace = 0' in fs(c, 'check', 'tank', 'leaky', check=True).out
