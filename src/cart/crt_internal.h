@@ -281,7 +281,7 @@ struct crt_rpc_priv {
 	struct crt_opc_stats       *opc_stats; /* its context's; NULL: not counted */
 	uint64_t                    sent_ns;
 	struct crt_corpc           *corpc; /* part of a collective */
-	struct crt_rpc_priv         *carrier; /* the request in which it travels through a relay; NULL: none */
+	struct crt_rpc_priv         *carrier;   /* the request in which it travels through a relay; NULL: none */
 	bool                         is_direct; /* it takes no detour */
 	bool is_creditless; /* it carries the request of a server, and so must not hold up the relay's own ones */
 	struct crt_work             work;
@@ -402,9 +402,9 @@ struct crt_peer {
 	na_addr_t           addr;
 	uint32_t            incarnation; /* of the process that answered last; 0: not known */
 	uint32_t            inflight_nr;
-	uint32_t            urgent_nr; /* of those, the ones that took no credit */
+	uint32_t            urgent_nr;     /* of those, the ones that took no credit */
 	uint32_t            creditless_nr; /* in flight: crt_rpc_priv.is_creditless */
-	struct crt_path    *path;      /* NULL: it is not being probed */
+	struct crt_path    *path;          /* NULL: it is not being probed */
 	bool                resolving, kicking, pinging;
 	bool                is_cut;   /* NA_CUT_LASTS */
 	uint64_t            heard_ns; /* last reply */

@@ -138,10 +138,10 @@ piece_bytes(const struct append *a, size_t from)
 static int
 piece_write(const struct append *a, daos_handle_t th, size_t from)
 {
-	uint64_t      chunk_cells = a->array->chunk_cells, dkey_nr = (a->off + from) / chunk_cells + 1;
-	daos_recx_t   recx = {.rx_idx = (a->off + from) % chunk_cells, .rx_nr = piece_bytes(a, from)};
+	uint64_t                     chunk_cells = a->array->chunk_cells, dkey_nr = (a->off + from) / chunk_cells + 1;
+	daos_recx_t                  recx = {.rx_idx = (a->off + from) % chunk_cells, .rx_nr = piece_bytes(a, from)};
 	daos_iod_t                   iods[2] = {{.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx}};
-	d_iov_t       dkey, iov;
+	d_iov_t                      dkey, iov;
 	d_sg_list_t                  sgls[2] = {{.sg_nr = 1, .sg_iovs = &iov}};
 	struct receipt_value         value;
 	struct client_array_receipt *receipt = from < piece_bytes(a, 0) ? a->array->receipt : NULL;

@@ -37,7 +37,7 @@ struct dc_cont {
 	struct sealer       *dc_sealer; /**< a reference; NULL: its values are plain */
 	daos_epoch_t         dc_snap;   /**< 0, or what all reads through this handle see: it changes nothing */
 	bool                 dc_shared; /**< another process opened it: closing ends only this handle */
-	_Atomic bool         dc_salvages; /**< daos_cont_salvage() */
+	_Atomic bool         dc_salvages;     /**< daos_cont_salvage() */
 	_Atomic bool         dc_checks_files; /**< libdfs tells the holes of files from lost data */
 	_Atomic uint32_t dc_obj_nr; /**< open objects, kept by the object client; for messages */
 

@@ -116,7 +116,7 @@ struct client {
 	uint32_t            module_up_nr;
 	void               *module_data[DC_MODULE_NR];
 
-	_Atomic bool                     waits, reports_waits; /* dc_outage.h */
+	_Atomic bool waits, reports_waits; /* dc_outage.h */
 
 	pthread_mutex_t     lock; /* everything below; innermost */
 	struct dc_attach   *att;

@@ -108,15 +108,15 @@ struct dfs {
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
 	_Atomic unsigned    features;                     /**< bits of enum dfs_feature */
-	_Atomic uint64_t    full_until_ns;                /**< see dfs_orphans_note_full() */
-	struct dfs_reaper  *reaper;
+	_Atomic uint64_t            full_until_ns;                /**< see dfs_orphans_note_full() */
+	struct dfs_reaper          *reaper;
 	struct dfs_ledger  *ledger;
 	struct wb_cache    *wb;   /**< NULL: each change goes to the engines at once */
 	dfs_obj_t           root; /**< entry "/" of the super object */
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
 	daos_epoch_t        snap;    /**< 0, or the snapshot that is seen; @coh is the mount's own then */
-	uint64_t            pin;     /**< 0, or the pin that keeps the moment @snap */
+	uint64_t                    pin;     /**< 0, or the pin that keeps the moment @snap */
 	pthread_mutex_t     lock;    /**< of what follows, and of the places of open objects: dfs_obj_place() */
 	struct cont_losses          losses;  /**< as last fetched by dfs_loss.c */
 	uint64_t                    losses_rollback_nr;

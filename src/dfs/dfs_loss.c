@@ -15,8 +15,8 @@
 #include "object/obj_client.h"
 #include "pool/pool_losses.h"
 
-#define EXTENT_NR   64u
-#define READ_BYTES  (1ull << 20)
+#define EXTENT_NR  64u
+#define READ_BYTES (1ull << 20)
 
 /** Each is the name of an akey under the dkey of array attributes, so that writers need not agree. */
 struct known_range {
@@ -26,17 +26,17 @@ struct known_range {
 
 /** One file or directory, and one loss. The second object is the tail, or else the first one again. */
 struct victim {
-	dfs_obj_t        *obj;
-	daos_epoch_t      epoch;
+	dfs_obj_t          *obj;
+	daos_epoch_t        epoch;
 	bool                is_open, hides_old; /**< as in struct cont_loss */
 	struct known_range *known;              /**< [known_nr] sorted */
 	size_t              known_nr;
-	daos_obj_id_t     oids[2];
-	struct pl_layout *layouts[2]; /**< NULL: no group of the object was lost */
-	daos_size_t       size;
-	daos_epoch_t      newest;
-	daos_range_t      range; /**< that is to be examined */
-	enum dfs_loss     found;
+	daos_obj_id_t       oids[2];
+	struct pl_layout   *layouts[2]; /**< NULL: no group of the object was lost */
+	daos_size_t         size;
+	daos_epoch_t        newest;
+	daos_range_t        range; /**< that is to be examined */
+	enum dfs_loss       found;
 };
 
 /* ---- groups and epochs ---- */

@@ -75,7 +75,7 @@ struct dfuse_cont {
 	daos_epoch_t         snap; /* 0: none */
 	unsigned             slot; /* in the order they were opened; goes into inode numbers */
 	struct dfuse_caching caching;
-	struct dfuse_restart *restart; /* of the mount, once the container has a session */
+	struct dfuse_restart *restart;   /* of the mount, once the container has a session */
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
 
@@ -199,11 +199,11 @@ struct dfuse_inode {
 	_Atomic bool           pages_doubted;  /* with read leases: a change of this mount may hide one by another client */
 	_Atomic bool           pages_renewing; /* with read leases: a task is dropping the pages; later doubts need another drop */
 
-	_Atomic uint64_t used_at;      /* when the kernel last looked it up */
-	_Atomic bool     has_pages;    /* the kernel has got some since they were last dropped */
-	_Atomic uint32_t dropping_nr;  /* tasks that are dropping all pages */
-	_Atomic off_t    cut_from;     /* the kernel may still have this size, though another client has cut the file; or 0 */
-	_Atomic off_t                 refused_off; /* of the last read-ahead that began beyond the end of the file */
+	_Atomic uint64_t used_at;     /* when the kernel last looked it up */
+	_Atomic bool     has_pages;   /* the kernel has got some since they were last dropped */
+	_Atomic uint32_t dropping_nr; /* tasks that are dropping all pages */
+	_Atomic off_t    cut_from;    /* the kernel may still have this size, though another client has cut the file; or 0 */
+	_Atomic off_t    refused_off; /* of the last read-ahead that began beyond the end of the file */
 
 	struct dfuse_direct direct;
 	_Atomic bool        may_be_mapped;    /* the kernel may have pages of it, even if all its descriptors are direct */

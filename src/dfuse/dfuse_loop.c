@@ -445,9 +445,9 @@ request_serve(struct dfuse *d, struct request *r, bool changes)
 static MAY_YIELD void
 request_run(void *arg)
 {
-	struct request              *r   = arg;
-	struct worker               *w   = r->worker;
-	struct dfuse                *d   = w->loop->d;
+	struct request              *r = arg;
+	struct worker               *w = r->worker;
+	struct dfuse                *d = w->loop->d;
 	const struct fuse_in_header *hdr = r->buf.mem;
 	bool                         is_init = hdr->opcode == FUSE_INIT, changes = is_change(&r->buf);
 

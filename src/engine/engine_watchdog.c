@@ -10,8 +10,8 @@
 #include "engine/engine_internal.h"
 #include "ult/ult_wait.h"
 
-#define LOOK_TICK_NR 3u  /**< So often an xstream gets a ULT. An idle one would otherwise stand still too. */
-#define BUSY_FACTOR  20u /**< A busy thread gets so much longer than a sleeping one. Only time reveals an endless loop. */
+#define LOOK_TICK_NR   3u  /**< So often an xstream gets a ULT. An idle one would otherwise stand still too. */
+#define BUSY_FACTOR    20u /**< A busy thread gets so much longer than a sleeping one. Only time reveals an endless loop. */
 #define HUNG_FACTOR    8u  /**< The same for a request in one wait, */
 #define OVERDUE_FACTOR 5u  /**< and beyond that until any request is reported. */
 

@@ -101,6 +101,8 @@ MAY_YIELD void pool_stop_all(struct engine *eng);
 MAY_YIELD int  pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_t *ret_nr, uint64_t *scrub) MUST_CHECK;
 /** Act upon what of the properties concerns targets. */
 MAY_YIELD void pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop);
+/** Gives the last properties to shards that have been opened again. Without them, a shard does not scrub. */
+MAY_YIELD void pool_reapply_props(struct ds_pool *pool);
 void *pool_tls_init(struct dss_xstream *dx);
 MAY_YIELD void pool_tls_fini(struct dss_xstream *dx, void *data);
 

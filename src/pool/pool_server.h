@@ -43,6 +43,7 @@ struct ds_pool {
 	_Atomic uint32_t sp_tgt_nr;      /**< it has the targets 0 .. sp_tgt_nr - 1 here; the first map adds missing ones */
 	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
 	bool             sp_has_props;   /**< the service has sent the properties that targets act upon; on xstream 0 */
+	uint64_t         sp_shard_props[5]; /**< their last values, for a shard that opens again; on xstream 0 */
 	struct cont_iv  *sp_iv;          /**< the pool's incast variables, kept by the container module; on xstream 0 */
 
 	struct accepted_loss *_Atomic sp_losses; /**< pool_losses.h; set before the map that follows them */

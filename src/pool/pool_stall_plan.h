@@ -26,8 +26,8 @@ struct pool_stall_facts {
 	const struct pool_map  *map;
 	const struct pool_path *paths; /**< The suspect paths, and those from witnesses to their ends. */
 	uint32_t                path_nr;
-	d_rank_t                leader;     /**< Of the pool service. */
-	bool                    may_resign; /**< Another replica could lead. */
+	d_rank_t                leader;                  /**< Of the pool service. */
+	bool                    may_resign;              /**< Another replica could lead. */
 	uint32_t                lowest_fac, highest_fac; /**< The rd_fac of the containers. */
 };
 

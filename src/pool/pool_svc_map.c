@@ -183,7 +183,7 @@ MAY_YIELD static int
 loss_remember(struct pool_op *op, const struct pool_tgt_ids *ids)
 {
 	const struct pool_map_change_in *in = op->rpc->cr_input;
-	struct pool_map *map;
+	struct pool_map                 *map;
 	int rc = pool_map_exclude(op->svc->ps_map, ids->v, ids->nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
 
 	if (rc != 0)

@@ -397,6 +397,9 @@ ds_pool_svc_ranks(struct ds_pool *pool, d_rank_list_t **ret_ranks)
 	return rc == -DER_NONEXIST ? ds_mgmt_pool_svc(pool->sp_engine, pool->sp_uuid, ret_ranks) : rc;
 }
 
+static const uint32_t shard_props[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB, DAOS_PROP_PO_SCRUB_MODE,
+				       DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH};
+
 struct apply {
 	struct ds_pool    *pool;
 	const daos_prop_t *prop;
@@ -428,12 +431,31 @@ pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop)
 	struct apply apply = {.pool = pool, .prop = prop};
 
 	D_ASSERT_SYS_XS();
+	_Static_assert(ARRAY_NR(shard_props) == ARRAY_NR(pool->sp_shard_props), "each property has a value");
+	for (uint32_t i = 0; i < ARRAY_NR(shard_props); i++)
+		pool->sp_shard_props[i] =
+			prop_list_num(prop, shard_props[i], pool->sp_has_props ? pool->sp_shard_props[i] : UINT64_MAX);
 	pool->sp_has_props = true;
 	pool->sp_reclaim = prop_list_num(prop, DAOS_PROP_PO_RECLAIM, pool->sp_reclaim);
 	pool->sp_reint_mode = prop_list_num(prop, DAOS_PROP_PO_REINT_MODE, pool->sp_reint_mode);
 	apply.data_thresh = prop_list_num(prop, DAOS_PROP_PO_DATA_THRESH, UINT64_MAX);
 	apply.space_rb = prop_list_num(prop, DAOS_PROP_PO_SPACE_RB, UINT64_MAX);
 	(void)!dss_tgt_collective(pool->sp_engine, apply_on, &apply);
+}
+
+MAY_YIELD void
+pool_reapply_props(struct ds_pool *pool)
+{
+	struct daos_prop_entry entries[ARRAY_NR(shard_props)];
+	daos_prop_t            prop = {.dpp_entries = entries};
+
+	if (!pool->sp_has_props)
+		return;
+	for (uint32_t i = 0; i < ARRAY_NR(shard_props); i++)
+		if (pool->sp_shard_props[i] != UINT64_MAX)
+			entries[prop.dpp_nr++] =
+				(struct daos_prop_entry){.dpe_type = shard_props[i], .dpe_val = pool->sp_shard_props[i]};
+	pool_apply_props(pool, &prop);
 }
 
 MAY_YIELD int

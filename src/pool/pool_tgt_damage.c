@@ -315,8 +315,10 @@ open_for(struct damage *d, enum shard_use use)
 		D_ERROR("pool " DF_UUID ": no part of the damaged shard of target %u can be read", DP_UUID(d->pool->sp_uuid),
 			d->tgt);
 	use_set(d, rc == 0 ? use : SHARD_CLOSED);
-	if (d->use == SHARD_SERVES) /* It lacks the pool's properties. */
+	if (d->use == SHARD_SERVES) {
 		ds_pool_behind(d->pool);
+		pool_reapply_props(d->pool);
+	}
 }
 
 static enum damage_outcome
@@ -347,6 +349,7 @@ excise(struct damage *d, bool is_in_service)
 	ds_pool_behind(d->pool);
 	while (ranges_watch(d->pool, d->tgt, is_in_service) == -DER_NOMEM)
 		ult_sleep_ns(PAUSE_NS);
+	pool_reapply_props(d->pool);
 	return true;
 }
 

@@ -104,7 +104,7 @@ umem_set_lost_fn(struct umem *u, void (*fn)(void *arg), void *arg)
 
 	u->pages->lost_fn = fn;
 	u->pages->lost_arg = arg;
-	u->pages->lost_page1 = 0; /* The next read reports a page again that was found before. */
+	u->pages->lost_page1 = 0;   /* The next read reports a page again that was found before. */
 	if (fn != NULL && has_lost) /* The loss may have stopped the heap, so that no read follows. */
 		fn(arg);
 }

@@ -27,7 +27,7 @@ enum vos_parent_level { VOS_PARENT_NONE, VOS_PARENT_OBJ, VOS_PARENT_DKEY, VOS_PA
 struct vos_parent {
 	uint64_t change_epoch; /**< of an akey with one version of a single value; else 0 */
 	uint32_t unused;
-	uint32_t level;    /**< enum vos_parent_level */
+	uint32_t level; /**< enum vos_parent_level */
 };
 
 struct vos_lost_range {

@@ -105,8 +105,8 @@ cont_sessions_admit_hdl(struct rdb_tx *tx, const struct cont_hdl_df *hdl)
 
 	if (rc == -DER_NOTSUPPORTED && svc_hdl_ident(tx, hdl, &ident) == 0) {
 		D_ERROR("container " DF_UUID " is mounted by this release, so a client of an earlier one cannot write to it; "
-		       "upgrade host '%s'",
-		       DP_UUID(hdl->cont), ident->machine);
+			"upgrade host '%s'",
+			DP_UUID(hdl->cont), ident->machine);
 		free(ident);
 	}
 	return rc == -DER_NONEXIST ? 0 : rc;

@@ -9,7 +9,7 @@
 /** A name that dfuse has cached. It can also say that the name does not exist. */
 struct readlease_name {
 	struct d_hash_node  node; /**< in readlease_dir.names, while the name is valid */
-	d_list_t            link; /**< in readlease_dir.valid */
+	d_list_t             link; /**< in readlease_dir.valid */
 	struct readlease_dep dep;  /**< on its entry, or on the object of @dir if it does not exist */
 	struct dfuse_inode *dir;
 	daos_obj_id_t       oid; /**< nil: the name does not exist */

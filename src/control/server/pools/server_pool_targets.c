@@ -393,8 +393,7 @@ method_pool_close_handles(struct server *srv, json_t *req, struct answer *a)
 	size_t  i;
 
 	if (json_array_size(list) == 0 || json_array_size(list) > HANDLES_MAX)
-		return answer_fail(a, -DER_INVAL, "handles: a list of 1 to %u UUIDs is needed",
-				   HANDLES_MAX);
+		return answer_fail(a, -DER_INVAL, "handles: a list of 1 to %u UUIDs is needed", HANDLES_MAX);
 	json_array_foreach(list, i, item) {
 		if (!json_is_string(item))
 			return answer_fail(a, -DER_INVAL, "handles: a list of UUIDs is needed");
