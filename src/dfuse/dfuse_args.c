@@ -177,10 +177,23 @@ take_inode_nr(struct dfuse_args *a, const char *value, size_t len, char *err, si
 }
 
 static int
-mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t err_bytes)
+pass_to_kernel(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t err_bytes)
 {
 	const size_t used = strlen(a->fuse_opts);
 
+	if (used + len + 2 > sizeof(a->fuse_opts)) {
+		snprintf(err, err_bytes, "too many mount options");
+		return EINVAL;
+	}
+	snprintf(a->fuse_opts + used, sizeof(a->fuse_opts) - used, ",%.*s", (int)len, opt);
+	if (is_fs_name(opt, len))
+		snprintf(a->fs_name, sizeof(a->fs_name), "%.*s", (int)(len - strlen("fsname=")), opt + strlen("fsname="));
+	return 0;
+}
+
+static int
+mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t err_bytes)
+{
 	if (has_prefix(opt, len, "pool="))
 		return take(a->pool, sizeof(a->pool), "pool", opt + 5, len - 5, err, err_bytes);
 	if (has_prefix(opt, len, "container="))
@@ -227,13 +240,7 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 	} else if (is_word(opt, len, "allow_other")) {
 		a->allow_other = true;
 	} else if (is_among(opt, len, mount_opts_passed, ARRAY_NR(mount_opts_passed)) || is_fs_name(opt, len)) {
-		if (used + len + 2 > sizeof(a->fuse_opts)) {
-			snprintf(err, err_bytes, "too many mount options");
-			return EINVAL;
-		}
-		snprintf(a->fuse_opts + used, sizeof(a->fuse_opts) - used, ",%.*s", (int)len, opt);
-		if (is_fs_name(opt, len))
-			snprintf(a->fs_name, sizeof(a->fs_name), "%.*s", (int)(len - strlen("fsname=")), opt + strlen("fsname="));
+		return pass_to_kernel(a, opt, len, err, err_bytes);
 	} else if (is_word(opt, len, "remount")) {
 		snprintf(err, err_bytes, "a remount does not involve dfuse; add -i, as in `mount -i -o remount,ro DIR`");
 		return EINVAL;
