@@ -157,7 +157,7 @@ wipe_on_target(void *arg)
 	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
 }
 
-/** Corrupt pages that are still in memory are written anew, because closing the shard would lose them too. */
+/** Corrupt pages that are still in memory are rewritten, because closing the shard would lose them too. */
 MAY_YIELD static int
 rescue_on_target(void *arg)
 {

@@ -17,7 +17,7 @@ struct readlease_name {
 	char                text[];
 };
 
-/** What is cached of a directory. */
+/** The cache of a directory. */
 struct readlease_dir {
 	struct d_hash    names;
 	d_list_t         valid;      /**< struct readlease_name */
