@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Blocks rot on all hosts. A byte is lost only if every copy of it is, and then the system remembers and names its file."""
-import os, re
+import os, re, struct
 from cluster import Cluster, wait_until
 from defects import outcome
 from file_trees import write_at
 from installed import Installed
 from test_last_good_block import aggregate_now, blocks
 from test_loss import damaged, status
-from test_scrub import BLOCK, beyond_the_cache, copies_on, turn_bits
+from test_scrub import BLOCK, beyond_the_cache, copies_on, turn_bits, turn_bits_of_small_values
 from test_status import wait_healthy, wait_named
 
 CONTAINERS = {'plain': ['--file-oclass=RP_2G1'], 'summed': ['--file-oclass=RP_2G1', '--properties=cksum:crc32'],
@@ -109,12 +109,39 @@ def test_the_report_ends_although_the_engine_restarts_before_it_frees_the_block(
         wait_healthy(c)
 
 
+def wait_event(c, text):
+    wait_until(f'the event "{text}"', lambda: text in c.dmg('system', 'events').out)
+
+
 def test_a_list_that_may_lack_files_fails():
     """A lost page of metadata may hide owners of corrupt blocks. The search continues behind it, and the shard stays in service."""
     with Cluster(engines=1, targets=1, disk='256MiB') as c:
-        beyond_the_cache(c, in_key=True)
+        c.up().pool('tank', '100MB', '--tier-ratio=30,70')
+        c.cont()
         c.cont('tank', 'other')
+        mnt = c.mount('tank', 'other', '--disable-caching', name='other')
+        extents = [(n * 1001, n * 1001 + 7) for n in range(1000)]
+        for start, end in extents:
+            write_at(mnt / 'sparse', start, b'x' * (end - start))
+        c.umount(mnt)
+        c.stop('server0')
+        # A page in the middle of a chunk's index is never cut out, because the other extents are readable.
+        turn_bits_of_small_values(c.dir / 'disk0', struct.pack('<QQ', *extents[500]))
+        c.start_server(0)
+        wait_event(c, 'It keeps serving readable data')
         write_and_corrupt(c, c.mount('tank', 'other', '--disable-caching', name='other'))
         r = c.daos('cont', 'list-damaged', 'tank', 'other')
         assert r.rc == 1 and 'the list may lack files' in r.err and ' /file\n' in r.out, r
         assert (status(c, 'other'), status(c)) == ('UNCLEAN', 'UNKNOWN')
+
+
+def test_the_list_is_complete_after_a_lost_page_is_cut_out():
+    with Cluster(engines=1, targets=1, disk='256MiB') as c:
+        _, mnt = beyond_the_cache(c, in_key=True)
+        assert outcome((mnt / 'file250').read_bytes) == 'EIO'
+        wait_event(c, 'It has lost some keys')
+        c.cont('tank', 'other')
+        write_and_corrupt(c, c.mount('tank', 'other', '--disable-caching', name='other'))
+        assert [row['path'] for row in damaged(c, 'other')] == ['/file']
+        assert ('directory', '/') in [(row['type'], row['path']) for row in damaged(c)]
+        assert (status(c, 'other'), status(c)) == ('UNCLEAN', 'UNCLEAN')
