@@ -43,9 +43,10 @@ struct cont_hdl_df {
 _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 /** In cont_hdl_df.capas: its rights to data have changed since the open, so an engine's copy may be out of date. */
 #define CONT_HDL_REVISED (1ull << 63)
-/** In cont_hdl_df.flags: the client is of release 4 or later. The bits above count how often a session of the handle was fenced. */
-#define CONT_HDL_KNOWS_SESSIONS (1ull << 32)
-#define CONT_HDL_FENCES_SHIFT   33
+/* In cont_hdl_df.flags. */
+#define CONT_HDL_KNOWS_SESSIONS (1ull << 32) /**< The client is of release 4 or later. */
+#define CONT_HDL_EXEMPT         (1ull << 33) /**< It may be freeing files without a question: session/svc_exemptions.c. */
+#define CONT_HDL_FENCES_SHIFT   34           /**< These bits count how often a session of the handle was fenced. */
 
 /** Engines refuse a change through the handle that carries an earlier generation. 0 stands for a client without a session. */
 static inline uint64_t

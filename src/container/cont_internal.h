@@ -62,6 +62,8 @@ MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const
 			     struct cont_hdls *ret_hdls) MUST_CHECK;
 /** Those of which every engine's copy is right: all without CONT_HDL_REVISED. free(v), also after an error. */
 MAY_YIELD int cont_hdls_find_unrevised(struct rdb_tx *tx, struct cont_hdls *ret_hdls) MUST_CHECK;
+/** Gives the handle a new notice (cont_notice.h), and marks it as revised. */
+void cont_hdl_notice_raise(struct cont_hdl_df *df);
 /** A recovered service must not hand out the object IDs that its lost leader may have handed out. */
 MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 /** Nor may it accept the writes of a session that only the lost leader has known. */
@@ -111,8 +113,10 @@ void cont_holders_add(struct pool_svc *svc, const uuid_t hdl, const d_rank_list_
 int cont_holders_outdate(struct pool_svc *svc, const uuid_t hdl) MUST_CHECK;
 /** Makes the engines drop all closed handles that they may still have. Errors: UNREACH an engine does not answer | of the rdb */
 MAY_YIELD int cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing) MUST_CHECK;
-/** The same on all engines in service. They also drop revised handles, and complete the changes that sessions have begun. */
+/** The same on all engines in service. They also drop revised handles, and complete the changes that they have begun. */
 MAY_YIELD int cont_holders_drain(struct pool_svc *svc) MUST_CHECK;
+/** Errors: EXIST one of @hdls was opened in this term, or an engine may have it | UNREACH an engine does not answer */
+MAY_YIELD int cont_holders_check_unused(struct pool_svc *svc, const struct cont_hdls *hdls) MUST_CHECK;
 /** Removes @hdls [nr] in @tx. *@ret_revocation must be NULL, and stays so on errors and without handles. */
 int cont_revoke_begin(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr,
 		      struct cont_revocation **ret_revocation) MUST_CHECK;
@@ -122,7 +126,7 @@ MAY_YIELD int cont_revoke_end(struct pool_svc *svc, struct cont_revocation *revo
 
 /* session/ */
 MAY_YIELD int cont_op_session(struct pool_svc *svc, crt_rpc_t *rpc);
-/** May @hdl be opened? Errors: NOTSUPPORTED it is a writer of an earlier release, and the container has sessions */
+/** May @hdl be opened or fetched? Errors: NOTSUPPORTED it is a writer of an earlier release, and the container has sessions */
 MAY_YIELD int cont_sessions_admit_hdl(struct rdb_tx *tx, const struct cont_hdl_df *hdl) MUST_CHECK;
 /** Forgets the sessions of a destroyed container, or with NULL those of all. */
 void cont_rosters_drop(struct cont_svc *cs, const unsigned char *cont);
@@ -327,7 +331,7 @@ struct cont_hdl {
 	struct cont_child *child;
 	uuid_t             pool_hdl;
 	uint64_t           user; /**< ds_cont_hdl_user() */
-	uint32_t           change_nr; /**< of sessions, in flight */
+	uint32_t           change_nr; /**< in flight */
 };
 /** Changes that found no space, and how far reclaiming has come. Moments are HLC readings. */
 struct cont_reclaim {
@@ -389,6 +393,8 @@ MAY_YIELD int cont_iv_fetch(struct ds_pool *pool, const uuid_t cont, const uuid_
 MAY_YIELD int cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *ret_snaps) MUST_CHECK;
 /** Sends CONT_HISTORY_TRIM to the service, with little patience. */
 MAY_YIELD int cont_iv_trim_history(struct ds_pool *pool, const uuid_t cont, daos_epoch_t cut) MUST_CHECK;
+/** Has this engine none of these handles? If so, it also discards the replies to its fetches in flight. On xstream 0. */
+bool cont_iv_lacks(struct ds_pool *pool, const struct cont_hdl_filter *named);
 /** These two run on xstream 0, before the targets hear of the same change. */
 void cont_iv_invalidate(struct ds_pool *pool, const struct cont_hdl_filter *filter);
 void cont_iv_refresh_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps snaps);

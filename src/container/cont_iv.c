@@ -264,6 +264,18 @@ cont_iv_invalidate(struct ds_pool *pool, const struct cont_hdl_filter *filter)
 		iv_invalidate(pool->sp_iv, filter);
 }
 
+bool
+cont_iv_lacks(struct ds_pool *pool, const struct cont_hdl_filter *named)
+{
+	if (pool->sp_iv == NULL)
+		return true;
+	for (uint32_t i = 0; i < named->nr; i++)
+		if (iv_hdl_find(pool->sp_iv, cont_hdl_filter_uuid(named, i)) != NULL)
+			return false;
+	fetches_overtake(pool->sp_iv, named);
+	return true;
+}
+
 void
 cont_iv_refresh_snaps(struct ds_pool *pool, const uuid_t uuid, struct cont_snaps snaps)
 {

@@ -255,10 +255,11 @@ CRT_RPC_DECLARE(cont_tgt_open, CONT_TGT_OPEN_IN, CONT_TGT_OPEN_OUT)
 
 /**
  * Closes @hdls, or with @closes_others all handles but @open_hdls, which are sorted. Both are UUIDs of 16 bytes each.
- * With @drains, the reply waits for the changes of sessions that have passed the check of a closed handle.
+ * With @drains, the reply waits for the changes that have passed the check of a closed handle.
+ * A request with @sought closes nothing. @lacks_sought: the engine has none of those handles, and must fetch them to use them.
  */
-#define CONT_TGT_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls) F(bool, closes_others) F(iov, open_hdls) F(bool, drains)
-#define CONT_TGT_CLOSE_OUT(F) F(int32_t, rc)
+#define CONT_TGT_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls) F(bool, closes_others) F(iov, open_hdls) F(bool, drains) F(iov, sought)
+#define CONT_TGT_CLOSE_OUT(F) F(int32_t, rc) F(bool, lacks_sought)
 CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 
 /** Close its handles and destroy its shards. */

@@ -49,7 +49,7 @@ MAY_YIELD int ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct 
 bool ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch);
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
 /**
- * A change of a session begins, with no wait since ds_cont_hdl_get(). ds_cont_change_end() must follow a success.
+ * A client's change begins, with no wait since ds_cont_hdl_get(). ds_cont_change_end() must follow a success.
  * Errors: AGAIN the session is fenced. Its client sends the change again if it still has the right to.
  */
 int  ds_cont_change_begin(struct ds_cont_hdl *hdl, uint64_t generation) MUST_CHECK;

@@ -668,8 +668,10 @@ hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	d_rank_list_t             sender = {.rl_ranks = &rpc->cr_ep.ep_rank, .rl_nr = 1};
 	int                       rc = cont_hdl_of(tx, in->cont.b, in->cont_hdl.b, &df);
 
-	if (rc != 0)
-		return rc;
+	if (rc == 0)
+		rc = cont_sessions_admit_hdl(tx, &df);
+	if (rc != 0) /* An earlier client waits, because an error would make it drop the writes that it has cached. */
+		return rc == -DER_NOTSUPPORTED ? -DER_AGAIN : rc;
 	cont_holders_add(svc, in->cont_hdl.b, in->askers != NULL && in->askers->rl_nr > 0 ? in->askers : &sender);
 	if (pool_hdl_find(tx, df.pool_hdl, &pool_hdl) == 0)
 		out->user = user_number(&pool_hdl);

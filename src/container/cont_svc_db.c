@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_internal.h"
+#include "container/cont_notice.h"
 
 /* ---- any record ---- */
 
@@ -300,6 +301,15 @@ cont_skip_oids(struct rdb_tx *tx)
 	return rc;
 }
 
+void
+cont_hdl_notice_raise(struct cont_hdl_df *df)
+{
+	uint64_t number = df->flags >> CONT_NOTICE_SHIFT;
+
+	df->flags ^= (number ^ (number % CONT_NOTICE_MAX + 1)) << CONT_NOTICE_SHIFT;
+	df->capas |= CONT_HDL_REVISED;
+}
+
 /** More fences of one handle than a lost leader can have made without its other replicas hearing of them. */
 #define SKIPPED_FENCE_NR 1024ull
 
@@ -316,7 +326,7 @@ cont_hdls_fence_all(struct rdb_tx *tx)
 		if (rc != 0 || !(df.flags & CONT_HDL_KNOWS_SESSIONS))
 			continue;
 		df.flags += SKIPPED_FENCE_NR << CONT_HDL_FENCES_SHIFT;
-		df.capas |= CONT_HDL_REVISED;
+		cont_hdl_notice_raise(&df); /* The lost leader may have exempted it. */
 		rc = cont_hdl_put(tx, hdls.v[i], &df);
 	}
 	free(hdls.v);

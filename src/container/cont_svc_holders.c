@@ -259,7 +259,7 @@ telling_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 
 /** Returns -DER_UNREACH if a rank holds the request up. After any other error, no rank was told. */
 MAY_YIELD static int
-tell_ranks(struct telling *telling, const d_rank_list_t *ranks)
+tell_ranks(struct telling *telling, const d_rank_list_t *ranks, int (*done)(crt_rpc_t *, d_rank_t, int, void *))
 {
 	struct dss_cast cast = {.ranks = ranks,
 				.tag = DSS_TAG_SYS,
@@ -267,7 +267,7 @@ tell_ranks(struct telling *telling, const d_rank_list_t *ranks)
 				.in = &telling->in,
 				.in_bytes = sizeof(telling->in),
 				.timeout_s = REVOKE_TIMEOUT_S,
-				.done = telling_done,
+				.done = done,
 				.arg = telling};
 
 	uuid_copy(telling->in.pool.b, telling->svc->ps_rsvc.rs_uuid);
@@ -289,7 +289,7 @@ send_open_handles(struct pool_svc *svc, enum ds_pool_closing closing, const d_ra
 	if (rc == 0) {
 		cont_uuids_sort(open.v, open.nr);
 		d_iov_set(&telling.in.open_hdls, open.v, open.nr * sizeof(uuid_t));
-		rc = tell_ranks(&telling, ranks);
+		rc = tell_ranks(&telling, ranks, telling_done);
 	}
 	free(open.v);
 	return rc;
@@ -328,6 +328,37 @@ cont_holders_drain(struct pool_svc *svc)
 	if (rc != 0)
 		return rc;
 	rc = send_open_handles(svc, DS_POOL_EVICT, ranks, true);
+	d_rank_list_free(ranks);
+	return rc;
+}
+
+/** An engine of an earlier release does not know the question, and so counts as a holder. */
+static int
+seeking_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
+{
+	const struct cont_tgt_close_out *out;
+
+	if (rc != 0) /* As for a close, an engine that is stopped or dead does not count. */
+		return rc == -DER_OOG || rc == -DER_UNREACH ? 0 : -DER_UNREACH;
+	out = rpc->cr_output;
+	return out->lacks_sought || out->rc == -DER_AGAIN ? 0 : -DER_EXIST;
+}
+
+MAY_YIELD int
+cont_holders_check_unused(struct pool_svc *svc, const struct cont_hdls *hdls)
+{
+	struct telling telling = {.svc = svc};
+	d_rank_list_t *ranks;
+	int            rc;
+
+	for (uint32_t i = 0; i < hdls->nr; i++)
+		if (set_find(holders_of(svc), hdls->v[i]) != NULL)
+			return -DER_EXIST;
+	rc = pool_svc_ranks_in(svc, &ranks);
+	if (rc != 0)
+		return rc;
+	d_iov_set(&telling.in.sought, hdls->v, hdls->nr * sizeof(uuid_t));
+	rc = tell_ranks(&telling, ranks, seeking_done);
 	d_rank_list_free(ranks);
 	return rc;
 }
@@ -406,7 +437,7 @@ revocation_send(struct pool_svc *svc, struct cont_revocation *revocation, enum d
 	int                  rc;
 
 	d_iov_set(&telling.in.hdls, revocation->hdls.v, revocation->hdls.nr * sizeof(uuid_t));
-	rc = tx_rc != 0 ? tx_rc : tell_ranks(&telling, revocation->ranks);
+	rc = tx_rc != 0 ? tx_rc : tell_ranks(&telling, revocation->ranks, telling_done);
 	untold = tx_rc != 0 || (rc != 0 && rc != -DER_UNREACH);
 	for (uint32_t i = 0; i < revocation->ranks->rl_nr; i++) {
 		struct rank_doubt *doubt = &holders->doubts[revocation->ranks->rl_ranks[i]];

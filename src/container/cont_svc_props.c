@@ -492,7 +492,6 @@ MAY_YIELD static int
 hdl_notify(struct pool_op *op, const uuid_t hdl, struct notice *notice)
 {
 	struct cont_hdl_df df;
-	uint64_t           number;
 	int                rc = cont_hdl_get(op->tx, hdl, &df);
 
 	if (rc != 0 || !(df.flags & (DAOS_COO_RW | DAOS_COO_EX)))
@@ -501,9 +500,7 @@ hdl_notify(struct pool_op *op, const uuid_t hdl, struct notice *notice)
 		notice->misses_a_client = true;
 		return 0;
 	}
-	number = df.flags >> CONT_NOTICE_SHIFT;
-	df.flags ^= (number ^ (number % CONT_NOTICE_MAX + 1)) << CONT_NOTICE_SHIFT;
-	df.capas |= CONT_HDL_REVISED;
+	cont_hdl_notice_raise(&df);
 	return cont_holders_outdate(op->svc, hdl) ?: cont_hdl_put(op->tx, hdl, &df);
 }
 

@@ -341,7 +341,7 @@ cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter)
 int
 ds_cont_change_begin(struct ds_cont_hdl *pub, uint64_t generation)
 {
-	if (generation < cont_hdl_generation(pub->sch_flags))
+	if (generation != 0 && generation < cont_hdl_generation(pub->sch_flags))
 		return -DER_AGAIN;
 	CONTAINER_OF(pub, struct cont_hdl, pub)->change_nr++;
 	return 0;

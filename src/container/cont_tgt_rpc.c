@@ -85,6 +85,18 @@ drain_one(struct cont_tgt *tgt, const void *filter)
 	return cont_tgt_drain(tgt);
 }
 
+static bool
+lacks_sought(const struct cont_tgt_close_in *in)
+{
+	struct cont_hdl_filter sought = {CONT_HDLS_NAMED, in->sought.iov_buf, in->sought.iov_len / sizeof(uuid_t)};
+	struct ds_pool        *pool = ds_pool_lookup(dss_engine(), in->pool.b);
+	bool                   lacks = pool == NULL || cont_iv_lacks(pool, &sought);
+
+	if (pool != NULL)
+		ds_pool_put(pool);
+	return lacks;
+}
+
 MAY_YIELD void
 cont_tgt_close_handler(crt_rpc_t *rpc)
 {
@@ -97,8 +109,10 @@ cont_tgt_close_handler(crt_rpc_t *rpc)
 
 	if (from_client(rpc))
 		out->rc = -DER_NO_PERM;
-	else if (list->iov_len % sizeof(uuid_t) != 0)
+	else if (list->iov_len % sizeof(uuid_t) != 0 || in->sought.iov_len % sizeof(uuid_t) != 0)
 		out->rc = -DER_INVAL;
+	else if (in->sought.iov_len > 0)
+		out->lacks_sought = lacks_sought(in);
 	else
 		out->rc = on_each(in->pool.b, close_in_iv, in->drains ? drain_one : close_one, &filter);
 	crt_reply_send(rpc);

@@ -289,6 +289,8 @@ struct unlinking {
 	ino_t           expected;
 	struct dfs_permit permit;
 	struct dfs_gone gone;
+	bool              is_exempt; /* see dfs_reaper_is_exempt() */
+	struct dfs_entry  unlisted;  /* of a file that has bypassed the list of orphans; otherwise its mode is 0 */
 };
 
 static int
@@ -306,7 +308,10 @@ unlink_tx(daos_handle_t th, void *arg)
 		rc = ESTALE;
 	if (rc == 0 && S_ISDIR(entry.mode))
 		rc = dfs_dir_retire(u->dfs, th, entry.oid);
-	if (rc == 0)
+	u->unlisted.mode = 0;
+	if (rc == 0 && u->is_exempt && dfs_orphan_is_plain(u->dfs, &entry))
+		u->unlisted = entry;
+	else if (rc == 0)
 		rc = dfs_name_dropped_at(u->dfs, th, u->parent->oh, u->name, &entry, &u->gone);
 	return rc != 0 ? rc : dfs_entry_remove(u->parent->oh, th, u->name);
 }
@@ -326,6 +331,20 @@ unlink_run(struct unlinking *u)
 	return rc;
 }
 
+static int
+unlink_checked(struct unlinking *u)
+{
+	int rc = dfs_parent_check(u->dfs, &u->parent);
+
+	if (rc == 0)
+		rc = dfs_name_check(u->name);
+	if (rc == 0)
+		rc = dfs_write_check(u->dfs);
+	if (rc == 0)
+		rc = wb_unlink(u->parent, u->name, u->type, &u->permit, &u->gone);
+	return rc == WB_NOT_CACHED ? unlink_run(u) : rc;
+}
+
 /** Within libdfs, @type can also be S_IFMT, which accepts a name of any type. */
 int
 dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct dfs_gone *ret_gone)
@@ -337,20 +356,9 @@ int
 dfs_unlink_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, const struct dfs_permit *permit,
 		     struct dfs_gone *ret_gone)
 {
-	struct unlinking u = {.dfs = dfs, .name = name, .type = type, .permit = *permit};
-	int              rc;
+	struct unlinking u = {.dfs = dfs, .parent = parent, .name = name, .type = type, .permit = *permit};
+	int              rc = unlink_checked(&u);
 
-	rc = dfs_parent_check(dfs, &parent);
-	if (rc == 0)
-		rc = dfs_name_check(name);
-	if (rc == 0)
-		rc = dfs_write_check(dfs);
-	if (rc == 0)
-		rc = wb_unlink(parent, name, type, permit, ret_gone);
-	if (rc != WB_NOT_CACHED)
-		return rc;
-	u.parent = parent;
-	rc = unlink_run(&u);
 	if (rc == 0)
 		*ret_gone = u.gone;
 	return rc;
@@ -404,17 +412,17 @@ remove_children(dfs_t *dfs, dfs_obj_t *parent, const char *name)
 int
 dfs_remove(dfs_t *dfs, dfs_obj_t *parent, const char *name, bool force, daos_obj_id_t *oid)
 {
-	struct dfs_gone gone;
-	int             rc = dfs_unlink(dfs, parent, name, S_IFMT, &gone);
+	struct unlinking u = {.dfs = dfs, .parent = parent, .name = name, .type = S_IFMT};
+	int              rc;
 
-	for (unsigned tries = 0; rc == ENOTEMPTY && force && tries < 16; tries++) {
-		rc = remove_children(dfs, parent, name);
-		if (rc == 0)
-			rc = dfs_unlink(dfs, parent, name, S_IFDIR, &gone);
-	}
+	u.is_exempt = dfs != NULL && dfs_reaper_is_exempt(dfs);
+	rc = unlink_checked(&u);
+	u.type = S_IFDIR;
+	for (unsigned tries = 0; rc == ENOTEMPTY && force && tries < 16; tries++)
+		rc = remove_children(dfs, parent, name) ?: unlink_checked(&u);
 	if (rc == 0)
-		rc = dfs_gone_destroy(dfs, &gone);
+		rc = u.unlisted.mode != 0 ? dfs_reaper_add_exempt(dfs, &u.unlisted) : dfs_gone_destroy(dfs, &u.gone);
 	if (rc == 0 && oid != NULL)
-		*oid = gone.oid;
+		*oid = u.unlisted.mode != 0 ? u.unlisted.oid : u.gone.oid;
 	return rc;
 }

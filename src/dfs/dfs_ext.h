@@ -96,6 +96,7 @@ struct dfs_gone {
 	bool                 found;         /**< there is such a thing; else @oid, if it is set, has other names */
 	bool                 is_placed;     /**< a row of a table says where it was */
 	bool                 stays_charged; /**< the caller wants quotas to count it while any client has it open */
+	bool                 is_unwritten;  /**< the reaper has found that its object does not exist */
 	enum dfs_orphan_kind kind;
 	daos_size_t          bytes; /**< its size, if the caller knows it; a large file is freed sooner */
 };

@@ -171,6 +171,25 @@ page_complete(const dfs_t *dfs, struct dfs_listing *page, const bool *asks)
 	free(group);
 }
 
+void
+dfs_gone_find_unwritten(const dfs_t *dfs, struct dfs_gone *files, uint32_t nr)
+{
+	struct dfs_listing *page = calloc(1, sizeof(*page) + nr * sizeof(page->names[0]));
+	bool                asks[OBJ_SURVEY_NR_MAX] = {0};
+
+	if (page == NULL)
+		return;
+	page->nr = MIN_OF(nr, OBJ_SURVEY_NR_MAX);
+	for (uint32_t i = 0; i < page->nr; i++) {
+		page->names[i] = (struct dfs_listed){.entry = {.oid = files[i].oid, .mode = files[i].mode}, .is_whole = true};
+		asks[i] = files[i].bytes == 0 && client_array_is_head(files[i].oid);
+	}
+	page_complete(dfs, page, asks);
+	for (uint32_t i = 0; i < page->nr; i++)
+		files[i].is_unwritten = page->names[i].has_usage && page->names[i].usage.newest == 0;
+	free(page);
+}
+
 /* ---- pages ---- */
 
 /** A directory in the write-back cache is listed from there. */

@@ -35,6 +35,9 @@ int  dfs_listing_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, st
 int  dfs_listing_read_name(dfs_obj_t *dir, const char *name, struct dfs_listing **ret_page) MUST_CHECK;
 void dfs_listing_free(struct dfs_listing *page);
 
+/** Sets is_unwritten in those of the empty @files that it applies to, with one request for each target. It can miss some. */
+void dfs_gone_find_unwritten(const dfs_t *dfs, struct dfs_gone *files, uint32_t nr);
+
 /** As dfs_stat(). It sends requests only for what the page lacks. */
 int dfs_listed_stat(dfs_obj_t *dir, const struct dfs_listed *listed, struct stat *ret_st) MUST_CHECK;
 /**

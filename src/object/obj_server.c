@@ -374,12 +374,12 @@ check_turn(struct obj_call *call)
 static MAY_YIELD int
 admit_change(struct obj_call *call)
 {
-	if (call->in->epoch != 0 && !call->member && !call->part) {
+	if (!call->member && !call->part) {
 		int rc = ds_cont_change_begin(call->hdl, call->in->epoch);
 
 		if (rc != 0)
 			return rc;
-		call->of_session = true;
+		call->is_counted = true;
 	}
 	return obj_call_warm(call);
 }
@@ -580,7 +580,7 @@ obj_call_end(struct obj_call *call, int rc)
 	D_ASSERT(call->ent == NULL || call->access == OBJ_CHANGES);
 	D_CHECK_INVARIANTS(obj_call_check_invariants(call));
 	obj_lease_change_end(call);
-	if (call->of_session)
+	if (call->is_counted)
 		ds_cont_change_end(call->hdl);
 	vos_draft_free(call->draft);
 	if (!call->answered)

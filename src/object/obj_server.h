@@ -49,7 +49,7 @@ struct obj_call {
 	uint64_t               epoch; /**< of a change: now; of a look: as asked, or the newest */
 	bool                   replayed; /**< carried out before: rc and epoch of then are in @out */
 	bool                   answered; /**< the reply is sent */
-	bool                   of_session; /**< ds_cont_change_begin() has counted it */
+	bool                   is_counted; /**< ds_cont_change_begin() has counted it */
 	bool                   copies;   /**< a look of an engine that copies all there is */
 	bool                   joint;    /**< several targets store the object */
 	bool                   follows;  /**< a look at a member that does not lead: it knows what is committed, not what will be */

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A system is upgraded from an earlier release. OLD is the folder with the programs of that release; without it, hosts are
 restarted with the same programs. tests/formats/release names the tests for each release, and scripts/soak runs them."""
+import concurrent.futures
 import contextlib, os, shutil, signal, subprocess, sys, time
 import pytest
 import cluster
@@ -189,6 +190,28 @@ def test_mounts_between_releases():
         assert c.run('dfuse', refused, 'tank', 'home', env=old).rc != 0
         assert any(f"upgrade host '{host}" in log.read_text() for log in c.dir.glob('*.log'))
         assert (c.mount('tank', 'home', '--read-only', name='reader', env=old) / 'file').read_text() == 'new'
+
+
+def test_an_idle_old_mount_waits_for_the_new_one():
+    """After a restart of the servers, its handle looks like that of a crashed host, until it is used."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with stored.new_cluster() as c, concurrent.futures.ThreadPoolExecutor() as pool:
+        env, refused = {'PATH': f'{OLD}:{os.environ["PATH"]}'}, c.dir / 'refused'
+        refused.mkdir()
+        c.up()
+        c.pool(size='100MB')
+        c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', env=env, check=True)
+        old = c.mount('tank', 'home', '--disable-caching', name='old', env=env)
+        c.dmg('system', 'stop', check=True)
+        c.dmg('system', 'start', check=True)
+        new = c.mount()
+        write = pool.submit((old / 'file').write_text, 'old')
+        cluster.wait_until('the old mount is refused', lambda: any('upgrade host' in log.read_text() for log in c.dir.glob('*.log')))
+        assert not write.done() and os.listdir(new) == []
+        c.umount(new)
+        assert write.result() == 3 and (old / 'file').read_text() == 'old'
+        assert 'earlier release' in c.run('dfuse', refused, 'tank', 'home').err
 
 
 @contextlib.contextmanager

@@ -2,6 +2,10 @@
 /**
  * Keeps writers of release 3 and earlier out of a container with sessions, and the reverse. Those clients store their locks and
  * open files in the container, so the two kinds would not exclude each other.
+ *
+ * The handle of a crashed host stays open, and such clients send no renewals. So a handle is only in the way if an engine has it.
+ * Each engine has restarted for the upgrade, and has since fetched only what was used. While the container has sessions, no engine
+ * can fetch such a handle. A client that was merely idle thus waits until the sessions end.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
@@ -25,7 +29,7 @@ is_old_writer(const struct cont_hdl_df *hdl)
 	return !(hdl->flags & CONT_HDL_KNOWS_SESSIONS) && (hdl->capas & SEC_CONT_CAPA_WRITE_DATA);
 }
 
-/** Adds the host of @uuid to @hosts if that handle is in the way. */
+/** Adds the host of @uuid to @hosts. Errors: ALREADY the handle is not that of an earlier writer */
 MAY_YIELD static int
 old_host_note(struct rdb_tx *tx, const uuid_t uuid, char hosts[HOSTS_BYTES])
 {
@@ -35,7 +39,7 @@ old_host_note(struct rdb_tx *tx, const uuid_t uuid, char hosts[HOSTS_BYTES])
 	int                rc = cont_hdl_get(tx, uuid, &hdl);
 
 	if (rc != 0 || !is_old_writer(&hdl))
-		return rc;
+		return rc ?: -DER_ALREADY;
 	rc = svc_hdl_ident(tx, &hdl, &ident);
 	if (rc != 0)
 		return rc;
@@ -44,6 +48,23 @@ old_host_note(struct rdb_tx *tx, const uuid_t uuid, char hosts[HOSTS_BYTES])
 		memcpy(hosts + strlen(hosts), word, strlen(word) + 1);
 	free(ident);
 	return 0;
+}
+
+MAY_YIELD static int
+old_writers_find(struct rdb_tx *tx, const uuid_t cont, struct cont_hdls *ret_hdls, char hosts[HOSTS_BYTES])
+{
+	uint32_t nr = 0;
+	int      rc = cont_hdls_find(tx, cont, NULL, 0, ret_hdls);
+
+	for (uint32_t i = 0; rc == 0 && i < ret_hdls->nr; i++) {
+		rc = old_host_note(tx, ret_hdls->v[i], hosts);
+		if (rc == 0)
+			memmove(ret_hdls->v[nr++], ret_hdls->v[i], sizeof(uuid_t));
+		else if (rc == -DER_ALREADY)
+			rc = 0;
+	}
+	ret_hdls->nr = nr;
+	return rc;
 }
 
 /** A service of an earlier release has opened the sender's handle, and so has not stored that its client knows sessions. */
@@ -77,12 +98,12 @@ svc_releases_admit_session(struct svc_request *req)
 	if (rc != 0)
 		return rc;
 	hosts[0] = '\0';
-	rc = cont_hdls_find(tx, req->roster->cont, NULL, 0, &hdls);
-	for (uint32_t i = 0; rc == 0 && i < hdls.nr; i++)
-		rc = old_host_note(tx, hdls.v[i], hosts);
+	rc = pool_tx_end(req->roster->svc, tx, false, old_writers_find(tx, req->roster->cont, &hdls, hosts));
+	if (rc == 0 && hdls.nr > 0)
+		rc = cont_holders_check_unused(req->roster->svc, &hdls);
 	free(hdls.v);
 	d_iov_set(&req->out->text, hosts, strlen(hosts));
-	return pool_tx_end(req->roster->svc, tx, false, rc == 0 && hosts[0] != '\0' ? -DER_MISMATCH : rc);
+	return rc == -DER_EXIST ? -DER_MISMATCH : rc;
 }
 
 MAY_YIELD static int

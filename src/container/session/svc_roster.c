@@ -455,7 +455,7 @@ session_begin(struct svc_request *req, const struct svc_session_df *df, struct s
 	int                 rc;
 
 	roster_sweep(req->roster);
-	rc = row_store(req->roster, req->in->id, df);
+	rc = svc_exemptions_end(req->roster) ?: row_store(req->roster, req->in->id, df);
 	if (rc != 0)
 		return rc;
 	*ret_session = session = session_add(req->roster, req->in->id, df);

@@ -103,6 +103,8 @@ step_serve(struct svc_request *req)
 		return list_serve(req);
 	case CONT_SESSION_EVICT:
 		return with_roster_lock(req, svc_session_evict);
+	case CONT_SESSION_EXEMPT:
+		return d_list_empty(&req->roster->sessions) ? with_roster_lock(req, svc_exemption_grant) : -DER_EXIST;
 	default:
 		return -DER_INVAL;
 	}

@@ -108,6 +108,12 @@ MAY_YIELD int svc_hdl_ident(struct rdb_tx *tx, const struct cont_hdl_df *hdl, st
 /** MISMATCH: clients of an earlier release write to the container. The reply names their hosts. */
 MAY_YIELD int svc_releases_admit_session(struct svc_request *req) MUST_CHECK;
 
+/* ---- svc_exemptions.c; the caller holds roster->lock ---- */
+
+MAY_YIELD int svc_exemption_grant(struct svc_request *req) MUST_CHECK;
+/** Afterwards, each client asks before it frees a file that has a name now. UNREACH: an engine is silent */
+MAY_YIELD int svc_exemptions_end(struct svc_roster *roster) MUST_CHECK;
+
 /* ---- svc_locks.c ---- */
 
 void svc_locks_init(struct svc_roster *roster);

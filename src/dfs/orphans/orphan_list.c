@@ -106,6 +106,18 @@ dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, 
 	return dfs_intend_drop(dfs, th, entry->oid) ?: (ret_gone->kind == DFS_ORPHAN_NONE ? 0 : add_tx(th, &adding));
 }
 
+bool
+dfs_orphan_is_plain(const dfs_t *dfs, const struct dfs_entry *entry)
+{
+	return S_ISREG(entry->mode) && !entry->is_pointer && entry->size == 0 && is_as_created(entry) && !dfs_may_have_quotas(dfs);
+}
+
+int
+dfs_orphan_add_late(dfs_t *dfs, const struct dfs_entry *entry)
+{
+	return dfs_tx_run(dfs, add_tx, &(struct adding){dfs, DFS_ORPHAN_REMOVED, *entry});
+}
+
 void
 dfs_orphans_note_full(dfs_t *dfs)
 {

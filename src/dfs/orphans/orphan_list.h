@@ -22,6 +22,10 @@ int dfs_orphan_row_open(dfs_t *dfs, enum dfs_orphan_kind kind, uint64_t ino, str
  */
 int dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, const struct dfs_entry *entry,
 		   struct dfs_gone *ret_gone) MUST_CHECK;
+/** Is @entry all that is stored about a regular file, apart from its data? Then it can also be listed after its removal. */
+bool dfs_orphan_is_plain(const dfs_t *dfs, const struct dfs_entry *entry);
+/** Lists such a file, whose name is already gone. */
+int dfs_orphan_add_late(dfs_t *dfs, const struct dfs_entry *entry) MUST_CHECK;
 /** A transaction that added an orphan has found no space. For a while, removals store nothing, so that they can make room. */
 void dfs_orphans_note_full(dfs_t *dfs);
 

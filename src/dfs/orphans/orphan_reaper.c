@@ -5,8 +5,10 @@
  */
 #include "dfs/orphans/orphan_reaper.h"
 
+#include <stdatomic.h>
 #include "base/list.h"
 #include "client/client_array.h"
+#include "dfs/dfs_listing.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"
@@ -36,11 +38,14 @@ struct orphan {
 
 enum reaper_mode { REAPER_INLINE, REAPER_BACKGROUND, REAPER_STOPPED };
 
+enum exemption { EXEMPTION_UNASKED, EXEMPTION_REFUSED, EXEMPTION_GRANTED };
+
 struct dfs_reaper {
 	dfs_t                   *dfs;
 	struct ult_mutex         lock; /* no request is sent under it */
 	struct ult_cond          changed;
 	_Atomic enum reaper_mode mode;
+	_Atomic enum exemption   exemption;
 	dfs_spawn_t              spawn;
 	bool                     has_task, wants_search;
 	bool                     has_failed; /* the last round got no answer, so callers do not wait for another one */
@@ -86,7 +91,7 @@ object_free(dfs_t *dfs, const struct dfs_gone *gone)
 	if (!S_ISREG(gone->mode) && !S_ISDIR(gone->mode))
 		return 0;
 	rc = gone->is_placed ? dfs_place_forget(dfs, dfs_oid2ino(gone->oid)) : 0;
-	if (rc != 0)
+	if (rc != 0 || gone->is_unwritten)
 		return rc;
 	if (client_array_is_head(gone->oid))
 		return is_small(dfs, gone) ? dfs_small_head_destroy(dfs, gone->oid) : dfs_head_destroy(dfs, gone->oid);
@@ -112,6 +117,8 @@ part_free(struct dfs_reaper *r, struct dfs_gone *files, uint32_t nr)
 	}
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
+	if (r->mode != REAPER_BACKGROUND && nr > 1) /* is_urgent() has spent a request on each file, which this saves again */
+		dfs_gone_find_unwritten(r->dfs, files, nr);
 	for (uint32_t i = 0; i < nr && rc != ETIMEDOUT; i++) {
 		int one = object_free(r->dfs, &files[i]);
 
@@ -424,6 +431,34 @@ dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone)
 	if (own.stays_charged) /* a silent client must not keep a user from making room */
 		dfs_charge_drop(dfs, gone->oid);
 	return rc;
+}
+
+/** The first file goes through the list, because only a series of removals repays the request. */
+bool
+dfs_reaper_is_exempt(dfs_t *dfs)
+{
+	struct dfs_reaper *r = dfs->reaper;
+	enum exemption     unasked = EXEMPTION_UNASKED;
+
+	if (r->mode != REAPER_INLINE || dfs->session != NULL || dfs->wb != NULL || *dfs->notice != 0 || r->freed_nr == 0)
+		return false;
+	if (atomic_compare_exchange_strong(&r->exemption, &unasked, EXEMPTION_REFUSED) && dfs_session_exempt(dfs) == 0)
+		r->exemption = EXEMPTION_GRANTED;
+	return r->exemption == EXEMPTION_GRANTED;
+}
+
+/** If the reply to the removal had no notice, the name was gone before any session began. */
+int
+dfs_reaper_add_exempt(dfs_t *dfs, const struct dfs_entry *entry)
+{
+	struct dfs_gone gone = dfs_gone_of(entry);
+
+	D_ASSERT(dfs->reaper->exemption == EXEMPTION_GRANTED);
+	if (*dfs->notice == 0 && object_free(dfs, &gone) == 0)
+		return 0;
+	if (dfs_orphan_add_late(dfs, entry) != 0)
+		gone.kind = DFS_ORPHAN_NONE;
+	return dfs_reaper_add(dfs, &gone);
 }
 
 void

@@ -70,6 +70,8 @@ int dfs_session_confirm_pin(dfs_obj_t *file) MUST_CHECK;
  * session, and asks only after the removals are committed. EAGAIN: a client or the service is silent; ask again later
  */
 int dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool *ret_is_open) MUST_CHECK;
+/** Asks for the right to free files without that question. It lasts while *dfs->notice is 0. EEXIST: it is refused */
+int dfs_session_exempt(dfs_t *dfs) MUST_CHECK;
 /** The value of dfs_obj.named_at for an object whose name was just read. */
 uint64_t dfs_session_now(dfs_t *dfs);
 

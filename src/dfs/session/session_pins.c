@@ -285,6 +285,12 @@ dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool *ret_i
 	return 0;
 }
 
+int
+dfs_session_exempt(dfs_t *dfs)
+{
+	return daos_der2errno(session_call(dfs, &(struct cont_session_in){.step = CONT_SESSION_EXEMPT}, NULL, NULL));
+}
+
 void
 session_pins_free(struct dfs_session *session)
 {

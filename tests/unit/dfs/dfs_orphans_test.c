@@ -67,13 +67,19 @@ user_start(void)
 }
 
 static void
+mount_close(dfs_t *dfs)
+{
+	daos_handle_t coh = dfs->coh;
+
+	OK(dfs_umount(dfs));
+	OK(daos_cont_close(coh, NULL));
+}
+
+static void
 user_stop(void)
 {
-	daos_handle_t coh = user->coh;
-
 	OK(dfs_release(file));
-	OK(dfs_umount(user));
-	OK(daos_cont_close(coh, NULL));
+	mount_close(user);
 }
 
 static daos_size_t
@@ -244,6 +250,63 @@ a_file_that_release_3_holds_is_left_to_it(void **state)
 	}
 }
 
+/** The reaper has seen the files empty, but one is written before it is closed. */
+static void
+a_late_write_to_an_empty_orphan_is_freed(void **state)
+{
+	daos_obj_id_t oid = {0};
+
+	user_start();
+	is_silent = true; /* so that all are in one round */
+	for (int i = 0; i < 8; i++) {
+		oid = file_make("f", 0);
+		if (i == 7)
+			OK(dfs_lookup_rel(user, NULL, "f", O_RDWR, &file, NULL, NULL));
+		OK(dfs_remove(m.fs, NULL, "f", false, NULL));
+	}
+	OK(dfs_extend(user, file, 4));
+	user_stop();
+	is_silent = false;
+	assert_int_equal(orphan_nr_after_search(), 0);
+	assert_int_equal(stored_bytes(oid), 0);
+}
+
+static void
+an_exempt_job_asks_again_once_a_session_begins(void **state)
+{
+	for (int restarts = 0; restarts < 2; restarts++) {
+		daos_obj_id_t oid;
+		struct stat   st;
+		dfs_t        *job;
+
+		user_mount();
+		job = user;
+		own_request_nr = 0;
+		for (int i = 0; i < 20; i++) {
+			oid = file_make("f", 4);
+			OK(dfs_remove(job, NULL, "f", false, NULL));
+			assert_int_equal(stored_bytes(oid), 0);
+		}
+		assert_int_equal(own_request_nr, 2);
+		if (restarts) {
+			tc_engine_stop(m.tc, 0);
+			tc_engine_start(m.tc, 0);
+		}
+		oid = file_make("f", 4);
+		OK(dfs_stat(job, NULL, "f", &st)); /* the engine has the job's handle */
+		user_start();
+		OK(dfs_lookup_rel(user, NULL, "f", O_RDWR, &file, NULL, NULL));
+		OK(dfs_keep_open(file));
+		OK(dfs_remove(job, NULL, "f", false, NULL));
+		mount_close(job);
+		assert_int_equal(orphan_nr_after_search(), 1);
+		OK(dfs_ostat(user, file, &st));
+		assert_true(st.st_nlink == 0 && st.st_size == 4);
+		user_stop();
+		assert_int_equal(stored_bytes(oid), 0);
+	}
+}
+
 /* ---- sessions ---- */
 
 static void
@@ -378,6 +441,20 @@ a_check_removes_only_what_nobody_uses(void **state)
 	assert_true(before_ask == NULL && stored_bytes(open) == 0 && stored_bytes(unnamed) == 4 && stored_bytes(unsent.oid) == 4);
 }
 
+/** A session makes the service refuse to exempt m.fs, so that all of its removals go through the list. */
+static int
+start(void **state)
+{
+	mounted_start(state);
+	user_start();
+	for (int i = 0; i < 2; i++) {
+		file_make("f", 1);
+		OK(dfs_remove(m.fs, NULL, "f", false, NULL));
+	}
+	mount_close(user);
+	return 0;
+}
+
 int
 main(void)
 {
@@ -388,6 +465,8 @@ main(void)
 		cmocka_unit_test(a_file_that_was_taken_for_small_is_freed_whole),
 		cmocka_unit_test(only_a_file_on_the_list_is_freed),
 		cmocka_unit_test(a_file_that_release_3_holds_is_left_to_it),
+		cmocka_unit_test(a_late_write_to_an_empty_orphan_is_freed),
+		cmocka_unit_test(an_exempt_job_asks_again_once_a_session_begins),
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
 		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
@@ -395,5 +474,5 @@ main(void)
 		cmocka_unit_test(a_check_removes_only_what_nobody_uses),
 	};
 
-	return cmocka_run_group_tests_name("dfs/orphans", tests, mounted_start, mounted_stop);
+	return cmocka_run_group_tests_name("dfs/orphans", tests, start, mounted_stop);
 }
