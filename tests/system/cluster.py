@@ -60,7 +60,7 @@ def expect_right(condition: object, symptom: str) -> None:
         raise WrongResult(symptom)
 
 
-def wait_until(what, condition, limit=60):
+def wait_until(what, condition, limit=60, first_pause=0.02):
     """Poll a condition of the outside world; the limit only ends a hang. Asking takes CPU time from what is waited for, so pauses grow."""
     begin = time.monotonic()
     while True:
@@ -70,7 +70,7 @@ def wait_until(what, condition, limit=60):
         waited = time.monotonic() - begin
         if waited > limit:
             raise AssertionError(f'{what}: not within {limit} s')
-        time.sleep(min(0.02 + waited / 20, 0.5))
+        time.sleep(min(first_pause + waited / 20, 0.5))
 
 
 @contextlib.contextmanager
@@ -111,13 +111,24 @@ def terminate_daemon_of(mnt: pathlib.Path) -> None:
         os.kill(daemon_of(mnt), signal.SIGTERM)
 
 
+def has_stopped(pid: int) -> bool:
+    """All threads go on after kill() until one of them has taken the signal. A process that has ended counts as stopped."""
+    states = []
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for task in pathlib.Path(f'/proc/{pid}/task').iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                states.append((task / 'stat').read_text().rpartition(') ')[2][0])
+    return not states or any(state in 'TZ' for state in states)
+
+
 @contextlib.contextmanager
 def stopped(pid: int, may_wait: bool = False, failure: type[AssertionError] = AssertionError) -> typing.Iterator[None]:
     """Fails if what is done meanwhile waits for that process. With @may_wait the process goes on after 2 s instead."""
     os.kill(pid, signal.SIGSTOP)
     rescue = threading.Timer(2 if may_wait else 20, os.kill, (pid, signal.SIGCONT))
-    rescue.start()
     try:
+        wait_until('the process has stopped', lambda: has_stopped(pid), first_pause=0.0005)  # the timers of mounts keep running
+        rescue.start()
         yield
         if not may_wait and not rescue.is_alive():
             raise failure('a call has waited for the process that is stopped')

@@ -21,19 +21,13 @@ def outcome(call, *args):
         return errno.errorcode[e.errno]
 
 
-def has_stopped(pid):
-    """Once one thread has taken the signal, no other one goes on. A process that has ended counts too."""
-    states = [outcome(path.read_text) for path in pathlib.Path(f'/proc/{pid}/task').glob('*/stat')]
-    return not states or any(state.rpartition(') ')[2][0] in 'TZ' for state in states)
-
-
 @contextlib.contextmanager
 def paused(*pids):
     """Unlike cluster.stopped(), this sets no limit on the time."""
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
     try:
-        cluster.wait_until('the process has stopped', lambda: has_stopped(pids[0]))
+        cluster.wait_until('the process has stopped', lambda: cluster.has_stopped(pids[0]))
         yield
     finally:
         for pid in pids:

@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal,
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, expect_right, wait_until
-from defects import attempts, has_stopped, outcome, paused, run_tree_oracle, write_synced
+from defects import attempts, outcome, paused, run_tree_oracle, write_synced
 from test_health import NO_URING
 from test_mount_restart import Supervised, is_mounted, text_of
 
@@ -287,7 +287,7 @@ def crash_in_batch(c, name, make, is_stored):
                     make(fd)
                     concurrent.futures.wait([synced := pool.submit(outcome, os.fsync, fd)], timeout=0.5)
                     os.kill(daemon, signal.SIGSTOP)
-                    wait_until('the daemon has stopped', lambda: has_stopped(daemon))
+                    wait_until('the daemon has stopped', lambda: cluster.has_stopped(daemon))
                 is_hit = bool(os.listdir(there)) == is_stored and not synced.done()
                 os.kill(daemon, signal.SIGKILL)
                 if is_hit:

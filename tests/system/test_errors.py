@@ -156,7 +156,6 @@ def with_data(c):
     c.cont()
     m = c.mount()
     (m / 'file').write_bytes(b'important' * 10000)
-    os.sync()
     c.umount(m)
     c.down()
 

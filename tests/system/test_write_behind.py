@@ -7,7 +7,7 @@ from cluster import Cluster, wait_until
 from test_mount_loss import errno_of, is_mounted
 from test_read_leases import cost_of
 
-MIB = 1 << 20
+MIB, GIB = 1 << 20, 1 << 30
 
 
 @cluster.shared
@@ -169,36 +169,42 @@ def test_sigterm_stores_the_buffers(name):
     assert (c.plain / name).read_bytes() == b'buffered'
 
 
+def mount_with_quota(cont, data):
+    """dfuse buffers nothing within 1 GiB of a quota. No write lease caches the file with @data."""
+    c = system()
+    c.cont('tank', cont)
+    c.daos('fs', 'set-quota', 'tank', cont, '--bytes', str(2 * GIB + MIB // 2), check=True)
+    mount = c.mount('tank', cont, '--disable-caching', name=cont)
+    (mount / 'file').write_bytes(data)
+    c.umount(mount)
+    return c.mount('tank', cont, name=cont)
+
+
 def test_a_write_beyond_the_quota_spares_its_neighbours():
     c = system()
-    c.cont('tank', 'tight')
-    c.daos('fs', 'set-quota', 'tank', 'tight', '--bytes', '500KiB', check=True)
-    mount = c.mount('tank', 'tight', name='tight')
-    (mount / 'file').write_bytes(b'a' * 100_000)
+    mount = mount_with_quota('tight', b'stored')
     with opened(mount / 'file') as fd:
-        os.fsync(fd)
-        os.pwrite(fd, b'b' * 4096, 0)
-        assert errno.EDQUOT in (errno_of(os.pwrite, fd, b'lost', 900_000), errno_of(os.fsync, fd))
-    assert (mount / 'file').read_bytes() == b'b' * 4096 + b'a' * (100_000 - 4096)
+        os.pwrite(fd, b'kept', 2 * GIB)
+        os.pwrite(fd, b'lost', 2 * GIB + 900_000)
+        assert errno_of(os.fsync, fd) == errno.EDQUOT
+    with opened(mount / 'file') as fd:
+        assert os.pread(fd, 100, 2 * GIB) == b'kept'
     c.umount(mount)
 
 
 def test_each_descriptor_learns_of_a_lost_write_once():
     """The quota refuses the bytes only when dfuse stores them."""
     c = system()
-    c.cont('tank', 'limited')
-    c.daos('fs', 'set-quota', 'tank', 'limited', '--bytes', '1MiB', check=True)
-    mount = c.mount('tank', 'limited', name='limited')
-    (mount / 'file').write_bytes(b'stored')
+    mount = mount_with_quota('limited', b'stored')
     with opened(mount / 'file') as writer, opened(mount / 'file') as bystander:
-        assert os.pwrite(writer, b'lost', 5 * MIB) == 4
+        assert os.pwrite(writer, b'lost', 5 * GIB) == 4
         assert os.fstat(writer).st_size == 6 and os.pread(writer, 100, 0) == b'stored'
         assert errno_of(os.pwrite, writer, b'S', 0) == errno.EDQUOT
         with opened(mount / 'file', os.O_RDONLY) as latecomer:  # as the checkpointer of PostgreSQL
             assert [errno_of(os.fsync, fd) for fd in (latecomer, writer, bystander) * 2] == [errno.EDQUOT] * 3 + [0] * 3
-        assert errno_of(os.pwrite, writer, b'lost', 5 * MIB) == errno.EDQUOT
+        assert errno_of(os.pwrite, writer, b'lost', 5 * GIB) == errno.EDQUOT
         os.pwrite(writer, b'S', 0)
-        os.pwrite(writer, b'lost', 5 * MIB)
+        os.pwrite(writer, b'lost', 5 * GIB)
         assert [errno_of(os.close, os.dup(writer)) for _ in range(2)] == [errno.EDQUOT] * 2  # as a forked child and its parent
         assert errno_of(os.fsync, writer) == errno.EDQUOT and errno_of(os.close, os.dup(writer)) == 0
     assert (mount / 'file').read_bytes() == b'Stored'
