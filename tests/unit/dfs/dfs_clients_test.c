@@ -224,6 +224,7 @@ renames_of_other_names_restart_nothing(void **state)
 	assert_int_equal(dfs_move(m.fs, top, "file", top, "renamed", NULL), 0);
 	assert_int_equal(rival_nr, 109);
 	assert_int_equal(calls.other_rc, 0);
+	calls.before_commit = NULL;
 	held_drop();
 }
 
