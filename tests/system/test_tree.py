@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Several mounts and libdfs share one tree. SEED, ROUNDS and CALLS make the random tests longer (make soak)."""
-import contextlib, ctypes, os, struct, sys
+import contextlib, ctypes, os, pathlib, struct, sys
 import pytest
 from configurations import System
 from defects import run_tree_oracle
@@ -59,6 +59,12 @@ def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts, names):
 def test_a_short_run_of_the_oracle(c):
     with c.mounted(first=[], second=[]) as mounts:
         assert oracle(c, 'sequential', '100', *mounts.values()) >= {'mkdir', 'open_file', 'rename', 'remove'}
+
+
+@pytest.mark.skipif(pathlib.Path('/proc/self/uid_map').read_text().split()[2] == '1', reason='needs root')
+def test_calls_of_several_users_with_locks_mappings_and_busy_neighbours(c):
+    with c.mounted(**{f'host{nr}': ['--multi-user'] for nr in range(3)}) as mounts:
+        assert oracle(c, 'shared', '150', *mounts.values()) >= {'save', 'flock', 'lock_range', 'swap_mapped', 'chown', 'rename'}
 
 
 def test_a_single_mount_gives_the_results_of_a_local_directory(c, mounts):

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Random calls by several clients of one container, which hold directories and files open. test_tree.py runs this program.
 
-    tree_oracle.py [--avoid=DEFECT]... sequential|cached|alone|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
+    tree_oracle.py [--avoid=DEFECT]... sequential|cached|shared|alone|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
 
 Sequential: each call is also made in a local directory, and the results must be equal.
 Cached: the same, and after each call every mount looks at some names. That fills the caches which the next calls must recall.
+Shared: the same, with locks, mappings, unsynced writes and two more users. Busy threads read the tree on each mount. It needs root.
 Alone: sequential calls by the first mount only.
 Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
 
@@ -12,17 +13,23 @@ The oracle accepts no wrong result, and repeats no call. With --avoid, it does n
 docs/reference/known-defects.md, so that it can go on to find other faults. The kernel refuses some calls after another
 client has moved a directory (docs/reference/limits.md), so the oracle avoids those.
 """
-import argparse, collections, concurrent.futures, ctypes, errno, functools, os, random, stat, sys, tempfile, threading
+import argparse, collections, concurrent.futures, contextlib, ctypes, errno, fcntl, functools, mmap, os, random, stat, struct, sys
+import tempfile, threading
 from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 NAMES = 'abcde'
 REMOVED_FILE = 'library-loses-removed-file'
+USERS = (0, 1001, 1002)
+MS_SYNC = 4
+libc = ctypes.CDLL(None, use_errno=True)
+libc.mmap.restype = c_void_p
 
 
 class Posix:
     """A mount, or the local directory. A handle is a descriptor, which the kernel treats like a working directory."""
     def __init__(self, root):
         self.name = self.root = root
+        self.mappings = {}
 
     def open_top(self, name):
         return os.open(f'{self.root}/{name}', os.O_RDONLY | os.O_DIRECTORY)
@@ -79,7 +86,39 @@ class Posix:
     def truncate(self, file, size):
         os.ftruncate(file, size)
 
+    def chown(self, file, user):
+        os.fchown(file, user, -1)
+
+    def save(self, dir, name, flag, data):
+        """The close alone must make the bytes visible."""
+        file = os.open(name, os.O_WRONLY | os.O_CREAT | flag, 0o644, dir_fd=dir)
+        try:
+            return os.write(file, data)
+        finally:
+            os.close(file)
+
+    def flock(self, file, kind):
+        fcntl.flock(file, kind | fcntl.LOCK_NB)
+
+    def lock_range(self, file, kind, start, length):
+        """The lock belongs to the descriptor, so that the clients also exclude each other in the local directory."""
+        fcntl.fcntl(file, fcntl.F_OFD_SETLK, struct.pack('hhqqi4x', kind, os.SEEK_SET, start, length, 0))
+
+    def swap_mapped(self, file, data, offset):
+        """Returns the file's bytes from a mapping that lasts until the close, and stores as much of @data as fits."""
+        if file not in self.mappings:
+            address = libc.mmap(None, c_size_t(4096), mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED, file, c_size_t(0))
+            assert address != c_void_p(-1).value, ctypes.get_errno()
+            self.mappings[file] = address
+        address, size = self.mappings[file], min(os.fstat(file).st_size, 4096)
+        before = ctypes.string_at(address, size)
+        ctypes.memmove(address + offset, data, max(0, min(len(data), size - offset)))
+        assert libc.msync(c_void_p(address), c_size_t(4096), MS_SYNC) == 0, ctypes.get_errno()
+        return before
+
     def close(self, handle):
+        if handle in self.mappings:
+            assert libc.munmap(c_void_p(self.mappings.pop(handle)), c_size_t(4096)) == 0
         os.close(handle)
 
 
@@ -162,12 +201,15 @@ class Libdfs:
         assert self.lib.dfs_release(handle) == 0
 
 
-def attempt(function, *args):
-    """Returns (errno, None) or (0, result)."""
+def attempt(user, function, *args):
+    """Returns (errno, None) or (0, result). The user applies only to this thread."""
+    before = libc.setfsuid(user)
     try:
         return 0, function(*args)
     except OSError as e:
         return e.errno, None
+    finally:
+        libc.setfsuid(before)
 
 
 def cached_path(dir):
@@ -202,6 +244,9 @@ class Sequence:
         self.files = {c: [] for c in clients}
         self.history, self.successes = [], collections.Counter()
 
+    def user_of(self, client):
+        return os.geteuid()
+
     def path_of(self, handle):
         return os.path.relpath(cached_path(handle.local), self.local.root)
 
@@ -225,11 +270,12 @@ class Sequence:
         """Makes a call twice, and returns both results if it succeeds."""
         handles = [a for a in args if isinstance(a, Handle)]
         in_removed_dir = any(is_removed(h) for h in handles if h in self.dirs[client])
-        self.history.append(f'{client.name}: {call} {[self.label_of(a) if a in handles else a for a in args]}')
+        user = self.user_of(client)
+        self.history.append(f'{client.name}, user {user}: {call} {[self.label_of(a) if a in handles else a for a in args]}')
         if len(self.clients) > 1 and isinstance(client, Posix) and self.may_meet_old_ancestors(client, call, args):
             self.refresh_ancestors(client)
-        error, theirs = attempt(getattr(client, call), *(a.theirs if a in handles else a for a in args))
-        local_error, local = attempt(getattr(self.local, call), *(a.local if a in handles else a for a in args))
+        error, theirs = attempt(user, getattr(client, call), *(a.theirs if a in handles else a for a in args))
+        local_error, local = attempt(user, getattr(self.local, call), *(a.local if a in handles else a for a in args))
         if in_removed_dir and call == 'list' and error in (errno.ESTALE, errno.ENOENT):  # as on NFS
             return None
         if in_removed_dir or isinstance(client, Libdfs):  # these report another of several possible errors
@@ -308,6 +354,45 @@ class CachedSequence(Sequence):
             self.compare(mount, 'examine', self.rng.choice(self.dirs[mount]), self.rng.choice(NAMES))
             if self.files[mount]:
                 self.compare(mount, self.rng.choice(['describe', 'read']), self.rng.choice(self.files[mount]))
+
+
+class SharedSequence(CachedSequence):
+    def user_of(self, client):
+        return self.rng.choices(USERS, [2, 1, 1])[0] if isinstance(client, Posix) else 0
+
+    def step(self):
+        super().step()
+        rng = self.rng
+        mount = rng.choice([c for c in self.clients if isinstance(c, Posix)])
+        dir, data = rng.choice(self.dirs[mount]), rng.randbytes(rng.randint(1, 20))
+        calls = [('save', dir, rng.choice(NAMES), rng.choice([0, os.O_APPEND, os.O_TRUNC, os.O_EXCL]), data)]
+        if not is_removed(dir):
+            calls.append(('chmod', dir, rng.choice([0o777, 0o777, 0o1777, 0o755, 0o700])))
+        for file in self.files[mount]:
+            calls += [('flock', file, rng.choice([fcntl.LOCK_SH, fcntl.LOCK_EX, fcntl.LOCK_UN])),
+                      ('lock_range', file, rng.choice([fcntl.F_RDLCK, fcntl.F_WRLCK, fcntl.F_UNLCK]), rng.randrange(6), rng.randrange(4)),
+                      ('swap_mapped', file, rng.choice([b'', data]), rng.randrange(30)), ('chown', file, rng.choice(USERS))]
+        name = rng.choice(sorted({call[0] for call in calls}))
+        self.compare(mount, *rng.choice([call for call in calls if call[0] == name]))
+
+    def keep_busy(self, mount, stop):
+        """Its lookups and reads race with the calls, and must leave nothing stale in the mount's caches."""
+        rng = random.Random(mount.name)
+        while not stop.wait(rng.random() / 250):
+            with contextlib.suppress(FileNotFoundError, NotADirectoryError, IsADirectoryError):
+                mount.examine(None, '/'.join([mount.root, self.top, *rng.choices(NAMES, k=rng.randrange(3))]))
+
+    def run(self, call_nr):
+        stop = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(len(self.clients)) as pool:
+            neighbours = [pool.submit(self.keep_busy, c, stop) for c in self.clients if isinstance(c, Posix)]
+            try:
+                successes = super().run(call_nr)
+            finally:
+                stop.set()
+        for neighbour in neighbours:
+            neighbour.result()
+        return successes
 
 
 def sequential(clients, top, seed, call_nr, avoid, kind=Sequence):
@@ -392,7 +477,7 @@ def concurrent_calls(clients, top, seed, call_nr, avoid):
 
 
 MODES = {'sequential': sequential, 'cached': functools.partial(sequential, kind=CachedSequence), 'alone': alone,
-         'concurrent': concurrent_calls}
+         'shared': functools.partial(sequential, kind=SharedSequence), 'concurrent': concurrent_calls}
 
 
 def main(avoid, mode, seed, round_nr, call_nr, library, pool, container, *mounts):
