@@ -218,6 +218,7 @@ names_compare(struct batch_tx *s)
 
 	if (err == EALREADY)
 		return -DER_ALREADY;
+	wb_journal_fates(s->wb, s->dir);
 	d_list_for_each(name, &s->dir->batch, link)
 		if (name->fate == WB_FATE_ASIDE && s->record == RECORD_UNUSED)
 			s->record = RECORD_GUARD;

@@ -449,6 +449,8 @@ void wb_journal_data(struct wb_cache *wb, struct wb_file *file, size_t at, size_
 void wb_journal_commit(struct wb_cache *wb, struct wb_dir *dir);
 /** The batch of @dir is stored or lost. */
 void wb_journal_done(struct wb_cache *wb, struct wb_dir *dir);
+/** Unlike the others, this takes the lock itself. */
+MAY_YIELD void wb_journal_fates(struct wb_cache *wb, struct wb_dir *dir);
 /** Returns the record that replaces @old, which may be NULL. */
 struct wb_loss_record *wb_journal_loss(struct wb_cache *wb, struct wb_loss_record *old, daos_obj_id_t oid, unsigned kinds,
 				       uid_t uid);

@@ -71,7 +71,7 @@ object_trace(struct wb_merge *m, struct wb_name *name)
 	return rc == EIO ? ENOENT : rc; /* removals do not use a lost part of the list */
 }
 
-/** None of the new objects was under its name. If the lease is still valid, nobody can have taken them from there. */
+/** None of the new objects was under its name. While the lease is valid, only this batch can have put them elsewhere. */
 static MAY_YIELD int
 batch_trace(struct wb_merge *m)
 {
@@ -84,7 +84,7 @@ batch_trace(struct wb_merge *m)
 	wb_unlock(wb);
 	d_list_for_each(name, &m->dir->batch, link) {
 		bool is_new = name->state == WB_NAME_PRESENT && wb_batch_old_name(m->dir, name->entry.oid) == NULL;
-		int  rc = is_late && is_new ? object_trace(m, name) : ENOENT;
+		int  rc = is_new && (is_late || name->fate == WB_FATE_ASIDE) ? object_trace(m, name) : ENOENT;
 
 		if (rc != 0 && rc != ENOENT)
 			return rc;

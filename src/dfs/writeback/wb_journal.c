@@ -193,6 +193,23 @@ wb_journal_commit(struct wb_cache *wb, struct wb_dir *dir)
 	dir->record->sent_nr = nr;
 }
 
+/** If the next process finds the batch stored, it must still report the names that were dropped or stored aside. */
+MAY_YIELD void
+wb_journal_fates(struct wb_cache *wb, struct wb_dir *dir)
+{
+	struct wb_name *name;
+
+	if (!has_changes(wb))
+		return;
+	wb_lock(wb);
+	d_list_for_each(name, &dir->batch, link) {
+		name->record->lacks_data = name->lacks_data;
+		name->record->found = (uint8_t)name->found;
+		name->record->fate = (uint8_t)name->fate;
+	}
+	wb_unlock(wb);
+}
+
 void
 wb_journal_done(struct wb_cache *wb, struct wb_dir *dir)
 {

@@ -61,7 +61,8 @@ struct wb_name_record {
 	struct wb_change  change;
 	uint32_t          state, fields;
 	struct dfs_entry  entry;
-	bool              had, had_dir, is_claim, missed_quotas;
+	bool              had, had_dir, is_claim, missed_quotas, lacks_data;
+	uint8_t           found, fate; /**< in the last attempt to commit; updated in place */
 	struct dfs_charge charge; /**< while the file has a data record, that has its size */
 	uid_t             creator;
 	daos_obj_id_t     had_oid;

@@ -188,6 +188,9 @@ name_replay(struct wb_cache *wb, void *arg)
 	name->creator = record->creator;
 	name->charge = record->charge;
 	name->missed_quotas = record->missed_quotas;
+	name->lacks_data = record->lacks_data;
+	name->found = record->found;
+	name->fate = record->fate;
 	name_enlist(wb, name);
 	if (name->state == WB_NAME_PRESENT)
 		name_link_object(wb, name);

@@ -50,6 +50,10 @@ if is_variable('testcluster_dep')
     executable('dfs_orphans_test', 'dfs_orphans_test.c', 'dfs_mounted.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dfs_session_find_open,--wrap=dc_cont_session'),
     suite: 'dfs', protocol: 'exitcode', timeout: 300)
+  test('dfs/journal',
+    executable('dfs_journal_test', 'dfs_journal_test.c', 'dfs_mounted.c', include_directories: inc,
+      dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=daos_array_write,--wrap=daos_tx_commit'),
+    suite: 'dfs', protocol: 'exitcode', timeout: 120)
   test('dfs/faults',
     executable('dfs_faults_test', 'dfs_faults_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 600)

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** A process dies just after it has committed a part of a batch. The next one gets its journal, and must report the other part. */
+#include "dfs_mounted.h"
+
+#include "dfs/writeback/wb_cache.h"
+#include "dfs/writeback/wb_journal.h"
+#include "platform/platform.h"
+
+#define OK(call)     assert_int_equal(call, 0)
+#define TASK_NR      256u
+#define RECORD_NR    64u
+#define RECORD_BYTES 8192u
+#define TOO_LARGE    "the pool has no space for this"
+
+struct journal {
+	struct dfs_journal ops;
+	uint32_t           nr;
+	struct record {
+		uint64_t words[RECORD_BYTES / sizeof(uint64_t)];
+		bool     is_published;
+	} records[RECORD_NR];
+};
+
+static struct {
+	dfs_t           *dfs;
+	dfs_obj_t       *dir;
+	struct journal   journal;
+	_Atomic uint32_t commit_nr, task_nr;
+	struct task {
+		struct plat_thread *thread;
+		void (*fn)(void *arg);
+		void *arg;
+	} tasks[TASK_NR];
+} process;
+
+static struct journal left; /* what the next process gets */
+static _Atomic bool   dies_after_commit;
+
+/* ---- faults ---- */
+
+__typeof__(daos_array_write) __wrap_daos_array_write, __real_daos_array_write;
+__typeof__(daos_tx_commit)   __wrap_daos_tx_commit, __real_daos_tx_commit;
+
+int
+__wrap_daos_array_write(daos_handle_t oh, daos_handle_t th, daos_array_iod_t *iod, d_sg_list_t *sgl, daos_event_t *ev)
+{
+	return sgl->sg_iovs[0].iov_len == strlen(TOO_LARGE) ? -DER_NOSPACE : __real_daos_array_write(oh, th, iod, sgl, ev);
+}
+
+MAY_YIELD int
+__wrap_daos_tx_commit(daos_handle_t th, daos_event_t *ev)
+{
+	int rc = __real_daos_tx_commit(th, ev);
+
+	process.commit_nr++;
+	if (rc == 0 && atomic_exchange(&dies_after_commit, false)) {
+		wb_lock(process.dfs->wb);
+		left = process.journal;
+		wb_unlock(process.dfs->wb);
+	}
+	return rc;
+}
+
+/* ---- a process ---- */
+
+static void *
+record_make(struct dfs_journal *journal, size_t bytes)
+{
+	D_ASSERT(process.journal.nr < RECORD_NR && bytes <= RECORD_BYTES);
+	return &process.journal.records[process.journal.nr++];
+}
+
+static void
+record_publish(struct dfs_journal *journal, void *record)
+{
+	((struct record *)record)->is_published = true;
+}
+
+static void
+record_free(struct dfs_journal *journal, void *record)
+{
+	((struct record *)record)->is_published = false;
+}
+
+static void
+task_main(void *arg)
+{
+	struct task *task = arg;
+
+	client_set_current(m.client);
+	task->fn(task->arg);
+}
+
+static int
+task_spawn(void (*fn)(void *arg), void *arg)
+{
+	struct task *task = &process.tasks[process.task_nr++];
+
+	D_ASSERT(process.task_nr <= TASK_NR);
+	*task = (struct task){.fn = fn, .arg = arg};
+	return daos_der2errno(plat_thread_create("task", task_main, task, &task->thread));
+}
+
+static MAY_YIELD void
+process_start(const char *dir)
+{
+	void  *records[RECORD_NR];
+	size_t nr = 0;
+
+	process.task_nr = process.commit_nr = 0;
+	process.journal = left;
+	process.journal.ops = (struct dfs_journal){record_make, record_publish, record_free, .has_changes = true};
+	memset(&left, 0, sizeof(left));
+	for (uint32_t i = 0; i < process.journal.nr; i++)
+		if (process.journal.records[i].is_published)
+			records[nr++] = &process.journal.records[i];
+	OK(dfs_mount(m.poh, m.coh, O_RDWR, &process.dfs));
+	OK(dfs_leases_start(process.dfs, task_spawn));
+	process.dfs->wb->has_space_ns = process.dfs->wb->space_query_ns = INT64_MAX; /* it caches data from its first call */
+	OK(dfs_journal_start(process.dfs, &process.journal.ops, records, nr));
+	OK(dfs_lookup(process.dfs, dir, O_RDWR, &process.dir, NULL, NULL));
+}
+
+static MAY_YIELD void
+process_stop(void)
+{
+	OK(dfs_release(process.dir));
+	dfs_leases_stop(process.dfs);
+	for (uint32_t i = 0; i < process.task_nr; i++)
+		plat_thread_join(process.tasks[i].thread);
+	OK(dfs_umount(process.dfs));
+}
+
+static MAY_YIELD void
+file_make(const char *name, const char *text)
+{
+	dfs_obj_t *file;
+	d_iov_t    iov;
+
+	d_iov_set(&iov, (void *)text, strlen(text));
+	dfs_lease_want(process.dir);
+	OK(dfs_open(process.dfs, process.dir, name, S_IFREG | 0644, O_CREAT | O_EXCL | O_RDWR, 0, 0, NULL, &file));
+	OK(dfs_write(process.dfs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL));
+	OK(dfs_release(file));
+}
+
+/* ---- tests ---- */
+
+static MAY_YIELD void
+crash_in_a_full_pool(const char *dir)
+{
+	int      rc;
+	uint32_t commit_nr;
+
+	file_make("large", TOO_LARGE);
+	dies_after_commit = true;
+	assert_int_equal(dfs_obj_sync(process.dir), EIO);
+	assert_false(dies_after_commit);
+	process_stop();
+
+	process_start(dir);
+	commit_nr = process.commit_nr;
+	rc = dfs_obj_sync(process.dir);
+	assert_int_equal(dfs_stat(process.dfs, process.dir, "large", &(struct stat){0}), ENOENT);
+	process_stop();
+	assert_int_equal(rc, EIO);
+	assert_int_equal(commit_nr, 0);
+}
+
+static MAY_YIELD void
+a_dropped_file_is_reported(void **state)
+{
+	mounted_make("/dropped", S_IFDIR | 0755, NULL);
+	process_start("/dropped");
+	file_make("small", "stored");
+	crash_in_a_full_pool("/dropped");
+	assert_string_equal(mounted_read("/dropped/small"), "stored");
+}
+
+static MAY_YIELD void
+a_file_is_stored_aside_once(void **state)
+{
+	mounted_make("/aside", S_IFDIR | 0755, NULL);
+	process_start("/aside");
+	file_make("small", "old");
+	OK(dfs_obj_sync(process.dir));
+	OK(dfs_remove(process.dfs, process.dir, "small", false, NULL));
+	file_make("small", "new");
+	crash_in_a_full_pool("/aside");
+	assert_string_equal(mounted_read("/aside/small"), "old");
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_dropped_file_is_reported),
+		cmocka_unit_test(a_file_is_stored_aside_once),
+	};
+
+	setenv("DFS_TEST_NO_FLUSH_TIMER", "1", 1);
+	return cmocka_run_group_tests_name("journal", tests, mounted_start, mounted_stop);
+}
