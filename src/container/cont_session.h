@@ -37,7 +37,7 @@ enum cont_session_step {
 	CONT_SESSION_LIST,
 	/** Fences session @id, and takes all its rights. -DER_NONEXIST | -DER_NO_PERM | -DER_UNREACH an engine is silent */
 	CONT_SESSION_EVICT,
-	/** The handle need not ask about open files until its first notice. -DER_EXIST: there are sessions, or there was a notice */
+	/** The handle need not ask about open files until its first notice. -DER_EXIST: a session or a notice exists */
 	CONT_SESSION_EXEMPT,
 };
 

@@ -27,6 +27,10 @@ dfs_permit_covers(const struct dfs_permit *permit, ino_t ino, mode_t mode, uid_t
 	return (!permit->needs_owner || is_own) && (!permit->needs_write || !S_ISDIR(mode) || (is_own && (mode & S_IWUSR)));
 }
 
+#define DFS_NOT_OWNER EOWNERDEAD /**< In libdfs, EPERM says that the container handle lacks a right. */
+
+/** Like dfs_osetattr(). DFS_NOT_OWNER: @owner is neither 0 nor the stored owner at the moment of the change */
+int dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner) MUST_CHECK;
 /** Like dfs_unlink(). */
 int dfs_unlink_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, const struct dfs_permit *permit,
 			 struct dfs_gone *ret_gone) MUST_CHECK;

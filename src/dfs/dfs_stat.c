@@ -18,6 +18,7 @@
 #include "dfs/session/read_leases.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
+#include "dfs/dfs_permit.h"
 
 #define STAT_DIR_BYTES 4096 /* what local file systems say of a small directory */
 
@@ -400,7 +401,14 @@ entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
 struct setting {
 	struct stat *st;
 	int          flags;
+	uid_t        owner; /* the entry must have this one; 0: any */
 };
+
+static int
+owner_check(const struct setting *set, const struct dfs_entry *entry)
+{
+	return set->owner == 0 || set->owner == entry->uid ? 0 : DFS_NOT_OWNER;
+}
 
 /** A setting, applied to the entry at one place. */
 struct set_job {
@@ -439,7 +447,7 @@ set_tx(daos_handle_t th, void *arg)
 	struct set_job       *job = arg;
 	const struct setting *set = job->set;
 	uint32_t              fields;
-	int                   rc = set_prepare(job, th);
+	int                   rc = set_prepare(job, th) ?: owner_check(set, &job->entry);
 
 	if (rc != 0)
 		return rc;
@@ -480,7 +488,7 @@ setattr_cached(dfs_obj_t *obj, const struct setting *set)
 
 	if (rc != 0)
 		return rc;
-	if (wb_entry_get(obj, &entry, &plain) != 0 || dfs_entry_has_acl(&entry))
+	if (wb_entry_get(obj, &entry, &plain) != 0 || dfs_entry_has_acl(&entry) || owner_check(set, &entry) != 0)
 		return WB_NOT_CACHED;
 	if (how == WB_SET_MTIME && S_ISREG(obj->mode) && wb_size_get(obj->dfs, &entry, &data) != 0) {
 		if (data_stat(obj->dfs, obj->mode, obj->oh, &data) != 0)
@@ -500,7 +508,13 @@ setattr_cached(dfs_obj_t *obj, const struct setting *set)
 int
 dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 {
-	struct setting set = {stbuf, flags};
+	return dfs_osetattr_as_owner(dfs, obj, stbuf, flags, 0);
+}
+
+int
+dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner)
+{
+	struct setting set = {stbuf, flags, owner};
 	int            rc = set_check(dfs, obj, stbuf, flags);
 
 	if (rc == 0)

@@ -14,6 +14,7 @@
 #include "dfs/dfs_listing.h"
 #include "dfs/session/dfs_session.h"
 #include "dfs/session/dfs_read_leases.h"
+#include "dfuse/dfuse_permit.h"
 
 #define DAY_SEC       86400
 #define LOOKUP_TRY_NR 100
@@ -41,6 +42,8 @@ dfuse_errno(int err)
 		return EIO;
 	case EPERM:
 		return EACCES;
+	case DFS_NOT_OWNER:
+		return EPERM;
 	}
 	return err;
 }
@@ -586,6 +589,8 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 	nlink_t link_nr = S_ISDIR(st->st_mode) ? dfuse_subdirs_links(inode, st) : st->st_nlink;
 	off_t   size_before = dfuse_file_size_max(inode);
 
+	if (inode->st.st_uid != st->st_uid)
+		inode->past_owners |= dfuse_owner_bit(inode->st.st_uid);
 	inode->st          = *st;
 	inode->st.st_nlink = link_nr;
 	inode->st.st_ino = dfuse_inode_number(inode->cont, st->st_ino);

@@ -202,21 +202,24 @@ set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 }
 
 static int
-set_named(struct dfuse_inode *inode, struct stat *st, int flags)
+set_named(struct dfuse_inode *inode, struct stat *st, int flags, uid_t caller)
 {
 	uint64_t ticket = readlease_ticket(inode->cont);
-	int      rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
+	int      rc = dfs_osetattr_as_owner(inode->cont->dfs, inode->obj, st, flags, dfuse_presumed_owner(inode, caller));
 
 	if (rc != 0)
 		return rc;
 	dfuse_inode_learn(inode, st, ticket);
+	if (flags & DFS_SET_ATTR_UID) /* the kernel always takes the reply to SETATTR */
+		inode->past_owners = 0;
 	*st = inode->st;
 	inode->kernel_size = st->st_size;
 	return 0;
 }
 
+/** @param caller  0, unless the change is one that only the owner may make */
 static MAY_YIELD int
-set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
+set_attr(struct dfuse_inode *inode, struct stat *st, int flags, uid_t caller)
 {
 	struct timespec mtime;
 	int             rc = flags & DFS_SET_ATTR_SIZE ? dfuse_locks_check(inode) : 0;
@@ -225,7 +228,7 @@ set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
 		return rc;
 	dfuse_behind_flush(inode); /* also before a write takes the set-user-ID bits */
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? set_gone(inode, st, flags) : set_named(inode, st, flags);
+	rc = inode->gone_set ? set_gone(inode, st, flags) : set_named(inode, st, flags, caller);
 	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME))
 		(void)!dfs_obj_changed_at(inode->obj, &inode->set_at, &mtime);
 	restart_node_save(inode);
@@ -248,11 +251,20 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_ct
 	if (mode == inode->st.st_mode)
 		return;
 	st = (struct stat){.st_mode = mode};
-	rc = set_attr(inode, &st, DFS_SET_ATTR_MODE);
+	rc = set_attr(inode, &st, DFS_SET_ATTR_MODE, 0);
 	if (rc != 0)
 		D_WARN("cannot clear the set-user-ID bits of a modified file: %s\n", strerror(rc));
 	else
 		dfuse_attrs_drop(d, inode); /* else who runs it now would still get the bits */
+}
+
+/** Any writer may truncate a file, and set its times to the present. */
+static bool
+needs_owner(int to_set)
+{
+	int now = FUSE_SET_ATTR_ATIME_NOW | FUSE_SET_ATTR_MTIME_NOW;
+
+	return !(to_set & FUSE_SET_ATTR_SIZE) && (to_set & now) != now;
 }
 
 MAY_YIELD void
@@ -276,7 +288,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
 	else if ((rc = (flags & DFS_SET_ATTR_SIZE) && fi == NULL ? dfuse_name_confirm(inode) : 0) == 0) /* truncate(2) */
-		rc = set_attr(inode, &st, flags);
+		rc = set_attr(inode, &st, flags, needs_owner(to_set) ? fuse_req_ctx(req)->uid : 0);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_inode_error(rc));
 	else

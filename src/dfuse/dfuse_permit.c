@@ -118,3 +118,25 @@ dfuse_permits_open(const struct fuse_ctx *who, const struct dfuse_inode *dir, co
 		return false;
 	return (by_group & wanted) == wanted && (st->st_gid == who->gid || (st->st_mode & wanted) == wanted);
 }
+
+uid_t
+dfuse_presumed_owner(const struct dfuse_inode *inode, uid_t caller)
+{
+	return inode->st.st_uid == caller || (inode->past_owners & dfuse_owner_bit(caller)) ? caller : 0;
+}
+
+MAY_YIELD int
+dfuse_owner_confirm(struct dfuse_inode *inode, uid_t caller)
+{
+	struct stat st;
+	uid_t       owner;
+	int         rc;
+
+	ult_rwlock_rdlock(&inode->lock);
+	owner = dfuse_presumed_owner(inode, caller);
+	ult_rwlock_unlock(&inode->lock);
+	if (owner == 0)
+		return 0;
+	rc = dfuse_inode_stat(inode, &st);
+	return rc == 0 && st.st_uid != owner ? DFS_NOT_OWNER : rc;
+}

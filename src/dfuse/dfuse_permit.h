@@ -26,3 +26,18 @@ MAY_YIELD bool dfuse_permits_extend(struct dfuse_permits *p, int rc);
 /** For a CREATE that has found the file @obj. False: only the kernel can decide whether @who may open it with @flags. */
 bool dfuse_permits_open(const struct fuse_ctx *who, const struct dfuse_inode *dir, const dfs_obj_t *obj, const struct stat *st,
 			int flags);
+
+/** Users can share a bit. That can only make dfuse refuse a program that has CAP_FOWNER and is not root. */
+static inline uint64_t
+dfuse_owner_bit(uid_t uid)
+{
+	return uid == 0 ? 0 : 1ull << uid % 64;
+}
+
+/**
+ * Before fchmod(2) and the like, the kernel compares the caller with the owner that it has cached, however old that is.
+ * Returns @caller if the kernel may have taken that user for the owner, and otherwise 0. The inode's lock is held.
+ */
+uid_t dfuse_presumed_owner(const struct dfuse_inode *inode, uid_t caller);
+/** Checks that presumption. DFS_NOT_OWNER */
+MAY_YIELD int dfuse_owner_confirm(struct dfuse_inode *inode, uid_t caller) MUST_CHECK;

@@ -13,6 +13,7 @@
 #include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/dfuse_moment.h"
+#include "dfuse/dfuse_permit.h"
 
 #define CAPS_XATTR "security.capability"
 
@@ -263,8 +264,10 @@ dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 	int                 rc    = ENODATA;
 
 	if (inode->cont != NULL && !is_refused(name) && !is_known_missing(inode, name)) {
+		rc = dfs_acl_is_name(name) ? dfuse_owner_confirm(inode, fuse_req_ctx(req)->uid) : 0;
 		ult_rwlock_wrlock(&inode->lock);
-		rc = inode->gone_set ? ENODATA : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
+		if (rc == 0)
+			rc = inode->gone_set ? ENODATA : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
 		if (rc == 0)
 			dfuse_inode_changed(inode);
 		ult_rwlock_unlock(&inode->lock);

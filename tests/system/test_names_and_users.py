@@ -7,7 +7,7 @@ import cluster
 from configurations import System
 
 ANN, BOB, TEAM = 1001, 1002, 2000
-RENAME_EXCHANGE, AT_FDCWD, CAP_FOWNER, PR_SET_KEEPCAPS = 2, -100, 3, 8
+RENAME_EXCHANGE, AT_FDCWD, CAP_CHOWN, CAP_FOWNER, PR_SET_KEEPCAPS = 2, -100, 0, 3, 8
 libc = ctypes.CDLL(None, use_errno=True)
 needs_users = pytest.mark.skipif(pathlib.Path('/proc/self/uid_map').read_text().split()[2] == '1', reason='needs root')
 
@@ -232,3 +232,36 @@ def test_attributes_do_not_go_to_a_file_that_takes_the_name_meanwhile(top, funct
         swapping.result()
     theirs = c.plain / top / 'theirs'
     assert (stat.S_IMODE(theirs.stat().st_mode), os.listxattr(theirs)) == (0o600, [])
+
+
+ACL_OF_ANN = struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 6, ANN, 4, 4, -1, 16, 6, -1, 32, 4, -1)
+OWNERS_CALLS = {'chmod': lambda fd: os.fchmod(fd, 0o4755), 'chgrp': lambda fd: os.fchown(fd, -1, ANN),
+                'chown': lambda fd: os.fchown(fd, ANN, -1), 'utime': lambda fd: os.utime(fd, (1, 1)),
+                'acl': lambda fd: os.setxattr(fd, 'system.posix_acl_access', ACL_OF_ANN)}
+
+
+@needs_users
+@pytest.mark.parametrize('call', OWNERS_CALLS)
+def test_a_descriptor_keeps_no_right_of_a_former_owner(top, call):
+    """The kernel checks these calls against its cached owner. A lock makes dfuse learn the new one without telling the kernel."""
+    c = system()
+    for locks in False, True:
+        make(c.plain / top / f'{locks}', ANN, 0o644)
+        with open(c.leased / top / f'{locks}', 'r+b', 0) as f:
+            os.chown(c.plain / top / f'{locks}', 0, 0)
+            before = (c.plain / top / f'{locks}').stat()
+            if locks:
+                os.lockf(f.fileno(), os.F_LOCK, 0)
+            assert as_user(ANN, '/', lambda: OWNERS_CALLS[call](f.fileno())) == 'EPERM'
+        assert (c.plain / top / f'{locks}').stat() == before
+
+
+@needs_users
+def test_a_capable_user_gives_a_file_away_and_then_sets_its_mode(top):
+    def unpack():
+        fd = os.open('file', os.O_CREAT | os.O_WRONLY)
+        os.fchown(fd, BOB, BOB)
+        os.fchmod(fd, 0o640)
+    c = system()
+    assert as_user(ANN, c.leased / top, unpack, capabilities=1 << CAP_CHOWN | 1 << CAP_FOWNER) is None
+    assert stat.S_IMODE((c.plain / top / 'file').stat().st_mode) == 0o640

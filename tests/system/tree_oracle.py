@@ -11,7 +11,7 @@ Concurrent: all clients work at once. No file may be lost or doubled, and no byt
 
 The oracle accepts no wrong result, and repeats no call. With --avoid, it does not generate the situation of that entry of
 docs/reference/known-defects.md, so that it can go on to find other faults. The kernel refuses some calls after another
-client has moved a directory (docs/reference/limits.md), so the oracle avoids those.
+client has moved a directory or changed an owner (docs/reference/limits.md), so the oracle avoids those.
 """
 import argparse, collections, concurrent.futures, contextlib, ctypes, errno, fcntl, functools, mmap, os, random, stat, struct, sys
 import tempfile, threading
@@ -98,7 +98,12 @@ class Posix:
             os.close(file)
 
     def flock(self, file, kind):
-        fcntl.flock(file, kind | fcntl.LOCK_NB)
+        """flock(2) leaves open whether a refused conversion keeps the old lock."""
+        try:
+            fcntl.flock(file, kind | fcntl.LOCK_NB)
+        except BlockingIOError:
+            fcntl.flock(file, fcntl.LOCK_UN)
+            raise
 
     def lock_range(self, file, kind, start, length):
         """The lock belongs to the descriptor, so that the clients also exclude each other in the local directory."""
@@ -274,6 +279,8 @@ class Sequence:
         self.history.append(f'{client.name}, user {user}: {call} {[self.label_of(a) if a in handles else a for a in args]}')
         if len(self.clients) > 1 and isinstance(client, Posix) and self.may_meet_old_ancestors(client, call, args):
             self.refresh_ancestors(client)
+        if call in ('chmod', 'chown') and user != 0 and user == os.fstat(args[0].local).st_uid:
+            os.fstat(args[0].theirs)
         error, theirs = attempt(user, getattr(client, call), *(a.theirs if a in handles else a for a in args))
         local_error, local = attempt(user, getattr(self.local, call), *(a.local if a in handles else a for a in args))
         if in_removed_dir and call == 'list' and error in (errno.ESTALE, errno.ENOENT):  # as on NFS
@@ -379,8 +386,22 @@ class SharedSequence(CachedSequence):
         """Its lookups and reads race with the calls, and must leave nothing stale in the mount's caches."""
         rng = random.Random(mount.name)
         while not stop.wait(rng.random() / 250):
-            with contextlib.suppress(FileNotFoundError, NotADirectoryError, IsADirectoryError):
-                mount.examine(None, '/'.join([mount.root, self.top, *rng.choices(NAMES, k=rng.randrange(3))]))
+            with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+                self.visit(mount, '/'.join([mount.root, self.top, *rng.choices(NAMES, k=rng.randrange(3))]))
+
+    def visit(self, mount, path):
+        """As in compare(), a directory that is removed while it is open may be stale."""
+        first_call = max(len(self.history) - 1, 0)
+        os.stat(path)
+        handle = os.open(path, os.O_RDONLY)
+        try:
+            mount.read(handle)
+        except IsADirectoryError:
+            error, _ = attempt(0, mount.list, handle)
+            may_be_removed = any(': remove ' in call or ': rename ' in call for call in self.history[first_call:])
+            assert error == 0 or (error in (errno.ESTALE, errno.ENOENT) and may_be_removed), (path, error)
+        finally:
+            os.close(handle)
 
     def run(self, call_nr):
         stop = threading.Event()
