@@ -115,6 +115,8 @@ int cont_holders_outdate(struct pool_svc *svc, const uuid_t hdl) MUST_CHECK;
 MAY_YIELD int cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing) MUST_CHECK;
 /** The same on all engines in service. They also drop revised handles, and complete the changes that they have begun. */
 MAY_YIELD int cont_holders_drain(struct pool_svc *svc) MUST_CHECK;
+/** If the service was ever recovered, waits until cont_hdls_fence_all() is in force on the engines. Errors: UNREACH */
+MAY_YIELD int cont_holders_confirm_recovery(struct pool_svc *svc) MUST_CHECK;
 /** Errors: EXIST one of @hdls was opened in this term, or an engine may have it | UNREACH an engine does not answer */
 MAY_YIELD int cont_holders_check_unused(struct pool_svc *svc, const struct cont_hdls *hdls) MUST_CHECK;
 /** Removes @hdls [nr] in @tx. *@ret_revocation must be NULL, and stays so on errors and without handles. */

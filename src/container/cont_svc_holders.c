@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "container/cont_internal.h"
+#include "raft/raft.h"
 
 #define REVOKE_TIMEOUT_S 5
 #define WORD_BITS        64u
@@ -46,6 +47,7 @@ struct cont_holders {
 	struct rank_doubt *doubts; /**< by rank */
 	uint32_t           doubt_nr;
 	uint64_t           clock;
+	bool               has_drained; /**< in this term */
 };
 
 struct cont_revocation {
@@ -317,8 +319,8 @@ cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing)
 	return rc;
 }
 
-MAY_YIELD int
-cont_holders_drain(struct pool_svc *svc)
+MAY_YIELD static int
+ranks_drain(struct pool_svc *svc, enum ds_pool_closing closing)
 {
 	d_rank_list_t *ranks;
 	int            rc = doubts_grow(svc);
@@ -327,9 +329,26 @@ cont_holders_drain(struct pool_svc *svc)
 		rc = pool_svc_ranks_in(svc, &ranks);
 	if (rc != 0)
 		return rc;
-	rc = send_open_handles(svc, DS_POOL_EVICT, ranks, true);
+	rc = send_open_handles(svc, closing, ranks, true);
+	holders_of(svc)->has_drained |= rc == 0;
 	d_rank_list_free(ranks);
 	return rc;
+}
+
+MAY_YIELD int
+cont_holders_drain(struct pool_svc *svc)
+{
+	return ranks_drain(svc, DS_POOL_EVICT);
+}
+
+/**
+ * Each later leader repeats this, because it cannot know whether its predecessor has finished. Dead engines do not count: those
+ * that were lost with the service may still be in the pool map.
+ */
+MAY_YIELD int
+cont_holders_confirm_recovery(struct pool_svc *svc)
+{
+	return RAFT_EPOCH(svc->ps_rsvc.rs_term) == 0 || holders_of(svc)->has_drained ? 0 : ranks_drain(svc, DS_POOL_CLOSE);
 }
 
 /** An engine of an earlier release does not know the question, and so counts as a holder. */

@@ -471,15 +471,33 @@ session_begin(struct svc_request *req, const struct svc_session_df *df, struct s
 	return rc;
 }
 
+/**
+ * The session has had no open handle, so a writer of an earlier release may have come in. The first check keeps a refused handle
+ * out of the row, where it would pass for an admitted one. The second finds a writer that came just before the row was stored.
+ */
+MAY_YIELD static int
+session_change_hdl(struct svc_request *req, struct svc_session *session, const struct svc_session_df *df)
+{
+	struct svc_session_df before = session->df;
+	int                   rc = svc_releases_admit_session(req) ?: session_store(req->roster, session, df);
+
+	if (rc == 0)
+		rc = svc_releases_admit_session(req);
+	if (rc != 0)
+		(void)session_store(req->roster, session, &before);
+	return rc;
+}
+
 /** Only its own user continues a session with another handle, once the first one is closed. A mount does so after a rollback. */
 MAY_YIELD static int
-session_continue(struct svc_roster *roster, struct svc_session *session, struct svc_session_df *df)
+session_continue(struct svc_request *req, struct svc_session *session, struct svc_session_df *df)
 {
-	if (uuid_compare(session->df.hdl, df->hdl) != 0 &&
-	    (strcmp(session->df.owner.user, df->owner.user) != 0 || !hdl_is_closed(roster, session)))
-		return -DER_EXIST;
 	df->is_fenced = session->df.is_fenced;
-	return session_store(roster, session, df);
+	if (uuid_compare(session->df.hdl, df->hdl) == 0)
+		return session_store(req->roster, session, df);
+	if (strcmp(session->df.owner.user, df->owner.user) != 0 || !hdl_is_closed(req->roster, session))
+		return -DER_EXIST;
+	return session_change_hdl(req, session, df);
 }
 
 /** A new session counts as fenced until it is active. Its ID may be that of a removed one, whose locks no leader may believe. */
@@ -496,10 +514,12 @@ svc_session_join(struct svc_request *req)
 	rc = pool_tx_end(req->roster->svc, tx, false, row_of_sender(req, tx, &df));
 	df.is_fenced = true;
 	if (rc == 0)
-		rc = session == NULL ? session_begin(req, &df, &session) : session_continue(req->roster, session, &df);
+		rc = cont_holders_confirm_recovery(req->roster->svc);
+	if (rc == 0)
+		rc = session == NULL ? session_begin(req, &df, &session) : session_continue(req, session, &df);
 	if (rc == 0 && df.is_fenced) /* The row is stored first, so that an open cannot slip in behind this check. */
 		rc = svc_releases_admit_session(req);
-	if (rc == -DER_MISMATCH && session->claim_nr == 0)
+	if (rc == -DER_MISMATCH && session != NULL && session->claim_nr == 0)
 		(void)session_remove(req->roster, session);
 	if (rc != 0)
 		return rc;

@@ -4,7 +4,10 @@
 
 #include <string.h>
 #include "base/log.h"
+#include "container/cont_notice.h"
+#include "container/cont_session.h"
 #include "platform/platform.h"
+#include "raft/raft.h"
 
 #define RANKS  4u
 #define HDL_NR 4u
@@ -16,6 +19,7 @@ static struct {
 	bool     has[RANKS][HDL_NR];
 	int      fails[RANKS]; /**< the error of the transport */
 	uint32_t told_nr[RANKS];
+	uint32_t drain_nr;
 	void (*meanwhile)(void); /**< runs once, while a revocation is on its way */
 } e;
 
@@ -30,6 +34,7 @@ serve_close(d_rank_t rank, crt_rpc_t *rpc)
 		e.told_nr[rank]++;
 	if (rpc->cr_opc != CONT_OPC(CONT_TGT_CLOSE))
 		return 0;
+	e.drain_nr += in->drains;
 	e.meanwhile = NULL;
 	if (meanwhile != NULL)
 		meanwhile();
@@ -324,6 +329,142 @@ pool_properties_come_on_request(void)
 	daos_prop_free(prop);
 }
 
+/* ---- sessions ---- */
+
+static void
+open_current_hdl(uint32_t i)
+{
+	struct cont_open_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(i), .flags = DAOS_COO_RW};
+
+	in.knows_sessions = true;
+	assert_int_equal(sw_rc(SW_CONT(OPEN, in)), 0);
+	fetch_hdl(1, i, NULL);
+}
+
+/** Only the handles 2 and 3 are open. They belong to clients of this release, and rank 1 has both. */
+static void
+begin_with_current_clients(void)
+{
+	begin_with_two();
+	for (uint32_t i = 0; i < 2; i++) {
+		assert_int_equal(close_hdl(i), 0);
+		open_current_hdl(2 + i);
+	}
+}
+
+static const struct cont_session_out *
+session_step(uint32_t i, enum cont_session_step step, uint64_t token)
+{
+	struct cont_session_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(i), .step = step, .token = token};
+
+	in.id = 7;
+	in.timeout_s = CONT_SESSION_TIMEOUT_S;
+	return SW_CONT(SESSION, in);
+}
+
+/** Returns the reply to the first renewal, or the refusal. */
+static const struct cont_session_out *
+session_join(uint32_t i)
+{
+	const struct cont_session_out *out = session_step(i, CONT_SESSION_JOIN, 0);
+
+	return out->rc != 0 ? out : session_step(i, CONT_SESSION_RENEW, out->token);
+}
+
+static uint64_t
+flags_of(uint32_t i)
+{
+	struct cont_hdl_df df;
+	struct rdb_tx     *tx;
+
+	assert_int_equal(pool_tx_begin(sw.svc, false, &tx), 0);
+	assert_int_equal(pool_tx_end(sw.svc, tx, false, cont_hdl_get(tx, HDL(i).b, &df)), 0);
+	return df.flags;
+}
+
+static void
+service_recover(void)
+{
+	struct rdb_tx *tx;
+
+	assert_int_equal(pool_tx_begin(sw.svc, true, &tx), 0);
+	assert_int_equal(pool_tx_end(sw.svc, tx, true, pool_module_of(sw.svc->ps_rsvc.rs_engine)->cont_ops->recover(tx)), 0);
+	sw.svc->ps_rsvc.rs_term = RAFT_EPOCH_FIRST_TERM(1);
+	sw_step_over();
+}
+
+static void
+a_recovery_fences_each_handle_that_knows_sessions(void)
+{
+	uint64_t generation;
+
+	begin_with_two();
+	open_current_hdl(2);
+	generation = cont_hdl_generation(flags_of(2));
+	service_recover();
+	ult_sleep_ns(NSEC_PER_SEC);                                       /* the new leader has told the engines everything */
+	assert_true(cont_hdl_generation(flags_of(2)) > generation + 100); /* the lost leader may have raised it too */
+	assert_int_not_equal(flags_of(2) >> CONT_NOTICE_SHIFT, 0);
+	assert_int_equal(holder_nr(2), 0);
+	assert_int_equal(session_step(2, CONT_SESSION_EXEMPT, 0)->rc, -DER_EXIST);
+	assert_true(flags_of(0) == DAOS_COO_RW && holder_nr(0) == 2); /* an earlier client would misread a notice */
+}
+
+/** The lost leader may have given handle 3 a lock or an exemption. It has also opened handle 0. */
+static void
+no_session_joins_before_the_engines_know_of_a_recovery(void)
+{
+	begin_with_current_clients();
+	assert_int_equal(session_join(2)->rc, 0);
+	e.has[1][0] = true;
+	e.fails[1] = -DER_TIMEDOUT;
+	e.fails[3] = -DER_UNREACH; /* the host of the lost leader */
+	service_recover();
+	assert_int_equal(session_join(2)->rc, -DER_UNREACH);
+	sw_step_over();
+	assert_int_equal(session_join(2)->rc, -DER_UNREACH);
+	e.fails[1] = 0;
+	e.drain_nr = 0;
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(session_join(2)->generation, cont_hdl_generation(flags_of(2)));
+		assert_true(holder_nr(0) == 0 && holder_nr(3) == 0 && e.drain_nr == RANKS);
+	}
+}
+
+static void
+a_new_leader_completes_the_end_of_an_exemption(void)
+{
+	begin_with_current_clients();
+	assert_int_equal(session_step(3, CONT_SESSION_EXEMPT, 0)->rc, 0);
+	e.fails[1] = -DER_UNREACH;
+	assert_int_equal(session_join(2)->rc, -DER_UNREACH);
+	sw_step_over();
+	assert_int_equal(session_join(2)->rc, -DER_UNREACH);
+	e.fails[1] = 0;
+	assert_int_equal(session_join(2)->rc, 0);
+	assert_true(holder_nr(3) == 0 && flags_of(3) >> CONT_NOTICE_SHIFT != 0);
+}
+
+/** A mount that restarts has no open handle for a moment. */
+static void
+a_session_does_not_continue_beside_an_earlier_writer(void)
+{
+	begin_with_current_clients();
+	assert_int_equal(session_join(2)->rc, 0);
+	assert_int_equal(open_hdl(0, DAOS_COO_RW), -DER_NOTSUPPORTED);
+	assert_int_equal(close_hdl(2), 0);
+	assert_int_equal(open_hdl(0, DAOS_COO_RW), 0);
+	sw_step_over();
+	for (d_rank_t rank = 0; rank < RANKS; rank++)
+		e.fails[rank] = -DER_TIMEDOUT;
+	assert_int_equal(session_join(3)->rc, -DER_UNREACH);
+	memset(e.fails, 0, sizeof(e.fails));
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(session_join(3)->rc, -DER_MISMATCH);
+	assert_int_equal(close_hdl(0), 0);
+	assert_int_equal(session_join(3)->rc, 0);
+}
+
 static void
 run_case(void **state)
 {
@@ -354,6 +495,10 @@ main(void)
 		CASE(a_new_leader_tells_all),
 		CASE(close_during_an_eviction),
 		CASE(pool_properties_come_on_request),
+		CASE(a_recovery_fences_each_handle_that_knows_sessions),
+		CASE(no_session_joins_before_the_engines_know_of_a_recovery),
+		CASE(a_new_leader_completes_the_end_of_an_exemption),
+		CASE(a_session_does_not_continue_beside_an_earlier_writer),
 	};
 
 	if (d_log_setmasks("FATAL") != 0)
