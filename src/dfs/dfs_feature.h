@@ -21,11 +21,16 @@ enum dfs_feature {
 	DFS_FEATURE_PROGRESSIVE = 0x400,
 	/** New directories can split (dfs_split.h). An older client would not see the names in their tails. */
 	DFS_FEATURE_SPLIT = 0x800,
+	/** So can new sorted directories (dfs_sorted.h). A client of release 3 would not take them for heads. */
+	DFS_FEATURE_SORTED_SPLIT = 0x1000,
 };
 /** What a new file system gets by default, and an older one by an upgrade. */
 #define DFS_FEATURES_OF_LAYOUT ((unsigned)(DFS_FEATURE_PROGRESSIVE | DFS_FEATURE_SPLIT))
-#define DFS_FEATURES_KNOWN     ((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS) | DFS_FEATURES_OF_LAYOUT)
+#define DFS_FEATURES_KNOWN \
+	((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS | DFS_FEATURE_SORTED_SPLIT) | DFS_FEATURES_OF_LAYOUT)
 
+/** Is the file system a bucket that gains from DFS_FEATURE_SORTED_SPLIT? Others go without, so that release 3 can mount them. */
+bool dfs_wants_sorted_split(daos_handle_t coh, enum daos_otype_t root_type);
 /** Did the file system have the feature when it was mounted, or has this mount added it? Sends no request. */
 bool dfs_has_feature(const dfs_t *dfs, enum dfs_feature feature);
 /**

@@ -196,6 +196,8 @@ dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, cons
 	daos_handle_t oh;
 	int           rc = daos_der2errno(daos_obj_open(coh, roots->cr_oids[0], DAOS_OO_RW, &oh, NULL));
 
+	if ((features & DFS_FEATURE_SPLIT) && dfs_wants_sorted_split(coh, daos_obj_id2type(roots->cr_oids[1])))
+		features |= DFS_FEATURE_SORTED_SPLIT;
 	if (rc != 0)
 		return rc;
 	rc = dfs_root_insert(oh, roots);

@@ -146,8 +146,9 @@ dfs_upgrade_layout(dfs_t *dfs)
 {
 	daos_oclass_id_t head_cid;
 	int              rc = dfs == NULL ? EINVAL : dfs_write_check(dfs);
+	bool             wants_sorted = rc == 0 && dfs_wants_sorted_split(dfs->coh, daos_obj_id2type(dfs->root.oid));
 
-	if (rc == 0 && dfs_has_feature(dfs, DFS_FEATURE_SPLIT))
+	if (rc == 0 && dfs_has_feature(dfs, wants_sorted ? DFS_FEATURE_SORTED_SPLIT : DFS_FEATURE_SPLIT))
 		return EALREADY;
 	if (rc == 0)
 		rc = head_class_find(dfs, &head_cid);
@@ -155,7 +156,9 @@ dfs_upgrade_layout(dfs_t *dfs)
 		rc = ENOTSUP;
 	if (rc == 0)
 		rc = dfs_add_feature(dfs, DFS_FEATURE_PROGRESSIVE);
-	return rc != 0 ? rc : dfs_add_feature(dfs, DFS_FEATURE_SPLIT);
+	if (rc == 0)
+		rc = dfs_add_feature(dfs, DFS_FEATURE_SPLIT);
+	return rc == 0 && wants_sorted ? dfs_add_feature(dfs, DFS_FEATURE_SORTED_SPLIT) : rc;
 }
 
 /* ---- where heads are placed ---- */

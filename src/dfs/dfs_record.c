@@ -226,13 +226,25 @@ static int
 insert_tx(daos_handle_t th, void *arg)
 {
 	struct inserting *in = arg;
-	int               rc = dfs_dir_require(in->dir, th, in->name);
+	int               rc;
 
 	if (in->role != DC_SPLIT_NO_ROLE)
 		dc_tx_set_split_role(client_current(), th, in->role);
+	rc = dfs_dir_require(in->dir, th, in->name);
 	if (rc == 0)
 		rc = dfs_entry_insert_with(in->dir->oh, th, in->name, in->entry, in->xattrs, in->xattr_nr);
 	return rc == 0 && in->is_unnamed ? dfs_unnamed_take(in->dir->dfs, th, in->entry->oid, in->try_nr++ > 0) : rc;
+}
+
+enum dc_split_role
+dfs_dir_split_crowded(dfs_t *dfs, daos_obj_id_t head)
+{
+	int rc = dfs_dir_split(dfs, head);
+
+	if (rc != 0)
+		D_INFO("the directory with inode %ju is crowded, but cannot be split: %s", (uintmax_t)dfs_oid2ino(head),
+		       strerror(rc));
+	return rc == 0 ? DC_SPLIT_NO_ROLE : DC_SPLIT_DECLINES;
 }
 
 /** The leader of a crowded directory asks one client to split it. The insert does not depend on the success of that. */
@@ -247,10 +259,7 @@ insert_run(struct inserting *in)
 	rc = dfs_tx_run_insert(dir, insert_tx, in);
 	if (rc != EUSERS)
 		return rc;
-	rc = dfs_dir_split(dir->dfs, dir->oid);
-	if (rc != 0)
-		D_INFO("directory \"%s\" is crowded, but cannot be split: %s", dfs_obj_place(dir).name, strerror(rc));
-	in->role = rc == 0 ? DC_SPLIT_NO_ROLE : DC_SPLIT_DECLINES;
+	in->role = dfs_dir_split_crowded(dir->dfs, dir->oid);
 	return dfs_tx_run_insert(dir, insert_tx, in);
 }
 

@@ -35,6 +35,8 @@ int dfs_dir_insert_unnamed(dfs_obj_t *dir, const char *name, const struct dfs_en
  * looks for the directory's entry here. @name is NULL if there are several. ENOENT: @dir was removed
  */
 int dfs_dir_require(dfs_obj_t *dir, daos_handle_t th, const char *name) MUST_CHECK;
+/** A commit has failed with EUSERS. Tries to split @head, and returns the role for the transaction that repeats the insert. */
+enum dc_split_role dfs_dir_split_crowded(dfs_t *dfs, daos_obj_id_t head);
 /** Transaction @th removes the entry of @dir. This checks that @dir is empty, and removes its record. ENOTEMPTY */
 int dfs_dir_retire(dfs_t *dfs, daos_handle_t th, daos_obj_id_t dir) MUST_CHECK;
 /** Transaction @th moves a directory. This reads the ancestors of @new_parent. EINVAL: @moved is one of them, or is @new_parent */

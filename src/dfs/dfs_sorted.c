@@ -2,6 +2,7 @@
 /**
  * A page of a directory is read with a pipeline whose conditions bound the dkey. In a sorted directory, the engine seeks to the
  * lower bound. Each redundancy group of the directory has its own order, so the page is the least names of all groups.
+ * The head of a split directory counts as group 0 here, and the groups of its tail follow.
  */
 #include "dfs/dfs_sorted.h"
 
@@ -10,6 +11,7 @@
 #include "object/obj_client.h"
 
 #define ROWS_MAX         1024u /* of one request */
+#define TAIL_ROWS_MIN    8u
 #define MODE_BYTES       4     /* the first field of an inode */
 #define XATTR_BYTES_MEAN 512u
 
@@ -177,7 +179,24 @@ anchor_of_group(const struct reader *r, uint32_t group, daos_anchor_t *ret_ancho
 	if (dfs_dir_is_sorted(r->dir) && key.iov_len > 0)
 		rc = dc_obj_anchor_key(client_current(), r->dir->oh, &key, NULL, ret_anchor);
 	ret_anchor->da_shard = (uint16_t)group;
+	if (obj_split_is_head(r->dir->oid))
+		dc_obj_anchor_to_part(ret_anchor, group);
 	return daos_der2errno(rc);
+}
+
+static uint32_t
+group_of_anchor(const daos_anchor_t *anchor)
+{
+	return anchor->da_shard + (uint32_t)dc_obj_anchor_is_in_tail(anchor);
+}
+
+/** Group n of a tail has about 1/n of the least names so far. A whole page from each group would mostly be thrown away. */
+static uint32_t
+rows_wanted(const struct reader *r, const daos_anchor_t *anchor)
+{
+	if (!dfs_dir_is_sorted(r->dir) || !dc_obj_anchor_is_in_tail(anchor))
+		return r->row_max;
+	return MIN_OF(r->row_max, 2 * r->row_max / (anchor->da_shard + 1u) + TAIL_ROWS_MIN);
 }
 
 static int
@@ -185,7 +204,7 @@ rows_fetch(struct reader *r, daos_anchor_t *anchor)
 {
 	d_sg_list_t names = {.sg_nr = 1, .sg_iovs = &r->names}, values = {.sg_nr = 1, .sg_iovs = &r->values};
 
-	r->row_nr = r->row_max;
+	r->row_nr = rows_wanted(r, anchor);
 	return daos_der2errno(daos_pipeline_run(r->dir->dfs->coh, r->dir->oh, &r->pipeline, DAOS_TX_NONE, 0, NULL, &r->iod_nr,
 						r->iods, anchor, &r->row_nr, r->kds, &names, &values, r->sizes, NULL, NULL, NULL));
 }
@@ -309,7 +328,7 @@ groups_read(struct reader *r)
 		rc = anchor_of_group(r, 0, &anchor);
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		char     last[DFS_MAX_NAME + 1];
-		uint32_t group = anchor.da_shard;
+		uint32_t group = group_of_anchor(&anchor);
 
 		rc = rows_fetch(r, &anchor);
 		if (rc == 0)
@@ -319,12 +338,14 @@ groups_read(struct reader *r)
 		page_trim(r->page, r->args->nr_max);
 		if (daos_anchor_is_eof(&anchor))
 			break;
-		if (anchor.da_shard != group) { /* the reply ended a group, so @last says nothing about the next one */
+		if (group_of_anchor(&anchor) != group) { /* the reply ended a group, so @last says nothing about the next one */
 			if (anchor.da_type == DAOS_ANCHOR_TYPE_ZERO && dfs_dir_is_sorted(r->dir))
-				rc = anchor_of_group(r, anchor.da_shard, &anchor);
+				rc = anchor_of_group(r, group_of_anchor(&anchor), &anchor);
 		} else if (group_is_done(r, last)) {
 			r->page->more = true;
-			if (group + 1 == group_nr)
+			if (dc_obj_is_split(client_current(), r->dir->oh)) /* the request may have revealed that */
+				group_nr = 1u + obj_split_tail_grp_nr(r->dir->oid);
+			if (group + 1 >= group_nr)
 				break;
 			rc = anchor_of_group(r, group + 1, &anchor);
 		}

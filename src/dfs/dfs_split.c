@@ -23,14 +23,21 @@ dfs_holder_open(daos_handle_t coh, daos_obj_id_t oid, unsigned int mode, daos_ha
 	return rc;
 }
 
+bool
+dfs_wants_sorted_split(daos_handle_t coh, enum daos_otype_t root_type)
+{
+	return root_type == DAOS_OT_DKEY_LEXICAL && dc_obj_target_nr(client_current(), coh) >= DFS_SPLIT_TARGET_NR_MIN;
+}
+
 int
 dfs_dir_make_head(dfs_t *dfs, daos_obj_id_t *oid)
 {
+	enum dfs_feature feature = daos_is_dkey_lexical(*oid) ? DFS_FEATURE_SORTED_SPLIT : DFS_FEATURE_SPLIT;
 	struct pl_class  head;
 	daos_oclass_id_t tail_cid;
 	int              rc;
 
-	if (!dfs_has_feature(dfs, DFS_FEATURE_SPLIT) || daos_obj_id2type(*oid) != DAOS_OT_MULTI_HASHED || oid->lo > UINT32_MAX ||
+	if (!dfs_has_feature(dfs, feature) || oid->lo > UINT32_MAX ||
 	    dc_obj_target_nr(client_current(), dfs->coh) < DFS_SPLIT_TARGET_NR_MIN)
 		return 0;
 	if (pl_class_find(daos_obj_id2class(*oid), &head) != 0 || head.ec || head.grp_nr != 1)

@@ -40,6 +40,9 @@ struct dfs_txn {
 	uint32_t         follow_up_nr;
 	uint32_t         try_nr; /**< so far, including the present one */
 	struct timespec  ctime;
+
+	enum dc_split_role split_role;
+	daos_obj_id_t      filled_dir; /**< the first directory in which the present try has created a name, or nil */
 };
 
 static dfs_obj_t *
@@ -123,8 +126,20 @@ txn_try(daos_handle_t th, void *arg)
 	follow_ups_cancel(txn);
 	txn->th = th;
 	txn->try_nr++;
+	txn->filled_dir = DAOS_OBJ_NIL;
 	txn->ctime = dfs_now();
 	return txn->fn(txn, txn->arg) ?: follow_ups_announce(txn);
+}
+
+static int
+txn_run_splitting(struct dfs_txn *txn)
+{
+	int rc = dfs_tx_run(txn->dfs, txn_try, txn);
+
+	if (rc != EUSERS)
+		return rc;
+	txn->split_role = dfs_dir_split_crowded(txn->dfs, txn->filled_dir);
+	return dfs_tx_run(txn->dfs, txn_try, txn);
 }
 
 /** Has the last try added an orphan, and no new file? */
@@ -153,10 +168,11 @@ dfs_txn_run(dfs_t *dfs, int (*fn)(struct dfs_txn *txn, void *arg), void *arg)
 	txn.fn = fn;
 	txn.arg = arg;
 	txn.follow_up_nr = txn.try_nr = 0;
-	rc = dfs_tx_run(dfs, txn_try, &txn);
+	txn.split_role = DC_SPLIT_OFFERS;
+	rc = txn_run_splitting(&txn);
 	if (rc == ENOSPC && makes_room(&txn)) {
 		dfs_orphans_note_full(dfs);
-		rc = dfs_tx_run(dfs, txn_try, &txn);
+		rc = txn_run_splitting(&txn);
 	}
 	for (uint32_t i = 0; rc == 0 && i < txn.follow_up_nr; i++)
 		follow_up_run(dfs, &txn.follow_ups[i]);
@@ -228,6 +244,17 @@ dir_require(struct dfs_txn *txn, dfs_obj_t *dir, const char *name)
 }
 
 /* ---- creating ---- */
+
+/** A name counts towards a split only if it is the first change. One that replaces another would stay in the head anyway. */
+static int
+creation_begin(struct dfs_txn *txn, dfs_obj_t *dir, const char *name)
+{
+	if (daos_obj_id_is_nil(txn->filled_dir)) {
+		txn->filled_dir = dir->oid;
+		dc_tx_set_split_role(client_current(), txn->th, txn->split_role);
+	}
+	return dir_require(txn, dir, name);
+}
 
 static int
 xattr_write(struct dfs_txn *txn, daos_handle_t oh, const char *key, const struct dfs_xattr *xattr)
@@ -360,7 +387,7 @@ dfs_txn_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const stru
 
 	dir = dir_or_root(txn->dfs, dir);
 	if (rc == 0)
-		rc = dir_require(txn, dir, name);
+		rc = creation_begin(txn, dir, name);
 	if (rc == 0)
 		rc = entry_prepare(txn, dir, name, file, &entry);
 	if (rc == 0)
@@ -386,7 +413,7 @@ dfs_txn_mkdir(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, mode_t mode
 	entry.chunk_size = dir->chunk_size;
 	entry.oclass = dir->oclass;
 	if (rc == 0)
-		rc = dir_require(txn, dir, name);
+		rc = creation_begin(txn, dir, name);
 	if (rc == 0)
 		rc = dfs_oid_new(txn->dfs, dir, S_IFDIR, OC_UNKNOWN, &entry.oid);
 	if (rc == 0)
@@ -408,19 +435,6 @@ static struct dfs_entry
 name_content(const struct dfs_item *item)
 {
 	return item->entry.link_nr > 0 ? (struct dfs_entry){.oid = item->entry.oid, .is_pointer = true} : item->entry;
-}
-
-static int
-object_punch(struct dfs_txn *txn, daos_obj_id_t oid)
-{
-	daos_handle_t oh;
-	int           rc = daos_obj_open(txn->dfs->coh, oid, DAOS_OO_RW, &oh, NULL);
-
-	if (rc != 0)
-		return daos_der2errno(rc);
-	rc = daos_obj_punch(oh, txn->th, 0, NULL);
-	(void)daos_obj_close(oh, NULL);
-	return daos_der2errno(rc);
 }
 
 int
@@ -605,7 +619,7 @@ dfs_txn_unwrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item,
 	if (rc == 0)
 		rc = dfs_image_insert(dir->oh, txn->th, item->obj->name, image);
 	if (rc == 0) /* this also removes the directory's record */
-		rc = object_punch(txn, item->entry.oid);
+		rc = daos_der2errno(dfs_dir_punch(txn->dfs, txn->th, item->entry.oid));
 	(void)follow_up_add(txn, CHARGE_DROP, dir, item->obj->name, &item->entry);
 	(void)follow_up_add(txn, CHARGE_MOVED, dir, item->obj->name, &inner->entry);
 	dfs_image_free(image);

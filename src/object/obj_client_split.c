@@ -523,6 +523,7 @@ dc_obj_split_part(struct client *cl, daos_handle_t oh, const daos_key_t *dkey)
 void
 dc_obj_anchor_to_part(daos_anchor_t *anchor, uint32_t part)
 {
+	anchor->da_flags &= ~OBJ_ANCHOR_IN_TAIL;
 	if (part == 0)
 		return;
 	anchor->da_shard = (uint16_t)(part - 1);

@@ -29,7 +29,7 @@ uint32_t dc_obj_split_part(struct client *cl, daos_handle_t oh, const daos_key_t
 void dc_obj_anchor_to_part(daos_anchor_t *anchor, uint32_t part);
 bool dc_obj_anchor_is_in_tail(const daos_anchor_t *anchor);
 
-/** What a transaction that inserts a dkey into a head tells the leader. */
+/** What a transaction that inserts a dkey into a head tells the leader. A role that is set after a change is ignored. */
 enum dc_split_role {
 	DC_SPLIT_NO_ROLE,
 	DC_SPLIT_OFFERS,   /**< The commit may fail with OBJ_RC_CROWDED. The caller then splits the head, and tries again. */

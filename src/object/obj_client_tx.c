@@ -528,10 +528,11 @@ dc_tx_guard(struct client *cl, daos_handle_t th, daos_handle_t oh, const daos_ke
 void
 dc_tx_set_split_role(struct client *cl, daos_handle_t th, enum dc_split_role role)
 {
-	struct dc_tx *dtx = dc_hdl2tx(cl, th);
+	struct dc_tx  *dtx = dc_hdl2tx(cl, th);
+	struct obj_tx *tx = dtx == NULL ? NULL : dtx->dt_data;
 
-	if (dtx != NULL && dtx->dt_data != NULL)
-		((struct obj_tx *)dtx->dt_data)->split_role = role;
+	if (tx != NULL && d_list_empty(&tx->ops)) /* The commit goes to the leader of the first change. */
+		tx->split_role = role;
 	dc_tx_put(dtx);
 }
 

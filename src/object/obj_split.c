@@ -59,7 +59,8 @@ with_grp_nr(daos_obj_id_t oid, uint16_t grp_nr)
 static bool
 has_tag(daos_obj_id_t oid)
 {
-	return oid.lo >> TAG_SHIFT == TAG && daos_obj_id2type(oid) == DAOS_OT_MULTI_HASHED && obj_split_tail_grp_nr(oid) > 1;
+	return oid.lo >> TAG_SHIFT == TAG && obj_split_tail_grp_nr(oid) > 1 &&
+	       (daos_obj_id2type(oid) == DAOS_OT_MULTI_HASHED || daos_obj_id2type(oid) == DAOS_OT_DKEY_LEXICAL);
 }
 
 daos_obj_id_t

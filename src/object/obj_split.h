@@ -26,7 +26,7 @@ uint32_t obj_split_hash(const daos_key_t *dkey);
 /** Converts a stored map in place. Returns false if @bytes do not hold a map. */
 bool obj_split_map_decode(uint32_t *hashes, size_t bytes) MUST_CHECK;
 
-/** Returns the ID of a head. @oid has hashed keys, one replicated group, and 32 bits of `lo`. @tail_grp_nr is at least 2. */
+/** Returns the ID of a head. @oid is that of a directory, with one replicated group and 32 bits of `lo`. @tail_grp_nr exceeds 1. */
 daos_obj_id_t obj_split_head_id(daos_obj_id_t oid, uint16_t tail_grp_nr);
 bool          obj_split_is_head(daos_obj_id_t oid);
 bool          obj_split_is_tail(daos_obj_id_t oid);

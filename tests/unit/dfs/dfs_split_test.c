@@ -10,10 +10,11 @@
 #include <daos_undo.h>
 #include <stdio.h>
 
+#include "dfs/dfs_feature.h"
 #include "dfs/dfs_sorted.h"
 #include "dfs/dfs_txn.h"
 #include "dfs/dfs_internal.h"
-#include "object/obj_rpc.h"
+#include "object/obj_server.h"
 
 #define OK(call)  assert_int_equal(call, 0)
 #define OLD_NR    8u  /* the names "old0", "old1", ... from before the split */
@@ -52,6 +53,22 @@ __wrap_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc
 	if (CRT_OPC_MOD(opc) == CRT_MOD_OBJ && ++requests.nr == requests.fail_at)
 		return -DER_NOMEM;
 	return __real_dc_req_create(task, rank, tag, opc, ret_rpc);
+}
+
+/* ---- a leader that finds every head crowded ---- */
+
+static _Atomic bool     is_crowded;
+static _Atomic uint32_t decline_nr;
+
+typeof(obj_split_admit) __wrap_obj_split_admit, __real_obj_split_admit;
+
+int
+__wrap_obj_split_admit(struct obj_call *call)
+{
+	int rc = __real_obj_split_admit(call);
+
+	decline_nr += (call->in->flags & OBJ_RF_DECLINES_SPLIT) != 0;
+	return rc == 0 && is_crowded && (call->in->flags & OBJ_RF_OFFERS_SPLIT) ? OBJ_RC_CROWDED : rc;
 }
 
 /* ---- mounts ---- */
@@ -160,8 +177,46 @@ encrypted_start(void **state)
 }
 
 static int
+bucket_start(void **state)
+{
+	static unsigned nr;
+	char            text[32];
+	daos_prop_t    *label;
+	uuid_t          uuid;
+
+	snprintf(world.label, sizeof(world.label), "bucket%u", nr++);
+	snprintf(text, sizeof(text), "label:%s", world.label);
+	label = tc_props(text);
+	OK(dfs_cont_create_sorted(world.poh, &uuid, &splitter.coh, &splitter.fs));
+	OK(daos_cont_set_prop(splitter.coh, label, NULL));
+	daos_prop_free(label);
+	dir_prepare();
+	return 0;
+}
+
+static int
+plain_bucket_start(void **state)
+{
+	OK(setenv("DFS_PLAIN_LAYOUT", "1", 1));
+	bucket_start(state);
+	return unsetenv("DFS_PLAIN_LAYOUT");
+}
+
+/** The client runs the pipelines of its listings itself. */
+static int
+encrypted_bucket_start(void **state)
+{
+	encrypted_start(state);
+	dfs_sort_new_dirs(splitter.fs);
+	OK(dfs_add_feature(splitter.fs, DFS_FEATURE_SORTED_SPLIT));
+	dir_prepare();
+	return 0;
+}
+
+static int
 container_stop(void **state)
 {
+	is_crowded = false;
 	mount_close(&splitter);
 	mount_close(&stale);
 	return 0;
@@ -777,6 +832,127 @@ a_damaged_map_is_an_error(void **state)
 	assert_int_equal(create_more(), EIO);
 }
 
+/* ---- folders of buckets ---- */
+
+static int
+name_compare(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+/** The names "!0" and "#0" come before the keys of the map and the record, and "p0" follows all names of the head. */
+static void
+pages_merge_the_head_and_the_tail(void **state)
+{
+	static const uint32_t sizes[] = {1, 2, 7, NAMES_MAX};
+	struct names          all;
+
+	files_create("#", 1);
+	dir_split();
+	files_create("!", 1);
+	files_create("p", 1);
+	all = names_of(splitter.dir, READ_PLAIN);
+	assert_int_equal(all.nr, NAME_NR + 3);
+	qsort(all.v, all.nr, sizeof(all.v[0]), name_compare);
+	for (const uint32_t *size = sizes; size < sizes + ARRAY_NR(sizes); size++, stale_reopen()) {
+		for (uint32_t first = 0; first < all.nr; first++) {
+			uint32_t             end = first % 2 == 0 ? all.nr : all.nr - 1;
+			struct dfs_page_args args = {.from = all.v[first], .until = all.v[end], .nr_max = *size};
+			struct dfs_page      page;
+
+			OK(dfs_page_read(stale.dir, &args, &page));
+			assert_int_equal(page.nr, MIN_OF(*size, end - first));
+			assert_true(page.more || first + page.nr == end);
+			for (uint32_t i = 0; i < page.nr; i++)
+				assert_string_equal(page.entries[i].name, all.v[first + i]);
+			dfs_page_fini(&page);
+		}
+	}
+}
+
+static int
+touch_and_create(struct dfs_txn *txn, void *other_dir)
+{
+	return dfs_txn_touch(txn, other_dir, "absent", NULL) ?: create_in_txn(txn, NULL);
+}
+
+static void
+a_gateway_splits_the_folder_that_is_crowded(void **state)
+{
+	dfs_obj_t *other;
+
+	OK(dfs_open(stale.fs, NULL, "other", S_IFDIR | 0755, O_RDWR | O_CREAT, 0, 0, NULL, &other));
+	is_crowded = true;
+	OK(dfs_txn_run(stale.fs, touch_and_create, other)); /* The leader of /other gets this commit. */
+	OK(dfs_release(other));
+	assert_int_equal(dkey_nr_of(obj_split_tail_of(world.head)), 0);
+	OK(dfs_remove(stale.fs, stale.dir, "more", false, NULL));
+	OK(create_as_gateway());
+	assert_int_equal(dkey_nr_of(obj_split_tail_of(world.head)), 2); /* with a copy of the record */
+	dir_verify(OLD_NR + 1, "more", NULL);
+}
+
+static void
+a_gateway_that_cannot_split_still_stores_its_object(void **state)
+{
+	dir_split();
+	object_punch(world.head);
+	stale_reopen();
+	is_crowded = true;
+	decline_nr = 0;
+	OK(create_as_gateway());
+	assert_true(decline_nr > 0);
+	dir_verify(1, "more", NULL);
+}
+
+static int
+unwrap_in_txn(struct dfs_txn *txn, void *arg)
+{
+	const struct dfs_item_attrs attrs = {.value = "user.a", .flag = "user.b"};
+	struct dfs_item             dir, inner = {0};
+	int                         rc = dfs_item_open(stale.fs, txn, NULL, "dir", &attrs, &dir);
+
+	if (rc == 0)
+		rc = dfs_item_open(stale.fs, txn, dir.obj, "new0", &attrs, &inner);
+	if (rc == 0)
+		rc = dfs_txn_unwrap(txn, NULL, &dir, &inner);
+	dfs_item_close(&inner);
+	dfs_item_close(&dir);
+	return rc;
+}
+
+/** A folder gives way to its last key. A copy of its record that stayed in the tail would admit names that no path reaches. */
+static void
+an_unwrapped_directory_takes_no_name(void **state)
+{
+	struct names all;
+
+	dir_split();
+	all = names_of(splitter.dir, READ_PLAIN);
+	for (uint32_t i = 0; i < all.nr; i++) {
+		if (strcmp(all.v[i], "new0") == 0)
+			continue;
+		assert_int_equal(dfs_txn_run(stale.fs, unwrap_in_txn, NULL), ENOTEMPTY);
+		OK(dfs_remove(splitter.fs, splitter.dir, all.v[i], false, NULL));
+	}
+	OK(dfs_txn_run(stale.fs, unwrap_in_txn, NULL));
+	assert_int_equal(file_create(&splitter, "new1"), ENOENT);
+	assert_int_equal(dkey_nr_of(world.head) + dkey_nr_of(obj_split_tail_of(world.head)), 0);
+}
+
+static void
+a_bucket_of_release_3_splits_only_after_its_upgrade(void **state)
+{
+	OK(dfs_add_feature(splitter.fs, DFS_FEATURE_PROGRESSIVE));
+	OK(dfs_add_feature(splitter.fs, DFS_FEATURE_SPLIT));
+	dir_prepare();
+	assert_int_equal(dfs_dir_split(splitter.fs, world.head), ENOTSUP);
+	OK(dfs_upgrade_layout(splitter.fs));
+	dir_prepare();
+	dir_split();
+	assert_int_equal(dfs_upgrade_layout(stale.fs), EALREADY);
+}
+
 /* ---- past states ---- */
 
 static daos_epoch_t
@@ -939,6 +1115,20 @@ main(void)
 		TEST_IN(replicated, snapshots_diffs_and_undo_see_both_objects),
 		TEST_IN(replicated, a_rollback_undoes_the_split_for_open_directories),
 		TEST_IN(replicated, a_rollback_undoes_the_split_for_a_shared_handle),
+		TEST_IN(bucket, each_call_can_be_the_first_after_a_split),
+		TEST_IN(bucket, each_kind_of_listing_has_each_name_once),
+		TEST_IN(bucket, a_listing_continues_across_the_split),
+		TEST_IN(bucket, a_removed_directory_leaves_nothing_and_takes_no_name),
+		TEST_IN(bucket, the_check_keeps_the_tail_even_if_the_head_is_lost),
+		TEST_IN(bucket, snapshots_diffs_and_undo_see_both_objects),
+		TEST_IN(bucket, a_rollback_undoes_the_split_for_open_directories),
+		TEST_IN(bucket, a_gateway_splits_the_folder_that_is_crowded),
+		TEST_IN(bucket, a_gateway_that_cannot_split_still_stores_its_object),
+		TEST_IN(bucket, an_unwrapped_directory_takes_no_name),
+		TEST_IN(bucket, pages_merge_the_head_and_the_tail),
+		TEST_IN(encrypted_bucket, pages_merge_the_head_and_the_tail),
+		TEST_IN(replicated, pages_merge_the_head_and_the_tail),
+		TEST_IN(plain_bucket, a_bucket_of_release_3_splits_only_after_its_upgrade),
 	};
 
 	return cmocka_run_group_tests_name("split directories", tests, world_start, world_stop);

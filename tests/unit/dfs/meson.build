@@ -32,7 +32,7 @@ if is_variable('testcluster_dep')
       link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/split',
     executable('dfs_split_test', 'dfs_split_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
+      link_args: '-Wl,--wrap=dc_req_create,--wrap=obj_split_admit'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/read_leases',
     executable('dfs_read_leases_test', 'dfs_read_leases_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
