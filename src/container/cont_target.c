@@ -434,8 +434,8 @@ hdl_fetch_step(struct cont_tgt *tgt, const uuid_t cont, const uuid_t hdl)
 	uint64_t              news_nr = tgt->news_nr;
 	int                   rc = cont_iv_fetch(tgt->pool->spc_pool, cont, hdl, tgt->trusts_from, &value);
 
-	if (rc != 0)
-		return rc;
+	if (rc != 0) /* NONEXIST says that the service has no replica, but a client would take its key for absent. */
+		return rc == -DER_NONEXIST ? -DER_AGAIN : rc;
 	if (tgt->news_nr == news_nr && hdl_find(tgt, hdl) == NULL) /* invariant 4 */
 		rc = hdl_open(tgt, &value);
 	free(value.snaps.epochs.v);

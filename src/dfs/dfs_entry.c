@@ -247,7 +247,7 @@ struct tx_job {
 	bool  is_blind; /* it inserts a name without reading it, so EEXIST is its result and not a conflict */
 };
 
-/** EAGAIN: something that it looked at, a name that came or went, has changed. */
+/** ERESTART: something that it looked at, a name that came or went, has changed. */
 static int
 tx_commit(const struct tx_job *job, daos_handle_t th)
 {
@@ -260,7 +260,7 @@ tx_commit(const struct tx_job *job, daos_handle_t th)
 		if (rc == 0 && dc_tx_epoch(client_current(), th, NULL, &epoch) == 0)
 			dfs_obj_note_change(job->dirs[i], epoch);
 	}
-	return rc == ENOENT || (rc == EEXIST && !job->is_blind) ? EAGAIN : rc;
+	return rc == ENOENT || (rc == EEXIST && !job->is_blind) ? ERESTART : rc;
 }
 
 static int
@@ -275,21 +275,21 @@ tx_try(const struct tx_job *job)
 	if (rc == 0)
 		rc = tx_commit(job, th);
 	(void)daos_tx_close(th, NULL);
-	return rc == ERESTART ? EAGAIN : rc;
+	return rc == EAGAIN ? ETIMEDOUT : rc; /* A request was repeated until its time was up, so this is no conflict. */
 }
 
 /** Pauses let rivals pass, and the clock of the engine that is read first catch up with changes that a faster one has stamped. */
 static int
 tx_run(const struct tx_job *job)
 {
-	int rc = EAGAIN;
+	int rc = ERESTART;
 
-	for (unsigned tries = 0; rc == EAGAIN && tries < TRY_NR_MAX; tries++) {
+	for (unsigned tries = 0; rc == ERESTART && tries < TRY_NR_MAX; tries++) {
 		if (tries >= QUICK_TRY_NR)
 			dfs_pause(plat_random() % (PAUSE_NS << MIN_OF(tries - QUICK_TRY_NR, 10u)));
 		rc = tx_try(job);
 	}
-	return rc == EAGAIN ? EBUSY : rc;
+	return rc == ERESTART ? EBUSY : rc;
 }
 
 int

@@ -687,6 +687,8 @@ run_handles(void)
 	assert_int_equal(ds_cont_hdl_get(unknown, box, known, &hdl), -DER_AGAIN);
 	svc_rc = -DER_TIMEDOUT;
 	assert_int_equal(ds_cont_hdl_get(pool.sp_uuid, box, known, &hdl), -DER_TIMEDOUT);
+	svc_rc = -DER_NONEXIST;
+	assert_int_equal(ds_cont_hdl_get(pool.sp_uuid, box, known, &hdl), -DER_AGAIN);
 	svc_rc = 0;
 	hdl = hdl_of(known);
 	asked_nr = 0;

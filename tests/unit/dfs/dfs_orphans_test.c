@@ -455,6 +455,22 @@ start(void **state)
 	return 0;
 }
 
+static int
+conflict_and_then_give_up(daos_handle_t th, void *try_nr)
+{
+	return daos_der2errno(++*(int *)try_nr == 1 ? -DER_TX_RESTART : -DER_AGAIN);
+}
+
+/** A closed shard answers AGAIN, so each try would take the whole time for retries. */
+static void
+a_transaction_ends_when_a_request_has_given_up(void **state)
+{
+	int try_nr = 0;
+
+	assert_int_equal(dfs_tx_run(m.fs, conflict_and_then_give_up, &try_nr), ETIMEDOUT);
+	assert_int_equal(try_nr, 2);
+}
+
 int
 main(void)
 {
@@ -469,6 +485,7 @@ main(void)
 		cmocka_unit_test(an_exempt_job_asks_again_once_a_session_begins),
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
 		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
+		cmocka_unit_test(a_transaction_ends_when_a_request_has_given_up),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
 		cmocka_unit_test(a_new_file_is_either_named_or_freed),
 		cmocka_unit_test(a_check_removes_only_what_nobody_uses),
