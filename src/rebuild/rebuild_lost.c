@@ -67,8 +67,8 @@ rebuild_lost_handler(crt_rpc_t *rpc)
 
 /* ---- the ranges of the sources ---- */
 
-static int
-ranges_take(struct vos_lost_list *lost, const d_iov_t *ranges)
+int
+rebuild_lost_unpack(struct vos_lost_list *lost, const d_iov_t *ranges)
 {
 	struct vos_lost_range range;
 	int                   rc = ranges->iov_len % sizeof(range) == 0 ? 0 : -DER_PROTO;
@@ -99,7 +99,7 @@ source_ask(struct rebuild_round *round, uint32_t id, bool has_keys)
 	in->has_keys = has_keys;
 	rc = dss_rpc_send(rpc) ?: out->rc;
 	if (rc == 0 && !has_keys)
-		rc = ranges_take(lost, &out->ranges);
+		rc = rebuild_lost_unpack(lost, &out->ranges);
 	crt_req_decref(rpc);
 	return rc;
 }

@@ -22,11 +22,11 @@ static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_LIST_OLD] = {&rebuild_list_format, rebuild_list_handler, 0},
 	[REBUILD_LOST] = {&rebuild_lost_format, rebuild_lost_handler, 0},
 };
-static const struct crt_proto rebuild_proto = {.name = "rebuild",
-					       .mod_id = CRT_MOD_REBUILD,
-					       .version = REBUILD_PROTO_VERSION,
-					       .rpc_nr = REBUILD_RPC_NR,
-					       .rpcs = rebuild_rpcs};
+const struct crt_proto rebuild_proto = {.name = "rebuild",
+					.mod_id = CRT_MOD_REBUILD,
+					.version = REBUILD_PROTO_VERSION,
+					.rpc_nr = REBUILD_RPC_NR,
+					.rpcs = rebuild_rpcs};
 
 static const struct ds_pool_rebuild_ops pool_ops = {.wake = rebuild_wake, .job = rebuild_job_serve};
 

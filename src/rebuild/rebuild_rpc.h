@@ -9,6 +9,7 @@
 #define REBUILD_PROTO_VERSION 1
 enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_LIST_OLD, REBUILD_LOST, REBUILD_RPC_NR };
 #define REBUILD_OPC(idx) CRT_OPC(CRT_MOD_REBUILD, REBUILD_PROTO_VERSION, idx)
+extern const struct crt_proto rebuild_proto;
 
 /** A shard that a target has to copy. */
 struct rebuild_entry {

@@ -111,6 +111,8 @@ MAY_YIELD void rebuild_digest_handler(crt_rpc_t *rpc);
 /** Fills round->lost. Errors: EP_OLD a range is newer than the round */
 int            rebuild_lost_load(struct rebuild_round *round) MUST_CHECK;
 MAY_YIELD void rebuild_lost_handler(crt_rpc_t *rpc);
+/** Appends the @ranges of a reply to @lost. Errors: PROTO | NOMEM */
+int rebuild_lost_unpack(struct vos_lost_list *lost, const d_iov_t *ranges) MUST_CHECK;
 /** Fetches the ranges of the source with the ID @id. */
 MAY_YIELD int rebuild_lost_fetch(struct rebuild_round *round, uint32_t id) MUST_CHECK;
 /** Returns a source's reply @rc to a listing. If that source has lost keys since the round began, it ends the round: AGAIN. */

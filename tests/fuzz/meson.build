@@ -19,7 +19,7 @@ fuzz_targets = {
   'join_token': [[], [ctl_common_dep]],
   'metrics_text': [[], [ctl_common_dep]],
   'yaml_config': [files('../../src/control/server/server_config.c', '../../src/control/server/server_fabric.c'), [ctl_common_dep, na_dep]],
-  'rpc_bodies': [[], [rdb_dep, cont_rpc_dep, mgmt_rpc_dep, object_wire_dep]],
+  'rpc_bodies': [[], [rdb_dep, cont_rpc_dep, mgmt_rpc_dep, object_wire_dep, rebuild_dep]],
   'state_decode': [[], [dfs_dep, rsvc_dep, placement_dep, security_dep]],
   'handle_decode': [[], [client_test_deps, cont_rpc_dep, declare_dependency(link_with: [client_fake_lib, dfs_lib],
     include_directories: include_directories('../unit/client'))]],

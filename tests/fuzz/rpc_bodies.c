@@ -26,6 +26,7 @@
 #include "pool/pool_rpc.h"
 #include "rdb/rdb_internal.h"
 #include "rdb/rdb_rpc.h"
+#include "rebuild/rebuild_target.h"
 
 #define STRUCT_MAX 1024
 
@@ -36,9 +37,9 @@ static const struct crt_proto_rpc obj_rpcs[] = {
 };
 static const struct crt_proto obj_proto = {.name = "obj", .rpc_nr = OBJ_OPC_NR, .rpcs = obj_rpcs};
 
-enum { SVC_OBJ, SVC_POOL, SVC_CONT, SVC_MGMT, SVC_RDB, SVC_CAST, SVC_NR };
-static const struct crt_proto *const services[SVC_NR] = {
-    &obj_proto, &pool_proto_client, &cont_proto_client, &mgmt_proto_client, &rdb_proto, &engine_cast_proto};
+enum { SVC_OBJ, SVC_POOL, SVC_CONT, SVC_MGMT, SVC_RDB, SVC_CAST, SVC_REBUILD, SVC_NR };
+static const struct crt_proto *const services[SVC_NR] = {&obj_proto, &pool_proto_client, &cont_proto_client, &mgmt_proto_client,
+							 &rdb_proto, &engine_cast_proto, &rebuild_proto};
 
 typedef int (*proc_t)(struct crt_proc *p, void *v);
 
@@ -193,11 +194,26 @@ check_raft(const struct rdb_msg_in *in, uint32_t type)
 	rdb_msg_fini(&m2);
 }
 
+/** The receiver finds the ranges of an object by a binary search. */
+static void
+check_lost_out(const struct rebuild_lost_out *out)
+{
+	struct vos_lost_list lost = {0};
+	int                  rc = rebuild_lost_unpack(&lost, &out->ranges);
+
+	must(rc == -DER_PROTO || (rc == 0 && lost.nr * sizeof(*lost.v) == out->ranges.iov_len));
+	for (size_t i = 1; i < lost.nr; i++)
+		must(memcmp(&lost.v[i - 1], &lost.v[i], offsetof(struct vos_lost_range, span)) <= 0);
+	free(lost.v);
+}
+
 static void
 check(uint32_t svc, uint32_t idx, bool out, void *v)
 {
 	if (svc == SVC_RDB && !out)
 		check_raft(v, idx + 1);
+	if (svc == SVC_REBUILD && idx == REBUILD_LOST && out)
+		check_lost_out(v);
 	if (svc != SVC_OBJ)
 		return;
 	if (idx <= OBJ_OPC_FETCH && !out)
@@ -407,6 +423,22 @@ seeds_changes(const char *dir)
 	free(pack.buf);
 }
 
+static void
+seeds_rebuild(const char *dir)
+{
+	struct vos_lost_range ranges[] = {{.oid = hdr.oid, .epoch = 5}, {.oid = hdr.oid, .epoch = 9}};
+	struct rebuild_entry  entry = {.oid = hdr.oid};
+	uint64_t              punches[] = {3, 4};
+
+	seed(dir, SVC_REBUILD, REBUILD_LIST, false, &(struct rebuild_list_in){.to = 1 | REBUILD_KNOWS_LOST, .since = 2});
+	seed(dir, SVC_REBUILD, REBUILD_LIST, true,
+	     &(struct rebuild_list_out){.entries = {&entry, sizeof(entry), sizeof(entry)}, .punches = {2, punches}});
+	seed(dir, SVC_REBUILD, REBUILD_OFFER, false, &(struct rebuild_offer_in){.epoch = 9});
+	seed(dir, SVC_REBUILD, REBUILD_CONTENT, false, &(struct rebuild_content_in){.dkey = some("d"), .akey = some("a")});
+	seed(dir, SVC_REBUILD, REBUILD_LOST, false, &(struct rebuild_lost_in){.first = 128, .has_keys = true});
+	seed(dir, SVC_REBUILD, REBUILD_LOST, true, &(struct rebuild_lost_out){.ranges = {ranges, sizeof(ranges), sizeof(ranges)}});
+}
+
 void
 fuzz_seeds(const char *dir)
 {
@@ -414,4 +446,5 @@ fuzz_seeds(const char *dir)
 	seeds_changes(dir);
 	seeds_services(dir);
 	seeds_raft(dir);
+	seeds_rebuild(dir);
 }
