@@ -9,6 +9,7 @@
  * Invariants, of which stripes_check_invariants() checks the last:
  *  1. A restored page counts only if it matches its checksum in the page table. Outdated or torn parity therefore does no harm.
  *  2. A free slot is overwritten only after the other pages of its stripe were verified, because the old parity needs its bytes.
+ *     If read errors keep one of them from being restored, the stripe stays as it is, because the errors may pass.
  *  3. No page is written to a member of the open stripe, and no parity to a taken slot.
  * tests/unit/umem/test_parity.c damages heaps that have been through all of this.
  */
@@ -29,6 +30,7 @@
 #define WINDOW_SLOTS 4096U /**< So many free slots, and half as many as are taken, are used in turn. A file stays sparse behind. */
 #define FREE_PARTS   32U   /**< Parity yields its slots to keep this part free. With less, each write would read a whole stripe. */
 #define FREE_MIN     16U
+#define IN_DOUBT     1 /**< a result of stripe_open() */
 
 struct umem_stripes {
 	struct umem_table *t;
@@ -40,7 +42,6 @@ struct umem_stripes {
 	uint32_t           free[META_STRIPE_SLOTS], free_nr; /**< In descending order. */
 	uint8_t           *area;                             /**< Of the open stripe: META_AREA_SLOTS pages. */
 	uint8_t           *stored;                           /**< As large, for the area that a stripe has on the device. */
-	uint32_t           read_error_nr;                    /**< While stripes were opened. */
 
 	/* The parity of a full stripe is written while the next stripe is read and filled. */
 	uint32_t         sent_stripe; /**< NO_STRIPE: no such write is in flight. */
@@ -275,7 +276,7 @@ struct opening {
 	struct umem_stripes         *st;
 	uint32_t                     stripe;
 	const struct meta_stripe_df *old; /**< NULL: the stripe had no parity. */
-	bool                         has_places;
+	bool                         has_places, had_read_error;
 	struct table_place           places[META_STRIPE_SLOTS];
 };
 
@@ -309,6 +310,8 @@ slot_keep(struct opening *o, uint32_t slot, uint8_t *image, int read_rc)
 		do
 			rc = stripes_restore(st, right, image);
 		while (umem_try_again(rc, &try_nr));
+		if (rc == -DER_CSUM && !o->had_read_error) /* Only restoring reads the free slots. */
+			o->had_read_error = stripes_probe(st, right) != -DER_CSUM;
 		if (rc != 0)
 			return rc == -DER_CSUM ? 0 : rc;
 		(void)!slots_transfer(st, bio_group_write, slot, 1, image); /* If that fails, the new parity has the page. */
@@ -331,7 +334,7 @@ slots_keep(struct opening *o, uint32_t first, uint32_t nr, bool with_parity)
 	read_rc = bio_group_wait(&group);
 	if (with_parity && read_rc != 0)
 		rc = area_read_now(st, o->stripe, false, st->stored);
-	st->read_error_nr += read_rc != 0;
+	o->had_read_error |= read_rc != 0;
 	o->old = rc == 0 ? descriptor_find(st, o->stripe, st->stored) : NULL;
 	for (uint32_t i = 0; rc == 0 && i < nr; i++)
 		if (bit_get(st->t->taken, first + i))
@@ -339,6 +342,22 @@ slots_keep(struct opening *o, uint32_t first, uint32_t nr, bool with_parity)
 	return rc;
 }
 
+/** Does the new parity lack the right bytes of one of the stripe's pages? */
+static bool
+lacks_a_page(struct opening *o)
+{
+	const struct meta_stripe_df *df = (const void *)o->st->area;
+
+	for (uint32_t idx = 0; idx < META_STRIPE_SLOTS; idx++) {
+		struct table_place place = place_in(o, o->stripe * META_STRIPE_SLOTS + idx);
+
+		if (place.slot1 != 0 && (!bit_get(df->members, idx) || df->page_crcs[idx] != place.crc))
+			return true;
+	}
+	return false;
+}
+
+/** Returns IN_DOUBT if the stripe must not be written (invariant 2). No stripe is open then. */
 MAY_YIELD static int
 stripe_open(struct umem_stripes *st, uint32_t first)
 {
@@ -360,30 +379,16 @@ stripe_open(struct umem_stripes *st, uint32_t first)
 			nr--;
 		rc = slots_keep(&o, slot, nr, slot == lowest);
 	}
+	if (rc == 0 && o.had_read_error && lacks_a_page(&o))
+		rc = IN_DOUBT;
 	st->open = rc == 0 ? o.stripe : NO_STRIPE;
 	return rc;
-}
-
-/** Does the new parity of the open stripe lack the right bytes of one of its pages? */
-static bool
-lacks_a_page(struct umem_stripes *st)
-{
-	const struct meta_stripe_df *df = (const void *)st->area;
-	struct opening               o = {.st = st, .stripe = st->open};
-
-	for (uint32_t idx = 0; idx < META_STRIPE_SLOTS; idx++) {
-		struct table_place place = place_in(&o, st->open * META_STRIPE_SLOTS + idx);
-
-		if (place.slot1 != 0 && (!bit_get(df->members, idx) || df->page_crcs[idx] != place.crc))
-			return true;
-	}
-	return false;
 }
 
 MAY_YIELD int
 stripes_renew(struct umem_stripes *st, uint32_t stripe)
 {
-	uint32_t first = stripe * META_STRIPE_SLOTS, end = stripe_end(st, first), error_nr = st->read_error_nr;
+	uint32_t first = stripe * META_STRIPE_SLOTS, end = stripe_end(st, first);
 	int      rc;
 
 	if (!has_area(st, first) || bit_next(st->t->taken, first, end) == end)
@@ -392,12 +397,7 @@ stripes_renew(struct umem_stripes *st, uint32_t stripe)
 	if (rc == 0)
 		rc = stripe_open(st, first);
 	if (rc != 0)
-		return rc;
-	if (st->read_error_nr != error_nr && lacks_a_page(st)) { /* The old parity may restore it when the errors have passed. */
-		st->open = NO_STRIPE;
-		st->is_dirty = false;
-		return 0;
-	}
+		return rc == IN_DOUBT ? 0 : rc;
 	area_finish(st, st->area);
 	st->is_dirty = memcmp(st->area, st->stored, META_AREA_SLOTS * st->page_bytes) != 0;
 	return area_store(st);
@@ -435,11 +435,45 @@ stripe_choose(struct umem_stripes *st, uint32_t window)
 	}
 }
 
+/** Opens the stripe that begins at @first, and lists its free slots. A stripe in doubt gives none. */
+MAY_YIELD static int
+slots_collect(struct umem_stripes *st, uint32_t first)
+{
+	uint32_t end = MIN_OF(stripe_end(st, first), slot_limit(st));
+	int      rc = end > st->t->mirror_first ? table_mirror_end(st->t) : 0;
+
+	if (rc == 0)
+		rc = stripe_open(st, first); /* invariant 2 */
+	while (rc == 0 && end-- > first)
+		if (!bit_get(st->t->taken, end))
+			st->free[st->free_nr++] = end;
+	return rc == IN_DOUBT ? 0 : rc;
+}
+
+/** Tries each stripe with a free slot. The highest come first, because an empty stripe needs no reads. */
+MAY_YIELD static int
+open_any(struct umem_stripes *st)
+{
+	int rc = st->t->changed_nr > 0 ? stripes_commit(st) : 0;
+
+	for (uint32_t slot = slot_limit(st); rc == 0 && st->free_nr == 0 && slot-- > 0;) {
+		if (bit_get(st->t->taken, slot))
+			continue;
+		slot = MAX_OF(slot - slot % META_STRIPE_SLOTS, slot < st->parity_first ? 0 : st->parity_first);
+		rc = slots_collect(st, slot);
+	}
+	if (rc != 0 || st->free_nr > 0)
+		return rc;
+	D_ERROR("%s: all free space lies beside pages that cannot be read or restored now. Check the disk, and restart the engine",
+		bio_blob_name(st->t->blob));
+	return -DER_IO;
+}
+
 MAY_YIELD static int
 open_next(struct umem_stripes *st)
 {
 	struct umem_table *t = st->t;
-	uint32_t           window, first, end;
+	uint32_t           window;
 	int                rc = 0;
 
 	/* A commit frees the slots that pages have left. */
@@ -450,15 +484,8 @@ open_next(struct umem_stripes *st)
 	if (rc != 0)
 		return rc;
 	window = MIN_OF(slot_limit(st), t->taken_nr + t->taken_nr / 2 + WINDOW_SLOTS);
-	first = stripe_choose(st, window);
-	end = MIN_OF(stripe_end(st, first), slot_limit(st));
-	rc = end > t->mirror_first ? table_mirror_end(t) : 0;
-	if (rc == 0)
-		rc = stripe_open(st, first); /* invariant 2 */
-	while (rc == 0 && end-- > first)
-		if (!bit_get(t->taken, end))
-			st->free[st->free_nr++] = end;
-	return rc;
+	rc = slots_collect(st, stripe_choose(st, window));
+	return rc != 0 || st->free_nr > 0 ? rc : open_any(st);
 }
 
 static void

@@ -229,11 +229,14 @@ values_check(struct excision *ex, struct vos_key_df *akey)
 	return rc ?: tree_check(ex, vos_sv_tree(ex->pool, &akey->sv), single_visit);
 }
 
-/** An extent in the heap that is larger than a block can be read in parts. */
+/**
+ * An extent in the heap counts as readable if it is larger than a block, or if only other bytes of its write are lost.
+ * Most pages of small files hold a part of a smaller extent, so those do not prevent a cut (`cut-drops-end-of-small-write`).
+ */
 static bool
-has_parts(uint32_t flags, uint64_t bytes)
+has_parts(const struct excision *ex, uint32_t flags, uint64_t addr, uint64_t bytes)
 {
-	return vos_media_is(flags, VOS_MEDIA_HEAP) && bytes > BIO_BLOCK_BYTES;
+	return vos_media_is(flags, VOS_MEDIA_HEAP) && (bytes > BIO_BLOCK_BYTES || bytes_check(ex, addr, bytes) == 0);
 }
 
 MAY_YIELD static int
@@ -241,7 +244,9 @@ live_part_visit(struct walk *walk, const void *ent)
 {
 	const struct vos_live_df *live = ent;
 
-	return has_parts(live->flags, (live->hi - live->lo) * live->rsize) ? -DER_EXIST : live_visit(walk, ent) ?: -DER_EXIST;
+	if (has_parts(walk->ex, live->flags, live->addr, (live->hi - live->lo) * live->rsize))
+		return -DER_EXIST;
+	return live_visit(walk, ent) ?: -DER_EXIST;
 }
 
 MAY_YIELD static int
@@ -249,7 +254,9 @@ hist_part_visit(struct walk *walk, const void *ent)
 {
 	const struct vos_hist_df *hist = ent;
 
-	return has_parts(hist->flags, (hist->hi - hist->lo) * hist->rsize) ? -DER_EXIST : hist_visit(walk, ent) ?: -DER_EXIST;
+	if (has_parts(walk->ex, hist->flags, hist->addr, (hist->hi - hist->lo) * hist->rsize))
+		return -DER_EXIST;
+	return hist_visit(walk, ent) ?: -DER_EXIST;
 }
 
 MAY_YIELD static int
@@ -647,6 +654,8 @@ root_walk(struct excision *ex)
 	rc = rc ?: table_walk(ex, &root->pool.peers, NULL);
 	rc = rc ?: table_walk(ex, &root->damaged_blocks, NULL);
 	rc = rc ?: table_walk(ex, &root->change_indexes, index_visit);
+	/* A new pass of the scrubber finds the blocks whose checksums, or whose entries as damaged, were in the pages. */
+	rc = rc ?: patch_add(ex, umem_off(ex->pool->umem, root->pool.scrub), (uint64_t[2]){0}, sizeof(root->pool.scrub));
 	ex->needs_recount |= umem_loss_hits(&ex->loss, root->pool.bitmap, vea_bitmap_bytes(root->pool.data_blk_nr));
 	return rc;
 }

@@ -2,12 +2,12 @@
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
 import mmap, os
 import pytest
-from cluster import wait_until
+from cluster import Cluster, expect_right, wait_until
 from defects import outcome
 from file_trees import write_at
 from installed import Installed
 from test_damaged_shards import ERASED, SHARD_MB, events
-from test_scrub import all_serve, turn_bits_of_small_values
+from test_scrub import BLOCK, all_serve, corrupt_blocks, damage, turn_bits_of_small_values, write_file
 
 REPAIRED = 'It lacks no keys now'
 
@@ -91,3 +91,46 @@ def test_the_last_copy_keeps_the_blocks_beside_a_lost_write():
         wait_until('the cut is refused', lambda: 'It keeps serving readable data' in events(c))
         with open(path, 'rb', buffering=0) as file:
             assert file.read(len(head)) == head
+
+
+def restart_without_page(c, mark, event):
+    turn_bits_of_small_values(c.dir / 'disk0', mark)
+    c.dmg('system', 'start', check=True)
+    wait_until('the shard is open again', lambda: event in events(c))
+
+
+def start_alone(c, *options):
+    c.up().pool('tank', f'{SHARD_MB}MB', *options)
+    c.cont()
+    return c.mount('tank', 'home', '--disable-caching')
+
+
+@pytest.mark.parametrize('is_cut', [True, False])
+def test_a_shard_that_opens_again_still_scrubs(is_cut):
+    """The pool map does not change, so the service does not send the properties again."""
+    with Cluster(engines=1, targets=1, disk='512MiB') as c:
+        mnt = start_alone(c, '--properties=scrub:timed,scrub_freq:1')
+        write_file(mnt / 'file', 16)
+        mark = value_in_its_own_page(mnt)
+        if not is_cut:  # The lost version gets a readable successor.
+            c.daos('cont', 'create-snap', 'tank', 'home', check=True)
+            os.setxattr(mnt / 'marked', 'user.14', b'new')
+        c.dmg('system', 'stop', check=True)
+        restart_without_page(c, mark, 'It has lost some keys' if is_cut else 'It keeps serving readable data')
+        corrupt_blocks(c.dir / 'disk0', [3])
+        wait_until('the scrubber finds the block', lambda: damage(c) == (0, 1))
+
+
+@pytest.mark.known_defect('cut-drops-end-of-small-write')
+def test_the_last_copy_keeps_the_end_of_a_write_that_begins_in_a_lost_page():
+    with Cluster(engines=1, targets=1, disk='512MiB') as c:
+        mnt = start_alone(c)
+        marks = [f'the start of file {n:02}'.encode() for n in range(24)]
+        for n, mark in enumerate(marks):
+            write_at(mnt / str(n), 0, mark.ljust(3000, b'x'))
+        c.dmg('system', 'stop', check=True)
+        with open(c.dir / 'disk0', 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
+            n = next(n for n in range(8, 16) if data.find(marks[n]) % BLOCK > BLOCK - 2900)  # The heap lies before the log.
+        restart_without_page(c, marks[n], 'is damaged')
+        with open(mnt / str(n), 'rb', buffering=0) as file:
+            expect_right(outcome(os.pread, file.fileno(), 100, 2900) == b'x' * 100, 'the bytes in the intact page are gone')

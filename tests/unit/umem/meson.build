@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 foreach name : ['heap', 'redo', 'durable', 'damage', 'data', 'parity', 'scrub', 'cache']
   exe = executable('test_umem_' + name, 'test_' + name + '.c', include_directories: inc,
-    dependencies: [umem_dep, base_dep, cmocka_dep])
+    link_args: name == 'parity' ? ['-Wl,--wrap=bio_ram_readv'] : [], dependencies: [umem_dep, base_dep, cmocka_dep])
   test('umem/' + name, exe, suite: 'umem', protocol: 'exitcode', timeout: 300)
   if name in ['durable', 'damage', 'data', 'parity', 'scrub']
     test('umem/' + name + '_paged', exe, suite: 'umem', protocol: 'exitcode', timeout: 300,

@@ -140,6 +140,80 @@ writes_beside_unread_damage(struct rig *r)
 	items_compare(r);
 }
 
+static const uint8_t *unreadable, *unreadable_end;
+
+__typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
+
+int
+__wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)
+{
+	const uint8_t *from = bio_ram_data(ram) + off, *end = from;
+
+	for (int i = 0; i < nr; i++)
+		end += iov[i].iov_len;
+	return unreadable != NULL && from < unreadable_end && unreadable < end ? -DER_IO : __real_bio_ram_readv(ram, off, iov, nr);
+}
+
+static void
+slots_hide(const struct rig *r, uint32_t first, uint32_t nr)
+{
+	unreadable = stored(r, table_slot_off(r->f.u->table, first));
+	unreadable_end = stored(r, table_slot_off(r->f.u->table, first + nr - 1)) + BIO_BLOCK_BYTES;
+	assert_true(unreadable < unreadable_end);
+}
+
+static uint32_t
+slot_of(const struct rig *r, uint32_t idx)
+{
+	return r->f.u->table->places[r->offs[idx] / ITEM_BYTES].slot1 - 1;
+}
+
+/** In turn: all parity of a corrupt page, only its rows, and a part of its stripe. */
+MAY_YIELD static void
+writes_during_read_errors(struct rig *r)
+{
+	for (uint32_t kind = 0; kind < 3; kind++) {
+		uint32_t slot = slot_of(r, ITEM_NR - 1), stripe = slot / META_STRIPE_SLOTS;
+		uint32_t area = r->f.u->table->mirror_first - (stripe + 1) * META_AREA_SLOTS;
+
+		reopen(r);
+		slot_garble(r, slot);
+		if (kind < 2)
+			slots_hide(r, area + kind, META_AREA_SLOTS - 2 * kind);
+		else
+			slots_hide(r, stripe * META_STRIPE_SLOTS, META_STRIPE_SLOTS / 2);
+		for (uint32_t i = 0; i < 2 * ITEM_MAX; i++)
+			if (kind < 2 || slot_of(r, i % (ITEM_NR - 1)) / META_STRIPE_SLOTS != stripe)
+				assert_true(item_write(r, i % (ITEM_NR - 1)));
+		assert_int_equal(umem_checkpoint(r->f.u), 0);
+		unreadable = NULL;
+		reopen(r);
+		items_compare(r);
+		age(r, 0, ITEM_NR);
+	}
+}
+
+/** Each stripe has a corrupt page and unreadable parity. */
+MAY_YIELD static void
+no_stripe_is_safe_to_fill(struct rig *r)
+{
+	const struct umem_table *t;
+	uint32_t                 area_nr;
+
+	reopen(r);
+	assert_true(item_write(r, 0));
+	assert_int_equal(umem_wait_durable(r->f.u, r->f.u->last_seq), 0);
+	t = r->f.u->table;
+	area_nr = (t->mirror_first - 1) / (META_STRIPE_SLOTS + META_AREA_SLOTS) + 1;
+	for (uint32_t first = 0; first < area_nr * META_STRIPE_SLOTS; first += META_STRIPE_SLOTS)
+		slot_garble(r, bit_next(t->taken, first, t->slot_nr));
+	slots_hide(r, t->mirror_first - area_nr * META_AREA_SLOTS, area_nr * META_AREA_SLOTS);
+	assert_int_equal(umem_checkpoint(r->f.u), -DER_IO);
+	unreadable = NULL;
+	reopen(r);
+	items_compare(r);
+}
+
 MAY_YIELD static void
 table_and_headers(struct rig *r)
 {
@@ -229,8 +303,15 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		CASE(garbled_pages),  CASE(bits_everywhere),       CASE(writes_beside_unread_damage), CASE(table_and_headers),
-		CASE(missing_parity), CASE(full_and_then_emptier), CASE(mirror_ends_and_returns),
+		CASE(garbled_pages),
+		CASE(bits_everywhere),
+		CASE(writes_beside_unread_damage),
+		CASE(table_and_headers),
+		CASE(missing_parity),
+		CASE(full_and_then_emptier),
+		CASE(mirror_ends_and_returns),
+		CASE(writes_during_read_errors),
+		CASE(no_stripe_is_safe_to_fill),
 	};
 
 	assert_int_equal(d_log_init(), 0);

@@ -158,6 +158,7 @@ a_lost_page_costs_its_own_keys(void **state)
 		int        rc;
 
 		rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+		assert_int_equal(vos_pool_set_scrub_mark(rig.pool, (struct vos_scrub_mark){.begun_s = 1}), 0);
 		page = fill(&rig, page_nr, page_nr % 2 == 0);
 		more = page != NULL;
 		if (more)
@@ -170,6 +171,7 @@ a_lost_page_costs_its_own_keys(void **state)
 		assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
 		lost_nr = work_after_loss(&rig);
 		assert_true(lost_nr == 0 || (rc == 0 && more));
+		assert_true(lost_nr == 0 || vos_pool_scrub_mark(rig.pool).begun_s == 0);
 		refused_nr += rc != 0;
 		small_nr += lost_nr > 0 && lost_nr <= 12;
 		rig_fini(&rig);
@@ -283,6 +285,49 @@ a_lost_version_costs_no_other(void **state)
 	rig_fini(&rig);
 }
 
+/** Only the end of each write is still in use, and it can lie in another page than the start. */
+static void
+a_lost_start_of_a_write_costs_no_intact_extent(void **state)
+{
+	uint32_t intact_nr = 0;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	for (uint64_t marked = 8; marked < 12; marked++) {
+		struct rig rig;
+		uint8_t   *at, *base;
+
+		rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+		for (uint64_t i = 0; i < 20; i++) {
+			struct item *it = item_of(i, i == marked ? MARK : 0);
+
+			it->recx.rx_nr = it->iovs[1].iov_len = it->iovs[1].iov_buf_len = 3000;
+			assert_int_equal(vos_obj_update(rig.cont, it->oid, WRITTEN, 0, &it->dkey, 1, &it->iods[1], &it->sgls[1]),
+					 0);
+			it->recx.rx_nr = 1200;
+			it->iods[1].iod_size = 0;
+			assert_int_equal(vos_obj_update(rig.cont, it->oid, WRITTEN + 1, 0, &it->dkey, 1, &it->iods[1], NULL), 0);
+		}
+		assert_int_equal(vos_aggregate(rig.cont, LATER, NULL, NULL), 0);
+		assert_int_equal(umem_checkpoint(rig.pool->umem), 0);
+		vos_cont_close(rig.cont);
+		vos_pool_close(rig.pool);
+		parity_erase(rig.ram, NULL);
+		base = bio_ram_data(rig.ram);
+		at = memmem(base, bio_ram_bytes(rig.ram), &(uint64_t){MARK}, sizeof(uint64_t));
+		assert_non_null(at);
+		*at ^= 1;
+		if ((at - base) % BIO_BLOCK_BYTES + 1200 >= BIO_BLOCK_BYTES) {
+			intact_nr++;
+			assert_int_equal(vos_pool_excise(&rig.store, rig.pool_uuid, LATER), -DER_DF_INVAL);
+		}
+		*at ^= 1;
+		assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+		assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+		rig_fini(&rig);
+	}
+	assert_true(intact_nr > 0);
+}
+
 /** The returning shard has all keys and the newest change of each object and dkey, but an older single value. */
 static void
 a_missed_overwrite_never_counts_as_current(void **state)
@@ -363,6 +408,7 @@ group(void)
 					   cmocka_unit_test(a_passing_read_error_costs_no_key),
 					   cmocka_unit_test(unreadable_parity_costs_no_key),
 					   cmocka_unit_test(a_lost_version_costs_no_other),
+					   cmocka_unit_test(a_lost_start_of_a_write_costs_no_intact_extent),
 					   cmocka_unit_test(a_missed_overwrite_never_counts_as_current),
 					   cmocka_unit_test(malformed_ranges_give_no_wrong_data)};
 
