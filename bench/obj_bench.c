@@ -12,7 +12,7 @@
 #include <string.h>
 #include "bench_op.h"
 #include "dc/dc_call.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define IN_FLIGHT_MAX 64
 #define TURN_NR       20

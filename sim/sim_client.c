@@ -4,7 +4,7 @@
 
 #include <daos_errno.h>
 #include "container/cont_client.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "pool/pool_client.h"
 
 #define MS_RANK_NR_MAX 16u /* The control plane never fails, so it must not depend on hosts that die in a scenario. */

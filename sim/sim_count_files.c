@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include "dc/dc_svc.h"
-#include "dfs/dfs_listing.h"
+#include "dfs/dir/dfs_listing.h"
 
 #define FILE_NR    20u
 #define FILE_BYTES 1000u

@@ -14,7 +14,7 @@
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
 #include "mgmt/mgmt_server.h"
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 #include "pool/pool_server.h"
 #include "rdb/rdb.h"
 #include "rebuild/rebuild_module.h"

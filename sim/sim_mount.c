@@ -5,7 +5,7 @@
 #include <daos/dfs_lib_int.h>
 #include <daos_errno.h>
 #include "base/errno_map.h"
-#include "dfs/dfs_split.h"
+#include "dfs/dir/dfs_split.h"
 
 #define LABEL              "mounts"
 #define CHUNK_BYTES        4096u

@@ -11,7 +11,7 @@
 #include <daos_errno.h>
 #include <string.h>
 #include "base/errno_map.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "pool/pool_internal.h"
 
 #define OBJ_NR     8u

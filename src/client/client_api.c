@@ -2,7 +2,7 @@
 /** Public calls: each fills in the arguments of its task. Comments are in the public headers. */
 #include "client/client_internal.h"
 #include "container/cont_client.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include <daos_obj_class.h>
 
 /** The arguments as a struct of type @type, to client_call(). */

@@ -29,7 +29,7 @@
 #include "base/log.h"
 #include "client/client_array.h"
 #include "container/cont_client.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define ARRAY_ATTR_MAGIC   0xda05a77a00000001ULL
 #define ARRAY_GLOBAL_MAGIC 0xda05a77a61000001ULL

@@ -19,7 +19,7 @@
 #include "client/client_array.h"
 #include "client/client_array_append.h"
 #include "client/client_array_receipt.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
 
 #define PAUSE_US_MIN   200

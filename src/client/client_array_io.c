@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "client/client_array.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define FOUND_NR_MIN 8 /* room for the extents found, beside one an extent asked for */
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "client/client_array.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define MAP_NR 512 /* runs asked for at once */
 

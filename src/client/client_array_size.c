@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "client/client_array.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 /* ---- finding it ---- */
 

@@ -13,7 +13,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "client/client_array.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "placement/pl_class.h"
 
 #define SALT_SHIFT   32 /* in daos_obj_id_t::lo */

@@ -8,7 +8,7 @@
 #include "client/client_init.h"
 #include "client/client_internal.h"
 #include "container/cont_client.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "pool/pool_client.h"
 
 const struct dc_module *const client_modules[CLIENT_MODULE_NR] = {&dc_pool_module, &dc_cont_module,

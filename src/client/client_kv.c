@@ -10,7 +10,7 @@
 #include "base/handle.h"
 #include "base/log.h"
 #include "client/client_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 struct client_kv {
 	struct d_hlink hlink; /* type DAOS_HTYPE_KV */

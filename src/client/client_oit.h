@@ -3,7 +3,7 @@
 #pragma once
 
 #include "client/client_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 /**
  * A table is an object of type DAOS_OT_OIT_V2, whose number is the snapshot's epoch. An object's ID is an akey of one of

@@ -5,7 +5,7 @@
 #include <daos_pipeline.h>
 #include "base/log.h"
 #include "client/client_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "object/obj_pipe.h"
 
 static bool

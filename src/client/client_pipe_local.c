@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Pipelines in containers whose values engines cannot read. The client lists some dkeys, fetches all of them at once, and judges
- * them as object/obj_server_pipe.c does. A batch goes into the answer whole or not at all, since only a list's end has an anchor:
+ * them as object/server/obj_server_pipe.c does. A batch goes into the answer whole or not at all, since only a list's end has an anchor:
  * one that does not fit is listed again, shorter.
  */
 #define D_LOGFAC LOG_FAC_CLIENT
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include "base/iov.h"
 #include "client/client_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "object/obj_pipe.h"
 
 #define BATCH_NR_MAX       128u

@@ -12,7 +12,7 @@
 #include "client/client_oit.h"
 #include "container/cont_client.h"
 #include "dc/dc.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "pool/pool_client.h"
 
 /** X(operation, task function, arguments) */

@@ -17,7 +17,7 @@
 #include "base/iov.h"
 #include "base/log.h"
 #include "client/client_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define DKEY_NR     64u          /**< of a part */
 #define AKEY_NR     256u         /**< of a list */

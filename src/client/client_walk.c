@@ -26,7 +26,7 @@
 #include "client/client_internal.h"
 #include "container/cont_client.h"
 #include "object/obj_check.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define KEY_BYTES_GUESS 256u
 #define EXTENT_NR_MAX   256u

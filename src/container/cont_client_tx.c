@@ -2,7 +2,7 @@
 /**
  * Transaction handles. Those of a snapshot only read: their reads name its epoch, and an engine that has let go of that epoch
  * says so (-DER_EP_OLD). A container handle can be of a snapshot, too. The
- * others have data of the object module, which does all the rest (object/obj_client_tx.c).
+ * others have data of the object module, which does all the rest (object/client/obj_client_tx.c).
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <stdlib.h>

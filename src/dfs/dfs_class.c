@@ -9,8 +9,8 @@
 #include <strings.h>
 #include "client/client_layout.h"
 #include "client/client_array.h"
-#include "dfs/dfs_record.h"
-#include "object/obj_client.h"
+#include "dfs/names/dfs_record.h"
+#include "object/client/obj_client.h"
 #include "placement/pl_class.h"
 
 struct hint_word {

@@ -8,7 +8,7 @@
 #include "dfs/dfs_internal.h"
 #include "container/cont_client_eviction.h"
 #include "dc/dc_call.h"
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 
 #include <daos_creation.h>
 #include "base/list.h"

@@ -33,7 +33,7 @@
 #include "dfs/dfs_ext.h"
 #include "dfs/dfs_format.h"
 #include "dfs/dfs_progressive.h"
-#include "dfs/dfs_split.h"
+#include "dfs/dir/dfs_split.h"
 
 #define DFS_SYMLINK_DEPTH_MAX 40
 

@@ -12,7 +12,7 @@
 #include "client/client_array.h"
 #include "client/client_layout.h"
 #include "dfs/dfs_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "pool/pool_losses.h"
 
 #define EXTENT_NR  64u

@@ -3,7 +3,7 @@
 #include "client/client_array.h"
 #include "dfs/diff/diff_hint.h"
 #include "platform/platform.h"
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 #include "dfs/session/dfs_session.h"
 

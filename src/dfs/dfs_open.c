@@ -8,8 +8,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 #include "dfs/dfs_acl.h"
-#include "dfs/dfs_record.h"
-#include "dfs/dfs_unnamed.h"
+#include "dfs/names/dfs_record.h"
+#include "dfs/names/dfs_unnamed.h"
 
 /** What dfs_open_stat() was asked for. */
 struct open_args {

@@ -7,7 +7,7 @@
 #include "client/client_layout.h"
 #include "dfs/dfs_feature.h"
 #include "dfs/dfs_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "placement/pl_class.h"
 #include "placement/pl_first.h"
 

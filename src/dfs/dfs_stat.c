@@ -14,11 +14,11 @@
 #include <unistd.h>
 #include "client/client_array.h"
 #include "dfs/dfs_acl.h"
-#include "dfs/dfs_listing.h"
+#include "dfs/dir/dfs_listing.h"
 #include "dfs/session/read_leases.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
-#include "dfs/dfs_permit.h"
+#include "dfs/names/dfs_permit.h"
 
 #define STAT_DIR_BYTES 4096 /* what local file systems say of a small directory */
 

@@ -7,7 +7,7 @@
  * Absolute texts of links are taken from the root of the container, the mount's prefix cut off if
  * they begin with it.
  */
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
 /** A directory the walk is in, or came through. */

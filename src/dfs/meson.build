@@ -1,23 +1,25 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-dfs_sources = files('dfs_check.c', 'dfs_class.c', 'dfs_connect.c', 'dfs_dir.c', 'dfs_entry.c', 'dfs_file.c', 'dfs_filter.c',
-  'dfs_format.c', 'dfs_mount.c', 'dfs_names.c', 'dfs_obj.c', 'dfs_open.c', 'dfs_rename.c', 'dfs_reopen.c', 'dfs_repair.c',
-  'dfs_scan.c', 'dfs_share.c', 'dfs_snap.c', 'dfs_stat.c', 'dfs_sys.c', 'dfs_tree.c', 'dfs_walk.c', 'dfs_xattr.c')
-dfs_sources += files('dfs_listing.c', 'dfs_mtime.c', 'dfs_progressive.c')
-dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_place.c', 'dfs_table.c', 'dfs_types.c')
-dfs_sources += files('dfs_confirm.c', 'dfs_feature.c', 'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_intent.c', 'quota/quota_ledger.c')
-dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_files.c', 'writeback/wb_lease.c',
-  'writeback/wb_conflict.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_quota.c', 'writeback/wb_space.c')
-dfs_sources += files('writeback/wb_journal.c', 'writeback/wb_replay.c')
-dfs_sources += files('undo/undo_attrs.c', 'undo/undo_file.c', 'undo/undo_install.c', 'undo/undo_moment.c', 'undo/undo_node.c',
-  'undo/undo_object.c', 'undo/undo_run.c', 'undo/undo_space.c', 'undo/undo_tree.c')
-dfs_sources += files('session/read_leases.c', 'session/read_memo.c')
-dfs_sources += files('dfs_bucket.c', 'dfs_sorted.c', 'undo/undo_bucket.c')
-dfs_sources += files('orphans/orphan_list.c', 'orphans/orphan_reaper.c')
-dfs_sources += files('dfs_item.c', 'dfs_path_lease.c', 'dfs_txn.c')
-dfs_sources += files('dfs_chunks.c', 'dfs_damage.c', 'dfs_health.c', 'dfs_loss.c', 'dfs_receipt.c', 'dfs_record.c', 'dfs_split.c')
-dfs_sources += files('diff/diff_catalog.c', 'diff/diff_collect.c', 'diff/diff_compare.c', 'diff/diff_cursor.c', 'diff/diff_graph.c',
-  'diff/diff_hint.c', 'diff/diff_locate.c', 'diff/diff_moment.c', 'diff/diff_report.c')
-dfs_sources += files('session/dfs_session.c', 'session/session_admin.c', 'session/session_locks.c', 'session/session_pins.c')
+dfs_sources = files(
+  'dfs_acl.c', 'dfs_bucket.c', 'dfs_class.c', 'dfs_connect.c', 'dfs_feature.c', 'dfs_file.c', 'dfs_format.c', 'dfs_loss.c',
+  'dfs_mount.c', 'dfs_mtime.c', 'dfs_obj.c', 'dfs_open.c', 'dfs_progressive.c', 'dfs_reopen.c', 'dfs_share.c', 'dfs_snap.c',
+  'dfs_stat.c', 'dfs_sys.c', 'dfs_walk.c', 'dfs_xattr.c',
+  'check/dfs_check.c', 'check/dfs_chunks.c', 'check/dfs_damage.c', 'check/dfs_health.c', 'check/dfs_repair.c', 'check/dfs_scan.c',
+  'check/dfs_tree.c',
+  'diff/diff_catalog.c', 'diff/diff_collect.c', 'diff/diff_compare.c', 'diff/diff_cursor.c', 'diff/diff_graph.c',
+  'diff/diff_hint.c', 'diff/diff_locate.c', 'diff/diff_moment.c', 'diff/diff_report.c',
+  'dir/dfs_dir.c', 'dir/dfs_filter.c', 'dir/dfs_listing.c', 'dir/dfs_names.c', 'dir/dfs_sorted.c', 'dir/dfs_split.c',
+  'dir/dfs_types.c',
+  'names/dfs_confirm.c', 'names/dfs_entry.c', 'names/dfs_item.c', 'names/dfs_link.c', 'names/dfs_place.c', 'names/dfs_receipt.c',
+  'names/dfs_record.c', 'names/dfs_rename.c', 'names/dfs_table.c', 'names/dfs_txn.c',
+  'orphans/orphan_list.c', 'orphans/orphan_reaper.c',
+  'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_intent.c', 'quota/quota_ledger.c',
+  'session/dfs_path_lease.c', 'session/dfs_session.c', 'session/read_leases.c', 'session/read_memo.c', 'session/session_admin.c',
+  'session/session_locks.c', 'session/session_pins.c',
+  'undo/undo_attrs.c', 'undo/undo_bucket.c', 'undo/undo_file.c', 'undo/undo_install.c', 'undo/undo_moment.c', 'undo/undo_node.c',
+  'undo/undo_object.c', 'undo/undo_run.c', 'undo/undo_space.c', 'undo/undo_tree.c',
+  'writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_conflict.c', 'writeback/wb_files.c', 'writeback/wb_journal.c',
+  'writeback/wb_lease.c', 'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_quota.c', 'writeback/wb_replay.c',
+  'writeback/wb_space.c')
 duns_sources = files('duns.c', 'duns_path.c')
 ds3_sources = files('ds3/ds3_bucket.c', 'ds3/ds3_object.c', 'ds3/ds3_pool.c', 'ds3/ds3_upload.c', 'ds3/ds3_user.c')
 

@@ -11,10 +11,10 @@
 #include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
-#include "dfs/dfs_listing.h"
+#include "dfs/dir/dfs_listing.h"
 #include "dfs/session/dfs_session.h"
 #include "dfs/session/dfs_read_leases.h"
-#include "dfuse/dfuse_permit.h"
+#include "dfuse/ops/dfuse_permit.h"
 
 #define DAY_SEC       86400
 #define LOOKUP_TRY_NR 100

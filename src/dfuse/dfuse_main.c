@@ -8,7 +8,7 @@
 #include "base/version.h"
 #include "dc/dc_call.h"
 #include "dc/dc_outage.h"
-#include "dfuse/dfuse_early.h"
+#include "dfuse/kernel/dfuse_early.h"
 #include "dfuse/dfuse_handles.h"
 #include "dfs/dfs_snap.h"
 #include "dfuse/dfuse_snap.h"

@@ -6,7 +6,7 @@
 #include "container/cont_server.h"
 #include "dtx/dtx_server.h"
 #include "embed/embed_pools.h"
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 #include "platform/platform.h"
 #include "pool/pool_server.h"
 #include "rdb/rdb.h"

@@ -10,11 +10,15 @@ foreach dep : ['pool_client_dep', 'container_client_dep']
     object_client_deps += get_variable(dep)
   endif
 endforeach
-object_client_lib = static_library('daos_object_client', 'csum/csum_client.c', 'ec/ec_client.c',
-  'obj_client.c', 'obj_client_cond.c', 'obj_client_draft.c', 'obj_client_enum.c', 'obj_client_io.c',
-  'obj_client_changes.c', 'obj_client_lease.c', 'obj_client_holder.c', 'obj_client_read_lease.c', 'obj_client_split.c',
-  'obj_client_keys.c', 'obj_client_map.c', 'obj_client_members.c', 'obj_client_own.c', 'obj_client_pipe.c', 'obj_client_tx.c',
-  'obj_client_survey.c', 'obj_op.c', 'obj_place.c', include_directories: inc, pic: true, dependencies: object_client_deps)
+object_client_lib = static_library('daos_object_client',
+  'client/obj_client.c', 'client/obj_client_changes.c', 'client/obj_client_cond.c', 'client/obj_client_draft.c',
+  'client/obj_client_enum.c', 'client/obj_client_io.c', 'client/obj_client_keys.c', 'client/obj_client_map.c',
+  'client/obj_client_members.c', 'client/obj_client_own.c', 'client/obj_client_pipe.c', 'client/obj_client_split.c',
+  'client/obj_client_survey.c', 'client/obj_client_tx.c', 'client/obj_op.c', 'client/obj_place.c',
+  'csum/csum_client.c',
+  'ec/ec_client.c',
+  'session/obj_client_holder.c', 'session/obj_client_lease.c', 'session/obj_client_read_lease.c',
+  include_directories: inc, pic: true, dependencies: object_client_deps)
 object_client_dep = declare_dependency(link_with: object_client_lib, dependencies: object_client_deps)
 
 if not has_server
@@ -26,12 +30,14 @@ if is_variable('container_dep')
   object_deps += [container_dep, dtx_dep]
 endif
 object_lib = static_library('daos_object',
-  'csum/csum_chunks.c', 'csum/csum_peer.c', 'csum/csum_server.c', 'csum/csum_server_late.c', 'ec/ec_aggregate.c', 'ec/ec_cells.c',
-  'ec/ec_offload.c', 'ec/ec_read.c', 'ec/ec_repair.c', 'ec/ec_write.c', 'obj_change.c', 'obj_order.c',
-  'obj_lease.c', 'obj_read_lease.c',
-  'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_draft.c', 'obj_server_enum.c', 'obj_server_io.c',
-  'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_survey.c', 'obj_server_tx.c', 'obj_server_warm.c',
-  'obj_server_changes.c', 'obj_server_loss.c', 'obj_server_repair.c', 'obj_server_split.c', 'obj_crowd.c',
+  'csum/csum_chunks.c', 'csum/csum_peer.c', 'csum/csum_server.c', 'csum/csum_server_late.c',
+  'ec/ec_aggregate.c', 'ec/ec_cells.c', 'ec/ec_offload.c', 'ec/ec_read.c', 'ec/ec_repair.c', 'ec/ec_write.c',
+  'server/obj_change.c', 'server/obj_crowd.c', 'server/obj_metrics.c', 'server/obj_order.c', 'server/obj_pace.c',
+  'server/obj_peer.c', 'server/obj_server.c', 'server/obj_server_changes.c', 'server/obj_server_draft.c',
+  'server/obj_server_enum.c', 'server/obj_server_io.c', 'server/obj_server_limit.c', 'server/obj_server_loss.c',
+  'server/obj_server_map.c', 'server/obj_server_pipe.c', 'server/obj_server_repair.c', 'server/obj_server_split.c',
+  'server/obj_server_survey.c', 'server/obj_server_tx.c', 'server/obj_server_warm.c',
+  'session/obj_lease.c', 'session/obj_read_lease.c',
   include_directories: inc, pic: true, dependencies: object_deps)
 object_dep = declare_dependency(link_with: object_lib, dependencies: object_deps)
 

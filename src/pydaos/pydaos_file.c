@@ -10,7 +10,7 @@
 
 #include "dfs/dfs_acl.h"
 #include "dfs/dfs_loss.h"
-#include "dfs/dfs_unnamed.h"
+#include "dfs/names/dfs_unnamed.h"
 #include "pydaos/pydaos_files.h"
 
 enum file_state {

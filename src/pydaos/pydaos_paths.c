@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dfs/dfs_expect.h"
+#include "dfs/names/dfs_expect.h"
 #include "dfs/dfs_ext.h"
 #include "pydaos/pydaos_files.h"
 

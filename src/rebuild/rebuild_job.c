@@ -7,7 +7,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
-#include "object/obj_lease.h"
+#include "object/session/obj_lease.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "rebuild/rebuild_target.h"

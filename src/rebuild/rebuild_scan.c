@@ -10,7 +10,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 #include "placement/pool_history.h"
 #include "rebuild/rebuild_target.h"
 

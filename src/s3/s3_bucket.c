@@ -23,7 +23,7 @@
 #include "client/client_time.h"
 #include "dfs/dfs_bucket.h"
 #include "dfs/dfs_connect.h"
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 #include "dfs/dfs_feature.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "platform/platform.h"

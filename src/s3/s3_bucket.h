@@ -16,7 +16,7 @@
 
 #include "base/errno_map.h"
 #include "base/list.h"
-#include "dfs/dfs_txn.h"
+#include "dfs/names/dfs_txn.h"
 #include "s3/s3_connection.h"
 #include "s3/s3_error.h"
 #include "s3/s3_jobs.h"

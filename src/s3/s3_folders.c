@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "base/list.h"
-#include "dfs/dfs_path_lease.h"
+#include "dfs/session/dfs_path_lease.h"
 #include "platform/platform.h"
 
 #define FOLDER_NR_MAX 4096u

@@ -18,7 +18,7 @@
 
 #include "base/binheap.h"
 #include "dfs/dfs_ext.h"
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 #include "s3/s3_key.h"
 
 /* How many names one request reads. The number grows while a listing goes on in one directory. */

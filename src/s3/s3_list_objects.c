@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 #include "s3/s3_version.h"
 
 #define BATCH_NR 100u

@@ -9,7 +9,7 @@
 
 #include "base/crc32c.h"
 #include "base/errno_map.h"
-#include "dfs/dfs_expect.h"
+#include "dfs/names/dfs_expect.h"
 #include "platform/platform.h"
 #include "s3/s3_table_attr.h"
 #include "s3/s3_text.h"

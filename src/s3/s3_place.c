@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 
 #define FIRST_PAGE_NR     8 /* most callers stop at one of the first names */
 #define PAGE_NR           4096

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "dfs/dfs_txn.h"
+#include "dfs/names/dfs_txn.h"
 #include "s3/s3_bucket.h"
 #include "s3/s3_key.h"
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dfs/dfs_expect.h"
+#include "dfs/names/dfs_expect.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "s3/s3_commit.h"
 #include "s3/s3_upload.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 #include "s3/s3_upload_id.h"
 
 #define BATCH_NR       1000u

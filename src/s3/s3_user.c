@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "dfs/dfs_connect.h"
-#include "dfs/dfs_names.h"
+#include "dfs/dir/dfs_names.h"
 #include "platform/platform.h"
 
 #define SEEN_NS      (2 * NSEC_PER_SEC) /* a user who was removed is refused after that */

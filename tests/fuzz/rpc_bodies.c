@@ -21,7 +21,7 @@
 #include "object/obj_changes.h"
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
-#include "object/obj_lease_step.h"
+#include "object/session/obj_lease_step.h"
 #include "object/obj_rpc.h"
 #include "pool/pool_rpc.h"
 #include "rdb/rdb_internal.h"

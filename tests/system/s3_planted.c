@@ -17,8 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dfs/dfs_record.h"
-#include "dfs/dfs_txn.h"
+#include "dfs/names/dfs_record.h"
+#include "dfs/names/dfs_txn.h"
 
 #define PAUSE_US 3000
 

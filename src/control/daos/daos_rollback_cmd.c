@@ -10,7 +10,7 @@
 #include "control/daos/daos_copy_s3.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
-#include "object/obj_read_lease_step.h"
+#include "object/session/obj_read_lease_step.h"
 #include "platform/platform.h"
 
 static const char *

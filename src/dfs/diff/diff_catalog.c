@@ -2,7 +2,7 @@
 /** The last resort for finding the names of an inode: a scan of the tree, whose result can be kept up to date. */
 #include "dfs/diff/diff.h"
 
-#include "dfs/dfs_tree.h"
+#include "dfs/check/dfs_tree.h"
 
 struct catalog_place {
 	struct catalog_place *next;

@@ -8,9 +8,9 @@
 #include "dfs/diff/diff.h"
 
 #include "client/client_array.h"
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/diff/diff_hint.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "placement/pl_class.h"
 
 enum hint_source {

@@ -5,7 +5,7 @@
 #include "dfs/dfs_internal.h"
 #include "dfs/dfs_bucket.h"
 #include "dfs/dfs_connect.h"
-#include "dfs/dfs_names.h"
+#include "dfs/dir/dfs_names.h"
 #include "dfs/ds3/ds3_internal.h"
 
 #define NAMES_MAX 1024

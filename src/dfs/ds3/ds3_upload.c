@@ -4,7 +4,7 @@
  * and key, and holds one file for each part.
  */
 #include "dfs/dfs_internal.h"
-#include "dfs/dfs_names.h"
+#include "dfs/dir/dfs_names.h"
 #include "dfs/ds3/ds3_internal.h"
 
 #define PART_NAME  "%06" PRIu64

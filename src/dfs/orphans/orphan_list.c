@@ -6,8 +6,8 @@
 #include "dfs/dfs_loss.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"
-#include "object/obj_client.h"
-#include "object/obj_client_read_lease.h"
+#include "object/client/obj_client.h"
+#include "object/session/obj_client_read_lease.h"
 #include "platform/platform.h"
 #include "pool/pool_losses.h"
 

@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 #include "base/list.h"
 #include "client/client_array.h"
-#include "dfs/dfs_listing.h"
+#include "dfs/dir/dfs_listing.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"

@@ -12,7 +12,7 @@
 
 #include "container/cont_client.h"
 #include "container/cont_notice.h"
-#include "dfs/dfs_tree.h"
+#include "dfs/check/dfs_tree.h"
 #include "dfs/quota/quota_intent.h"
 #include "platform/platform.h"
 #include "security/sec_capas.h"

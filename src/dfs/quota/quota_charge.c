@@ -16,7 +16,7 @@
 
 #include "dfs/quota/quota_intent.h"
 #include "dfs/writeback/wb_ops.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
 
 #define RECOVER_NS      (60 * NSEC_PER_SEC) /* how often a mount in use looks for what crashed clients have left */

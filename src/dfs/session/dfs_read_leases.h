@@ -6,7 +6,7 @@
 #pragma once
 
 #include "dfs/dfs_ext.h"
-#include "object/obj_read_lease_step.h"
+#include "object/session/obj_read_lease_step.h"
 
 struct dfs_read_leases;
 

@@ -7,7 +7,7 @@
 #include "dfs/undo/undo.h"
 
 #include "client/client_array.h"
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
 

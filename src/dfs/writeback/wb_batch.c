@@ -15,7 +15,7 @@
 
 #include "client/client_array.h"
 #include "container/cont_client.h"
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
 

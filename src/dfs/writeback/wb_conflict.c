@@ -7,7 +7,7 @@
  */
 #include "dfs/writeback/wb_cache.h"
 
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
 

@@ -12,8 +12,8 @@
 #include "client/client_array.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_records.h"
-#include "object/obj_client.h"
-#include "object/obj_lease_step.h"
+#include "object/client/obj_client.h"
+#include "object/session/obj_lease_step.h"
 #include "platform/platform.h"
 
 #define TICK_NS         (50 * NSEC_PER_MSEC)

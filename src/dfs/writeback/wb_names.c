@@ -2,7 +2,7 @@
 /** Looks up, creates, removes and renames names in the cache, and prepares the cache for calls that bypass it. */
 #include "dfs/writeback/wb_cache.h"
 
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
 

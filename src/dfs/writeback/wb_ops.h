@@ -9,7 +9,7 @@
 #pragma once
 
 #include "dfs/dfs_internal.h"
-#include "dfs/dfs_permit.h"
+#include "dfs/names/dfs_permit.h"
 
 struct client_array_usage;
 struct dfs_charge;

@@ -63,7 +63,7 @@ struct wb_name_record {
 	struct dfs_entry  entry;
 	bool              had, had_dir, is_claim, missed_quotas, lacks_data;
 	uint8_t           found, fate; /**< in the last attempt to commit; updated in place */
-	struct dfs_charge charge; /**< while the file has a data record, that has its size */
+	struct dfs_charge charge;      /**< while the file has a data record, that has its size */
 	uid_t             creator;
 	daos_obj_id_t     had_oid;
 	struct timespec   had_ctime;

@@ -6,7 +6,7 @@
  */
 #include "dfs/writeback/wb_cache.h"
 
-#include "object/obj_lease_step.h"
+#include "object/session/obj_lease_step.h"
 #include "platform/platform.h"
 
 #define QUERY_NS     (2 * NSEC_PER_SEC)

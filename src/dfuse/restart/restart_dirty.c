@@ -6,7 +6,7 @@
 #include "dfuse/restart/restart_internal.h"
 
 #include "client/client_internal.h"
-#include "object/obj_client_holder.h"
+#include "object/session/obj_client_holder.h"
 #include "platform/platform.h"
 
 /* ---- containers ---- */

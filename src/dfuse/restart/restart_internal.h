@@ -7,8 +7,8 @@
 
 #include <linux/fuse.h>
 #include "base/hash.h"
-#include "dfs/dfs_receipt.h"
-#include "dfuse/dfuse_ring.h"
+#include "dfs/names/dfs_receipt.h"
+#include "dfuse/kernel/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/restart/restart_state.h"
 #include "dfs/session/dfs_session.h"

@@ -12,7 +12,7 @@
 #include "dc/dc_call.h"
 #include "dfuse/dfuse_snap.h"
 #include "dfuse/dfuse_top.h"
-#include "object/obj_read_lease_step.h"
+#include "object/session/obj_read_lease_step.h"
 #include "pool/pool_client.h"
 
 static int

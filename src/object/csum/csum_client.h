@@ -2,7 +2,7 @@
 /** Client operations with OBJ_RF_CSUM, which a container with checksums, compression or encryption uses. */
 #pragma once
 
-#include "object/obj_client_int.h"
+#include "object/client/obj_client_int.h"
 #include "object/csum/csum_wire.h"
 
 /** The additional state of an operation with OBJ_RF_CSUM. It is allocated at its first use. */

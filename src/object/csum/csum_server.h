@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/fault.h"
-#include "object/obj_peer.h"
+#include "object/server/obj_peer.h"
 #include "object/csum/csum_wire.h"
 #include "vos/vos_sealed.h"
 

@@ -5,7 +5,7 @@
  * all reads (ec_read.c).
  */
 #define D_LOGFAC LOG_FAC_OBJECT
-#include "object/obj_client_int.h"
+#include "object/client/obj_client_int.h"
 
 #include <daos_errno.h>
 #include <stdlib.h>

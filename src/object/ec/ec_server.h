@@ -2,7 +2,7 @@
 /** Erasure coding on a target: the interface between its files and the request handlers. ec.h describes the design. */
 #pragma once
 
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 
 /* ---- writes on all members (ec_write.c) ---- */
 

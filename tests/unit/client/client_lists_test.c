@@ -5,7 +5,7 @@
 #include <daos.h>
 #include <daos_changes.h>
 #include "client/client_internal.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "testcluster.h"
 
 #define OBJ_NR 700

@@ -10,7 +10,7 @@
 #include "base/hlc.h"
 #include "cart/crt_fault.h"
 #include "container/cont_server.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "object/obj_rpc.h"
 #include "testcluster.h"
 #include "vos/vos.h"

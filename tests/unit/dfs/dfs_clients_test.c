@@ -3,9 +3,9 @@
 #include "dfs_mounted.h"
 
 #include "dc/dc.h"
-#include "dfs/dfs_record.h"
+#include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_reaper.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
 
 /* ---- watching and interrupting the calls of libdaos ---- */

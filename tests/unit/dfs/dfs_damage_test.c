@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "dfs/dfs_ext.h"
-#include "dfs/dfs_split.h"
+#include "dfs/dir/dfs_split.h"
 #include "pool/pool_internal.h"
 
 #define RANK_NR     4u

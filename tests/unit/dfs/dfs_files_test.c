@@ -11,9 +11,9 @@
 #include "dc/dc.h"
 #include "dc/dc_outage.h"
 #include "dfs/dfs_ext.h"
-#include "dfs/dfs_receipt.h"
+#include "dfs/names/dfs_receipt.h"
 #include "engine/engine.h"
-#include "object/obj_client_int.h"
+#include "object/client/obj_client_int.h"
 #include "platform/platform.h"
 #include "testcluster.h"
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "dfs/dfs_internal.h"
-#include "dfs/dfs_listing.h"
+#include "dfs/dir/dfs_listing.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "object/obj_rpc.h"
 

@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 #include "dfs_mounted.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 #define KEEP         DFS_QUOTA_KEEP
 #define NONE         DFS_QUOTA_NONE

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <daos/dfs_lib_int.h>
 #include "dfs/dfs_feature.h"
-#include "dfs/dfs_tree.h"
+#include "dfs/check/dfs_tree.h"
 
 /* ---- a container of its own for each test ---- */
 

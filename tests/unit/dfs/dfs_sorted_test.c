@@ -5,7 +5,7 @@
 #include <daos_pipeline.h>
 #include <stdio.h>
 #include "dfs/dfs_internal.h"
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 
 #define NAME_NR 120
 #define XATTR   "user.note"

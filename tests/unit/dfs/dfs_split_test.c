@@ -11,10 +11,10 @@
 #include <stdio.h>
 
 #include "dfs/dfs_feature.h"
-#include "dfs/dfs_sorted.h"
-#include "dfs/dfs_txn.h"
+#include "dfs/dir/dfs_sorted.h"
+#include "dfs/names/dfs_txn.h"
 #include "dfs/dfs_internal.h"
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 
 #define OK(call)  assert_int_equal(call, 0)
 #define OLD_NR    8u  /* the names "old0", "old1", ... from before the split */

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "dfuse/dfuse_args.h"
-#include "dfuse/dfuse_caching.h"
-#include "dfuse/dfuse_interrupt.h"
+#include "dfuse/cache/dfuse_caching.h"
+#include "dfuse/kernel/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "platform/platform.h"
 

@@ -21,7 +21,7 @@ static struct tx {
 
 static const struct dtx_note own_note; /* of the decider: nil */
 
-/** What object/obj_server_tx.c does with the request for a part. */
+/** What object/server/obj_server_tx.c does with the request for a part. */
 MAY_YIELD static void
 part_ult(void *arg)
 {

@@ -31,7 +31,7 @@ storm_fate(const struct dw_msg *msg)
 	return dice < ARRAY_NR(fates) ? fates[dice] : DW_ARRIVES;
 }
 
-/** What object/obj_server.c does with a client's request. */
+/** What object/server/obj_server.c does with a client's request. */
 MAY_YIELD static int
 serve(struct dw_change *change)
 {

@@ -539,7 +539,7 @@ dw_start(struct dw_started *s, struct dw_change change)
 	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, started_ult, s, 0, &s->ult), 0);
 }
 
-/* ---- a member stores what its leader sends: as object/obj_change.c ---- */
+/* ---- a member stores what its leader sends: as object/server/obj_change.c ---- */
 
 MAY_YIELD static int
 check_leader(struct dw_tgt *tgt, const struct dw_store_in *in, d_rank_t from)

@@ -165,7 +165,7 @@ struct dw_started {
 void dw_start(struct dw_started *s, struct dw_change change);
 /** The request for a change, to its members. */
 extern const struct dtx_request_ops dw_request_ops;
-/** As object/obj_change.c does it, where the calling ULT is. */
+/** As object/server/obj_change.c does it, where the calling ULT is. */
 MAY_YIELD int dw_change(struct dw_change *change) MUST_CHECK;
 /** What the store of @tgt has of it; all zeroes: nothing. */
 struct dw_rec dw_rec(uint32_t tgt, const struct dtx_id *id);

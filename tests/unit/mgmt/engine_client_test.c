@@ -15,7 +15,7 @@
 #include "container/cont_client.h"
 #include "dc/dc_call.h"
 #include "mgmt/mgmt_engine_client.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
 #include "pool/pool_client.h"
 #include "testcluster.h"

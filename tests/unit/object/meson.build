@@ -53,10 +53,10 @@ if is_variable('testcluster_dep')
     dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
 endif
 
-test('object/pace', executable('obj_pace_test', 'obj_pace_test.c', '../../../src/object/obj_pace.c', include_directories: inc,
+test('object/pace', executable('obj_pace_test', 'obj_pace_test.c', '../../../src/object/server/obj_pace.c', include_directories: inc,
   dependencies: [base_dep, platform_dep, ult_dep, jumptime_dep, cmocka_dep]), suite: 'object', protocol: 'exitcode', timeout: 120)
 
-test('object/crowd', executable('obj_crowd_test', 'obj_crowd_test.c', '../../../src/object/obj_crowd.c', include_directories: inc,
+test('object/crowd', executable('obj_crowd_test', 'obj_crowd_test.c', '../../../src/object/server/obj_crowd.c', include_directories: inc,
   dependencies: [base_dep, object_wire_dep, cmocka_dep]), suite: 'object', protocol: 'exitcode', timeout: 120)
 
 test('object/change', executable('obj_change_test', 'obj_change_test.c', '../vos/vos_test_util.c', include_directories: inc,

@@ -8,7 +8,7 @@
 #include "../vos/vos_test_util.h"
 #include "base/errno_map.h"
 #include "dtx/dtx_internal.h"
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 
 static enum vos_dtx_how rival_how;
 

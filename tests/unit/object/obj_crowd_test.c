@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <endian.h>
 
-#include "object/obj_crowd.h"
+#include "object/server/obj_crowd.h"
 #include "object/obj_split.h"
 
 static const struct obj_crowd_key key = {.oid = {.lo = 1, .hi = 2}};

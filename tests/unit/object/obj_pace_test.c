@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 #include "jumptime.h"
-#include "object/obj_pace.h"
+#include "object/server/obj_pace.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
 

@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 #include "dc/dc.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 
 int oc_open(daos_handle_t coh, daos_obj_id_t oid, unsigned mode, daos_handle_t *oh);
 int oc_close(daos_handle_t oh);

@@ -7,7 +7,7 @@
 #include "container/cont_client.h"
 #include "container/cont_client_eviction.h"
 #include "container/cont_server.h"
-#include "object/obj_server.h"
+#include "object/server/obj_server.h"
 #include "security/sec_capas.h"
 
 struct fake_state fake;

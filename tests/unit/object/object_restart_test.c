@@ -9,7 +9,7 @@
 #include "cart/crt_fault.h"
 #include "dc/dc_call.h"
 #include "dc/dc_outage.h"
-#include "object/obj_client_int.h"
+#include "object/client/obj_client_int.h"
 #include "object/obj_rpc.h"
 #include "platform/platform.h"
 

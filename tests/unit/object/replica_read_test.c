@@ -10,7 +10,7 @@
 #include "cart/crt_internal.h"
 #include "dtx/dtx_internal.h"
 #include "engine_testlib.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "object/obj_rpc.h"
 
 #define MEMBER_NR 3u

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/fault.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "pool/pool_server.h"
 #include "vos/vos_mend.h"
 

@@ -6,7 +6,7 @@
 #include "base/prop_table.h"
 #include "base/rank_list.h"
 #include "cart/crt_fault.h"
-#include "object/obj_client.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
 #include "pool/pool_client.h"
 #include "pool/pool_internal.h"

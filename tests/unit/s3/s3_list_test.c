@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "dfs/dfs_sorted.h"
+#include "dfs/dir/dfs_sorted.h"
 #include "s3/s3_key.h"
 #include "s3/s3_list.h"
 
