@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Pipelines in containers whose values engines cannot read. The client lists some dkeys, fetches all of them at once, and judges
- * them as object/server/obj_server_pipe.c does. A batch goes into the answer whole or not at all, since only a list's end has an anchor:
- * one that does not fit is listed again, shorter.
+ * them as object/server/obj_server_pipe.c does. A batch goes into the answer whole or not at all, since only a list's end has
+ * an anchor: one that does not fit is listed again, shorter.
  */
 #define D_LOGFAC LOG_FAC_CLIENT
 #include <daos_api.h>

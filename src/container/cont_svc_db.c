@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "container/cont_internal.h"
 #include "container/cont_notice.h"
+#include "container/cont_session.h"
 
 /* ---- any record ---- */
 
@@ -310,9 +311,6 @@ cont_hdl_notice_raise(struct cont_hdl_df *df)
 	df->capas |= CONT_HDL_REVISED;
 }
 
-/** More fences of one handle than a lost leader can have made without its other replicas hearing of them. */
-#define SKIPPED_FENCE_NR 1024ull
-
 MAY_YIELD int
 cont_hdls_fence_all(struct rdb_tx *tx)
 {
@@ -325,7 +323,7 @@ cont_hdls_fence_all(struct rdb_tx *tx)
 		rc = cont_hdl_get(tx, hdls.v[i], &df);
 		if (rc != 0 || !(df.flags & CONT_HDL_KNOWS_SESSIONS))
 			continue;
-		df.flags += SKIPPED_FENCE_NR << CONT_HDL_FENCES_SHIFT;
+		df.flags += CONT_SESSION_RECOVERY_STEP << CONT_HDL_FENCES_SHIFT;
 		cont_hdl_notice_raise(&df); /* The lost leader may have exempted it. */
 		rc = cont_hdl_put(tx, hdls.v[i], &df);
 	}

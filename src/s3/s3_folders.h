@@ -2,8 +2,9 @@
 /**
  * The directories in which a gateway has recently read objects, by their paths. With them, a read costs the same at any depth.
  *
- * The path lease (dfs/session/dfs_path_lease.h) keeps this cache coherent with mounts. A cached directory may have been removed, so only a
- * name that is found in it counts: after a miss, the caller must follow the path. Changes of keys never use the cache.
+ * The path lease (dfs/session/dfs_path_lease.h) keeps this cache coherent with mounts. A cached directory may have been removed,
+ * so only a name that is found in it counts: after a miss, the caller must follow the path.
+ * Changes of keys never use the cache.
  */
 #pragma once
 

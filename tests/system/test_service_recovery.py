@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Pool services and the system database survive what the data survives: by failover, or by recovery from one copy."""
-import json, os, signal, time
+import errno, fcntl, json, os, signal, time
+import pytest
 from cluster import Cluster, store, wait_until
 
 
@@ -113,6 +114,33 @@ def test_three_hosts_recover_from_one_and_the_old_majority_is_replaced():
         c.dmg('system', 'start', '--ranks=2', check=True)
         c.await_survival(hosts=1, hosts_with_recovery=2)
         assert c.containers() == ['home', 'second'] and c.has('before', 'after')
+
+
+def test_a_recovery_ends_the_locks_of_an_expired_session():
+    """The lost leader may have given them to another client, without the recovered replica hearing of it."""
+    with System(engines=3, targets=1, disk='512MiB') as c:
+        c.begin(db_host=2)
+        c.pool('tank', '600MB', '--properties=rd_fac:2')
+        c.cont()
+        mounts = [c.mount('tank', 'home', '--disable-caching', f'--lock-timeout={s}', name=f'm{s}') for s in (2, 1000)]
+        with open(mounts[0] / 'expired', 'wb', 0) as expired, open(mounts[1] / 'valid', 'wb', 0) as valid:
+            for f in expired, valid:
+                fcntl.flock(f, fcntl.LOCK_EX)
+            c.power_off(0)
+            c.power_off(1)
+            lost_at = time.monotonic()
+            c.dmg('system', 'exclude', '--ranks=0,1', check=True)
+            wait_until('the short timeout has passed', lambda: time.monotonic() > lost_at + 4)
+            assert 'on rank 2' in c.recover().out
+            with open(mounts[1] / 'other', 'wb') as other:
+                fcntl.flock(other, fcntl.LOCK_EX)  # A session has joined, so the engines know of the recovery.
+            assert valid.write(b'x') == 1
+            with pytest.raises(OSError) as error:
+                expired.write(b'x')
+            assert error.value.errno == errno.EIO
+            fcntl.flock(expired, fcntl.LOCK_UN)
+            fcntl.flock(expired, fcntl.LOCK_EX)
+            assert expired.write(b'x') == 1
 
 
 def test_two_hosts_lose_the_system_database_and_the_pool_service():

@@ -144,7 +144,7 @@ listing_store(const struct dir_handle *h, struct dfuse_inode *dir)
 	if (data == NULL)
 		return;
 	for (size_t i = DOTS_NR, at = 0; i < h->nr; at += packed_bytes(h->names[i++]))
-		memcpy(data + at, h->names[i], sizeof(struct dir_name) + strlen(h->names[i]->text));
+		memcpy(data + at, h->names[i], sizeof(struct dir_name) + strlen(h->names[i]->text) + 1);
 	readlease_listing_store(dir, h->ticket, data, bytes);
 }
 
@@ -356,7 +356,7 @@ dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uin
 struct dir_handle *
 dir_handle_of(uint64_t fh)
 {
-	return (struct dir_handle *)(uintptr_t)fh;
+	return (struct dir_handle *)(uintptr_t)fh; /* NOLINT(performance-no-int-to-ptr): FUSE carries it as a number */
 }
 
 MAY_YIELD void

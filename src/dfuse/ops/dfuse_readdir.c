@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * READDIR and READDIRPLUS. The attributes of a name come from the first of three sources that has them: what a read lease covers,
- * a page of the directory (dfs/dir/dfs_listing.h), or a lookup. Without a read lease, a page is good only for the request that read it.
+ * a page of the directory (dfs/dir/dfs_listing.h), or a lookup. Without a read lease, a page is good only for one request.
  */
 #include "dfuse/ops/dfuse_dirs.h"
 #include "dfuse/dfuse_moment.h"

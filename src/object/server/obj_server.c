@@ -541,7 +541,7 @@ result_of(struct obj_call *call, int rc)
 	int wait_rc;
 
 	if (rc == -DER_EP_OLD && call->access == OBJ_CHANGES && !call->member)
-		rc = -DER_AGAIN; /* a snapshot was taken, or space reclaimed, since it began: it changed nothing, and needs a new epoch */
+		rc = -DER_AGAIN; /* a snapshot was taken, or space reclaimed, since it began; it needs a new epoch */
 	if ((rc == -DER_NVME_IO || rc == -DER_IO) && call->access == OBJ_CHANGES && call->joint && !call->member)
 		rc = -DER_AGAIN; /* a device of the group has failed: the pool is about to go on without it */
 	wait_rc = !call->member && shows_state(call, rc) ? vos_cont_wait_durable(obj_call_vos(call)) : 0;
