@@ -4,7 +4,7 @@ import contextlib, errno, itertools, os, pathlib, signal, sys, time
 import cluster
 
 ATTEMPTS_S = 300
-TREE_DEFECTS = ('library-loses-removed-file',)
+TREE_DEFECTS = ('library-loses-removed-file', 'late-lookup-keeps-old-mode')
 
 
 def attempts():

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A change needs permission on the entry that it really changes, and not on the one that the kernel has seen under that name.
 The mount `stale` has a planted bug, so its kernel certainly checks an entry that another mount has replaced."""
-import concurrent.futures, contextlib, ctypes, errno, os, pathlib, pickle, stat, struct, threading
+import concurrent.futures, contextlib, ctypes, errno, os, pathlib, pickle, stat, struct, subprocess, sys, threading
 import pytest
 import cluster
 from configurations import System
+from defects import attempts
 
 ANN, BOB, TEAM = 1001, 1002, 2000
 RENAME_EXCHANGE, AT_FDCWD, CAP_CHOWN, CAP_FOWNER, PR_SET_KEEPCAPS = 2, -100, 0, 3, 8
@@ -265,3 +266,25 @@ def test_a_capable_user_gives_a_file_away_and_then_sets_its_mode(top):
     c = system()
     assert as_user(ANN, c.leased / top, unpack, capabilities=1 << CAP_CHOWN | 1 << CAP_FOWNER) is None
     assert stat.S_IMODE((c.plain / top / 'file').stat().st_mode) == 0o640
+
+
+@needs_users
+@pytest.mark.known_defect('late-lookup-keeps-old-mode')
+def test_a_new_mode_applies_at_once_beside_lookups(top):
+    def may_search():
+        libc.setfsuid(ANN)
+        try:
+            return os.access('.', os.F_OK, dir_fd=fd, effective_ids=True)
+        finally:
+            libc.setfsuid(0)
+    c = system()
+    with contextlib.ExitStack() as stack:
+        fd = os.open(c.leased / top, os.O_RDONLY)
+        stack.callback(os.close, fd)
+        for _ in range(4):
+            looker = subprocess.Popen([sys.executable, '-c', 'import os, sys\nwhile True: os.stat(sys.argv[1])', c.leased / top])
+            stack.callback(stack.enter_context(looker).kill)
+        for _ in attempts():
+            for mode in 0o700, 0o777:
+                (c.other / top).chmod(mode)
+                cluster.expect_right(may_search() == (mode == 0o777), f'the mode {mode:o} does not apply')

@@ -18,7 +18,7 @@ import tempfile, threading
 from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 NAMES = 'abcde'
-REMOVED_FILE = 'library-loses-removed-file'
+REMOVED_FILE, OLD_MODE = 'library-loses-removed-file', 'late-lookup-keeps-old-mode'
 USERS = (0, 1001, 1002)
 MS_SYNC = 4
 libc = ctypes.CDLL(None, use_errno=True)
@@ -364,6 +364,18 @@ class CachedSequence(Sequence):
 
 
 class SharedSequence(CachedSequence):
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.visiting = {c: threading.Lock() for c in self.clients}
+
+    def compare(self, client, call, *args):
+        result = super().compare(client, call, *args)
+        if call in ('chmod', 'chown') and OLD_MODE in self.avoid:
+            for lock in self.visiting.values():
+                with lock:  # The lookups that have read the old mode are over.
+                    pass
+        return result
+
     def user_of(self, client):
         return self.rng.choices(USERS, [2, 1, 1])[0] if isinstance(client, Posix) else 0
 
@@ -386,7 +398,7 @@ class SharedSequence(CachedSequence):
         """Its lookups and reads race with the calls, and must leave nothing stale in the mount's caches."""
         rng = random.Random(mount.name)
         while not stop.wait(rng.random() / 250):
-            with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+            with self.visiting[mount], contextlib.suppress(FileNotFoundError, NotADirectoryError):
                 self.visit(mount, '/'.join([mount.root, self.top, *rng.choices(NAMES, k=rng.randrange(3))]))
 
     def visit(self, mount, path):
@@ -517,6 +529,6 @@ def main(avoid, mode, seed, round_nr, call_nr, library, pool, container, *mounts
 
 if __name__ == '__main__':
     parser = argparse.ArgumentParser()
-    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE])
+    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE, OLD_MODE])
     options, words = parser.parse_known_args()
     main(options.avoid, *words)
