@@ -11,6 +11,7 @@
 
 #include <endian.h>
 #include <unistd.h>
+#include "base/release.h"
 #include "container/cont_client.h"
 #include "client/client_layout.h"
 #include "dfs/dfs_feature.h"
@@ -196,7 +197,8 @@ dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, cons
 	daos_handle_t oh;
 	int           rc = daos_der2errno(daos_obj_open(coh, roots->cr_oids[0], DAOS_OO_RW, &oh, NULL));
 
-	if ((features & DFS_FEATURE_SPLIT) && dfs_wants_sorted_split(coh, daos_obj_id2type(roots->cr_oids[1])))
+	if ((features & DFS_FEATURE_SPLIT) && !d_compat_d558e95() &&
+	    dfs_wants_sorted_split(coh, daos_obj_id2type(roots->cr_oids[1])))
 		features |= DFS_FEATURE_SORTED_SPLIT;
 	if (rc != 0)
 		return rc;

@@ -371,7 +371,10 @@ entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
 	uint32_t fields = 0;
 
 	if (flags & DFS_SET_ATTR_MODE) {
-		entry->mode = (entry->mode & S_IFMT) | (st->st_mode & ~(mode_t)S_IFMT);
+		if (flags & DFS_SET_ATTR_CLEARS_IDS)
+			entry->mode &= st->st_mode | ~(mode_t)(S_ISUID | S_ISGID);
+		else
+			entry->mode = (entry->mode & S_IFMT) | (st->st_mode & ~(mode_t)S_IFMT);
 		fields |= DFS_FIELD(MODE);
 	}
 	if (flags & DFS_SET_ATTR_UID) {
@@ -508,14 +511,14 @@ setattr_cached(dfs_obj_t *obj, const struct setting *set)
 int
 dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 {
-	return dfs_osetattr_as_owner(dfs, obj, stbuf, flags, 0);
+	return flags & DFS_SET_ATTR_CLEARS_IDS ? EINVAL : dfs_osetattr_as_owner(dfs, obj, stbuf, flags, 0);
 }
 
 int
 dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner)
 {
 	struct setting set = {stbuf, flags, owner};
-	int            rc = set_check(dfs, obj, stbuf, flags);
+	int            rc = set_check(dfs, obj, stbuf, flags & ~DFS_SET_ATTR_CLEARS_IDS);
 
 	if (rc == 0)
 		rc = setattr_cached(obj, &set);

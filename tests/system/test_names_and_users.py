@@ -20,6 +20,7 @@ def system():
     c.cont()
     c.leased, c.other = (c.mount('tank', 'home', '--multi-user', name=name) for name in ('leased', 'other'))
     c.plain = c.mount('tank', 'home', '--disable-caching', name='plain')
+    c.uncached = c.mount('tank', 'home', '--multi-user', '--disable-caching', name='uncached')
     (c.dir / 'planted').mkdir()
     (c.dir / 'planted/dfuse').symlink_to(cluster.build.resolve() / 'tests/system/dfuse_planted')
     c.stale = c.mount('tank', 'home', '--multi-user', name='stale',
@@ -288,3 +289,33 @@ def test_a_new_mode_applies_at_once_beside_lookups(top):
             for mode in 0o700, 0o777:
                 (c.other / top).chmod(mode)
                 cluster.expect_right(may_search() == (mode == 0o777), f'the mode {mode:o} does not apply')
+
+
+CLEARING_CALLS = {'write': lambda fd: os.write(fd, b'x'), 'truncate': lambda fd: os.ftruncate(fd, 1),
+                  'chgrp': OWNERS_CALLS['chgrp']}
+
+
+def mode_after(top, call, old_mode, new_mode):
+    """Ann has her file open, while root on another host takes it and changes its mode."""
+    c = system()
+    path = c.plain / top / f'{new_mode:o}'
+    make(path, ANN, old_mode)
+    with open(c.uncached / top / path.name, 'r+b', 0) as f:
+        os.chown(path, 0, 0)
+        path.chmod(new_mode)
+        as_user(ANN, '/', lambda: CLEARING_CALLS[call](f.fileno()))
+    return stat.S_IMODE(path.stat().st_mode)
+
+
+@needs_users
+@pytest.mark.parametrize('call', CLEARING_CALLS)
+def test_clearing_set_user_id_restores_no_old_permissions(top, call):
+    assert mode_after(top, call, 0o4777, 0o600) == 0o600
+    if call != 'chgrp':  # That one is refused.
+        assert mode_after(top, call, 0o4777, 0o6750) == 0o750
+
+
+@needs_users
+@pytest.mark.known_defect('write-keeps-new-set-user-id')
+def test_a_write_clears_the_set_user_id_bit_that_another_host_has_set(top):
+    cluster.expect_right(mode_after(top, 'write', 0o755, 0o4755) == 0o755, 'the bit stays')

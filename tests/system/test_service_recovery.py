@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Pool services and the system database survive what the data survives: by failover, or by recovery from one copy."""
-import errno, fcntl, json, os, signal, time
+import errno, fcntl, json, os, signal, subprocess, time
 import pytest
-from cluster import Cluster, store, wait_until
+from cluster import Cluster, expect_right, kernel_version, store, wait_until
+from test_mount_restart import Supervised
 
 
 class System(Cluster):
@@ -141,6 +142,29 @@ def test_a_recovery_ends_the_locks_of_an_expired_session():
             fcntl.flock(expired, fcntl.LOCK_UN)
             fcntl.flock(expired, fcntl.LOCK_EX)
             assert expired.write(b'x') == 1
+
+
+@pytest.mark.skipif(kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
+@pytest.mark.known_defect('recovery-revives-a-lock')
+def test_a_recovery_ends_the_expired_locks_of_a_restarted_mount():
+    with System(engines=3, targets=1, disk='512MiB') as c:
+        c.begin(db_host=2)
+        c.pool('tank', '600MB', '--properties=rd_fac:2')
+        c.cont()
+        mount = Supervised(c, 'mount', 'tank', 'home', '--disable-caching', '--lock-timeout=15')
+        daemon = mount.daemon()
+        # If this process had the file open, each command would close it at its start, and so wait for the daemon.
+        script = 'exec 3>"$0" && flock 3 && echo locked && read go && echo x >&3 && echo written'
+        with subprocess.Popen(['sh', '-c', script, mount.mnt / 'file'], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            assert holder.stdout.readline() == b'locked\n'
+            c.power_off(0)
+            c.power_off(1)
+            lost_at = time.monotonic()
+            c.dmg('system', 'exclude', '--ranks=0,1', check=True)
+            wait_until('the timeout has passed', lambda: time.monotonic() > lost_at + 15)
+            os.kill(daemon, signal.SIGKILL)
+            assert 'on rank 2' in c.recover().out
+            expect_right(holder.communicate(b'\n')[0] == b'', 'the lock is still valid')
 
 
 def test_two_hosts_lose_the_system_database_and_the_pool_service():

@@ -29,6 +29,9 @@ dfs_permit_covers(const struct dfs_permit *permit, ino_t ino, mode_t mode, uid_t
 
 #define DFS_NOT_OWNER EOWNERDEAD /**< In libdfs, EPERM says that the container handle lacks a right. */
 
+/** With DFS_SET_ATTR_MODE, for the next function: the stored mode only loses the set-ID bits that the given one lacks. */
+#define DFS_SET_ATTR_CLEARS_IDS (1 << 30)
+
 /** Like dfs_osetattr(). DFS_NOT_OWNER: @owner is neither 0 nor the stored owner at the moment of the change */
 int dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner) MUST_CHECK;
 /** Like dfs_unlink(). */

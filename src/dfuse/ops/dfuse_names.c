@@ -251,7 +251,7 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_ct
 	if (mode == inode->st.st_mode)
 		return;
 	st = (struct stat){.st_mode = mode};
-	rc = set_attr(inode, &st, DFS_SET_ATTR_MODE, 0);
+	rc = set_attr(inode, &st, DFS_SET_ATTR_MODE | DFS_SET_ATTR_CLEARS_IDS, 0); /* the cached mode may be old */
 	if (rc != 0)
 		D_WARN("cannot clear the set-user-ID bits of a modified file: %s\n", strerror(rc));
 	else

@@ -202,6 +202,14 @@ plain_bucket_start(void **state)
 	return unsetenv("DFS_PLAIN_LAYOUT");
 }
 
+static int
+compat_bucket_start(void **state)
+{
+	OK(setenv("DAOS_COMPAT", "3", 1));
+	bucket_start(state);
+	return unsetenv("DAOS_COMPAT");
+}
+
 /** The client runs the pipelines of its listings itself. */
 static int
 encrypted_bucket_start(void **state)
@@ -1129,6 +1137,7 @@ main(void)
 		TEST_IN(encrypted_bucket, pages_merge_the_head_and_the_tail),
 		TEST_IN(replicated, pages_merge_the_head_and_the_tail),
 		TEST_IN(plain_bucket, a_bucket_of_release_3_splits_only_after_its_upgrade),
+		TEST_IN(compat_bucket, a_bucket_of_release_3_splits_only_after_its_upgrade),
 	};
 
 	return cmocka_run_group_tests_name("split directories", tests, world_start, world_stop);
