@@ -212,7 +212,7 @@ struct dfuse_inode {
 	struct dfuse_prefetch          prefetch;
 	_Atomic(struct dfuse_behind *) behind; /* NULL: it has never had a write-behind buffer */
 
-	uint64_t         past_owners;   /* those that the kernel may still believe in, as a set of dfuse_owner_bit() */
+	_Atomic uint64_t past_owners;   /* those that the kernel may still believe in, as a set of dfuse_owner_bit() */
 	uint64_t         named_ns;      /* when it got its present name here */
 	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
 

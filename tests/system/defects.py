@@ -4,7 +4,7 @@ import contextlib, errno, itertools, os, pathlib, signal, sys, time
 import cluster
 
 ATTEMPTS_S = 300
-TREE_DEFECTS = ('library-loses-removed-file', 'late-lookup-keeps-old-mode')
+TREE_DEFECTS = ('library-loses-removed-file', 'late-lookup-keeps-old-mode', 'moved-directory-says-stale')
 
 
 def attempts():

@@ -259,6 +259,16 @@ def test_a_descriptor_keeps_no_right_of_a_former_owner(top, call):
 
 
 @needs_users
+def test_a_capable_former_owner_sets_the_mode_by_name(top):
+    c = system()
+    make(c.plain / top / 'file', ANN)
+    assert (c.leased / top / 'file').stat().st_uid == ANN
+    os.chown(c.plain / top / 'file', BOB, BOB)
+    for capabilities, result in (0, 'EPERM'), (1 << CAP_FOWNER, None):
+        assert as_user(ANN, c.leased / top, lambda: os.chmod('file', 0o640), capabilities=capabilities) == result
+
+
+@needs_users
 def test_a_capable_user_gives_a_file_away_and_then_sets_its_mode(top):
     def unpack():
         fd = os.open('file', os.O_CREAT | os.O_WRONLY)

@@ -13,12 +13,13 @@ The oracle accepts no wrong result, and repeats no call. With --avoid, it does n
 docs/reference/known-defects.md, so that it can go on to find other faults. The kernel refuses some calls after another
 client has moved a directory or changed an owner (docs/reference/limits.md), so the oracle avoids those.
 """
-import argparse, collections, concurrent.futures, contextlib, ctypes, errno, fcntl, functools, mmap, os, random, stat, struct, sys
+import argparse, collections, concurrent.futures, ctypes, errno, fcntl, functools, mmap, os, random, stat, struct, sys
 import tempfile, threading
 from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 NAMES = 'abcde'
 REMOVED_FILE, OLD_MODE = 'library-loses-removed-file', 'late-lookup-keeps-old-mode'
+MOVED_DIR = 'moved-directory-says-stale'
 USERS = (0, 1001, 1002)
 MS_SYNC = 4
 libc = ctypes.CDLL(None, use_errno=True)
@@ -367,8 +368,12 @@ class SharedSequence(CachedSequence):
     def __init__(self, *args):
         super().__init__(*args)
         self.visiting = {c: threading.Lock() for c in self.clients}
+        self.moved_names = {c: set() for c in self.clients}
 
     def compare(self, client, call, *args):
+        if call == 'rename' and os.path.isdir(f'/proc/self/fd/{args[0].local}/{args[1]}') and self.path_of(args[0]) != self.path_of(args[2]):
+            for other in set(self.clients) - {client}:
+                self.moved_names[other].add(args[3])
         result = super().compare(client, call, *args)
         if call in ('chmod', 'chown') and OLD_MODE in self.avoid:
             for lock in self.visiting.values():
@@ -398,8 +403,11 @@ class SharedSequence(CachedSequence):
         """Its lookups and reads race with the calls, and must leave nothing stale in the mount's caches."""
         rng = random.Random(mount.name)
         while not stop.wait(rng.random() / 250):
-            with self.visiting[mount], contextlib.suppress(FileNotFoundError, NotADirectoryError):
-                self.visit(mount, '/'.join([mount.root, self.top, *rng.choices(NAMES, k=rng.randrange(3))]))
+            names = rng.choices(NAMES, k=rng.randrange(3))
+            with self.visiting[mount]:
+                error, _ = attempt(0, self.visit, mount, '/'.join([mount.root, self.top, *names]))
+            meets_old_parent = error == errno.ESTALE and MOVED_DIR in self.avoid and self.moved_names[mount].intersection(names)
+            assert error in (0, errno.ENOENT, errno.ENOTDIR) or meets_old_parent, (mount.name, names, error, self.history[-20:])
 
     def visit(self, mount, path):
         """As in compare(), a directory that is removed while it is open may be stale."""
@@ -529,6 +537,6 @@ def main(avoid, mode, seed, round_nr, call_nr, library, pool, container, *mounts
 
 if __name__ == '__main__':
     parser = argparse.ArgumentParser()
-    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE, OLD_MODE])
+    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE, OLD_MODE, MOVED_DIR])
     options, words = parser.parse_known_args()
     main(options.avoid, *words)

@@ -84,6 +84,7 @@ lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 	} else if (rc != 0) {
 		dfuse_reply_err(req, rc);
 	} else {
+		dfuse_owner_tell(inode, st.st_uid);
 		dfuse_reply_entry(req, &how, inode, &st);
 	}
 }

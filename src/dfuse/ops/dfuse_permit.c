@@ -125,6 +125,18 @@ dfuse_presumed_owner(const struct dfuse_inode *inode, uid_t caller)
 	return inode->st.st_uid == caller || (inode->past_owners & dfuse_owner_bit(caller)) ? caller : 0;
 }
 
+/** With an open descriptor, a program could make the kernel ignore the reply, by writing meanwhile. */
+MAY_YIELD void
+dfuse_owner_tell(struct dfuse_inode *inode, uid_t owner)
+{
+	if (LIKELY(inode->past_owners == 0))
+		return;
+	ult_rwlock_wrlock(&inode->lock);
+	if (inode->open_nr == 0 && inode->st.st_uid == owner)
+		inode->past_owners = 0;
+	ult_rwlock_unlock(&inode->lock);
+}
+
 MAY_YIELD int
 dfuse_owner_confirm(struct dfuse_inode *inode, uid_t caller)
 {

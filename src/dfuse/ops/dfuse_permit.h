@@ -39,5 +39,7 @@ dfuse_owner_bit(uid_t uid)
  * Returns @caller if the kernel may have taken that user for the owner, and otherwise 0. The inode's lock is held.
  */
 uid_t dfuse_presumed_owner(const struct dfuse_inode *inode, uid_t caller);
+/** The reply to a lookup is going to tell the kernel @owner. */
+MAY_YIELD void dfuse_owner_tell(struct dfuse_inode *inode, uid_t owner);
 /** Checks that presumption. DFS_NOT_OWNER */
 MAY_YIELD int dfuse_owner_confirm(struct dfuse_inode *inode, uid_t caller) MUST_CHECK;
