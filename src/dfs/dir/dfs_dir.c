@@ -271,6 +271,7 @@ dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone)
 	return !gone->found || wb_destroy_defer(dfs, gone) == 0 ? 0 : dfs_reaper_add(dfs, gone);
 }
 
+/** S_IFMT accepts a name of any type. */
 static int
 unlink_type_check(mode_t type, mode_t have)
 {
@@ -345,7 +346,6 @@ unlink_checked(struct unlinking *u)
 	return rc == WB_NOT_CACHED ? unlink_run(u) : rc;
 }
 
-/** Within libdfs, @type can also be S_IFMT, which accepts a name of any type. */
 int
 dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct dfs_gone *ret_gone)
 {

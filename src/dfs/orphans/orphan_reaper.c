@@ -117,7 +117,7 @@ part_free(struct dfs_reaper *r, struct dfs_gone *files, uint32_t nr)
 	}
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
-	if (r->mode != REAPER_BACKGROUND && nr > 1) /* is_urgent() has spent a request on each file, which this saves again */
+	if (r->mode != REAPER_BACKGROUND && nr > 1) /* one survey replaces a punch for each file that was never written */
 		dfs_gone_find_unwritten(r->dfs, files, nr);
 	for (uint32_t i = 0; i < nr && rc != ETIMEDOUT; i++) {
 		int one = object_free(r->dfs, &files[i]);
