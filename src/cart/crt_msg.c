@@ -259,14 +259,29 @@ hdr_valid(const struct crt_hdr_wire *hdr, const struct na_msg *msg)
 }
 
 /**
+ * During a lead, a client estimates the epochs from the last one that it has seen. The lead may have shrunk since. Following that
+ * estimate would date writes into the next moment of a history.
+ */
+static bool
+overestimates_lead(struct hlc *hlc, uint64_t remote)
+{
+	const uint64_t skew_ns = 5 * NSEC_PER_MSEC; /* of engines that follow each other */
+
+	return hlc_is_leading(hlc) && remote > hlc_get(hlc) + hlc_span_from_ns(skew_ns);
+}
+
+/**
  * An engine's epochs are followed, or its newest data would be in the future here. They come from the system time, which one wrong
  * host does not move. During a lead, they are all that keeps the engines in step. A client is followed as far as clocks may differ.
  */
 static void
 clock_merge(struct crt_ctx *ctx, uint64_t remote, d_rank_t src_rank)
 {
-	int rc = hlc_merge(ctx->crt->hlc, remote);
+	int rc;
 
+	if (src_rank == CRT_NO_RANK && overestimates_lead(ctx->crt->hlc, remote))
+		return;
+	rc = hlc_merge(ctx->crt->hlc, remote);
 	if ((rc != 0 || hlc_is_leading(ctx->crt->hlc)) && src_rank != CRT_NO_RANK)
 		rc = hlc_follow(ctx->crt->hlc, remote);
 	if (rc != 0)

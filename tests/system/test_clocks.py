@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
-import datetime, json, os, time
+import datetime, json, os, re, time
 import pytest
 from cluster import Cluster, wait_until
 from defects import write_synced
@@ -107,6 +107,21 @@ def test_the_only_host_boots_with_a_wrong_clock(ahead_s):
         assert report_at(mnt, before) == b'before'
         assert_true_times(c, mnt)
         assert_true_times(c, c.mount(name='cached'))
+
+
+def test_no_client_adds_to_a_lead():
+    """A client that remembers a larger lead is slightly ahead of the engine. This one has a clock that shows the same."""
+    with Local(targets=1) as c:
+        c.up().pool('tank', '200MB')
+        c.cont()
+        c.restart_with(0, DAY)
+        c.set_clock('server0', 0)
+        c.await_event('epochs_ahead')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        c.set_clock('client', int(re.search(r'epochs are (\d+) s ahead', c.dmg('system', 'events').out)[1]) + 0.7)
+        c.run('daos', 'cont', 'query', 'tank', 'home', env=c.clock_env('client'), check=True)
+        write_synced(mnt / 'report', b'text')
+        assert (mnt / 'report').stat().st_mtime < time.time() + 0.1
 
 
 def test_fast_clocks_end_no_retention_and_apply_no_rule():

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** For LD_PRELOAD: the wall clock is ahead by the seconds in the file $WRONG_CLOCK, which wrong_clock.py writes. */
+/** For LD_PRELOAD: the wall clock is ahead by the nanoseconds in the file $WRONG_CLOCK, which wrong_clock.py writes. */
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -8,15 +8,17 @@
 #include <time.h>
 #include <unistd.h>
 
-static const volatile int64_t *ahead_s;
+#define SECOND_NS 1000000000LL
+
+static const volatile int64_t *ahead_ns;
 
 __attribute__((constructor)) static void
 map_file(void)
 {
 	int fd = open(getenv("WRONG_CLOCK") ?: "", O_RDONLY | O_CLOEXEC);
 
-	ahead_s = mmap(NULL, sizeof(*ahead_s), PROT_READ, MAP_SHARED, fd, 0);
-	if (ahead_s == MAP_FAILED)
+	ahead_ns = mmap(NULL, sizeof(*ahead_ns), PROT_READ, MAP_SHARED, fd, 0);
+	if (ahead_ns == MAP_FAILED)
 		abort();
 	close(fd);
 }
@@ -26,8 +28,11 @@ clock_gettime(clockid_t clock, struct timespec *now)
 {
 	int rc = (int)syscall(SYS_clock_gettime, clock, now);
 
-	if (rc == 0 && ahead_s != NULL && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
-		now->tv_sec += *ahead_s;
+	if (rc == 0 && ahead_ns != NULL && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) {
+		int64_t ns = now->tv_sec * SECOND_NS + now->tv_nsec + *ahead_ns;
+
+		*now = (struct timespec){ns / SECOND_NS, ns % SECOND_NS};
+	}
 	return rc;
 }
 
