@@ -61,6 +61,8 @@ session_close(struct drpc_session *s)
 		s->listener->ended(s, s->listener->arg);
 	d_list_del(&s->link);
 	s->listener->session_nr--;
+	/* Closing alone leaves the socket in the set while a new child process has a copy of it. */
+	(void)epoll_ctl(s->listener->epfd, EPOLL_CTL_DEL, s->fd, NULL);
 	close(s->fd);
 	drpc_buf_fini(&s->in);
 	drpc_buf_fini(&s->out);

@@ -390,6 +390,8 @@ link_bury(struct local_link *l)
 	local->dead_nr--;
 	local_rmas_fail(l);
 	d_list_splice_tail(&l->msgs, &msgs);
+	/* A child of the program may have a copy of the socket, which would stay in the set and always be readable. */
+	(void)epoll_ctl(local->epfd, EPOLL_CTL_DEL, l->fd, NULL);
 	link_free(l);
 	while ((m = d_list_first(&msgs, struct na_msg, link)) != NULL) {
 		d_list_del(&m->link);

@@ -100,7 +100,7 @@ bool plat_alarm_clear(int fd); /**< false: not due yet */
 /** A set of descriptors; itself one, readable when one of them is. */
 int  plat_pollset_open(void) MUST_CHECK;
 int  plat_pollset_add(int set, int fd, void *ptr) MUST_CHECK;
-void plat_pollset_del(int set, int fd); /**< one that was closed has left already */
+void plat_pollset_del(int set, int fd); /**< before close(): a child process may have a copy of @fd */
 /** Block until one is readable or the time is over. Returns how many of @ret_ptrs are filled in, 0 also at a signal. */
 int  plat_pollset_wait(int set, uint64_t timeout_ns, void **ret_ptrs, int nr_max);
 /** The same for a few descriptors that are in no set. */

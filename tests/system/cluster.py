@@ -9,6 +9,7 @@ top = pathlib.Path(__file__).resolve().parent.parent.parent
 build = pathlib.Path(os.environ.get('BUILD', top / 'build')).absolute()
 bindir = build / 'bin'
 URING_SWITCH = '/sys/module/fuse/parameters/enable_uring'
+CRASHES = {-signal.SIGSEGV, -signal.SIGBUS, -signal.SIGABRT, -signal.SIGFPE, -signal.SIGILL}
 shared_clusters = {}
 
 
@@ -322,8 +323,9 @@ engines:
                 self.umount(m)
             finally:
                 give_up.cancel()
-        for name in sorted(self.procs, reverse=True):
-            self.stop(name)
+        statuses = {name: self.stop(name) for name in sorted(self.procs, reverse=True)}
+        for name, status in statuses.items():
+            assert status not in CRASHES, f'{name} crashed with {signal.Signals(-status).name}:\n{self.console(name)[-1500:]}'
 
     def close(self):
         try:

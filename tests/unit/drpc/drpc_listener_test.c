@@ -910,6 +910,25 @@ the_descriptor_says_when_there_is_work(void **state)
 
 #define CASE(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
+/** A child process has copies of all descriptors until it calls exec. */
+static void
+a_session_ends_although_its_socket_has_a_copy(void **state)
+{
+	struct world *w = *state;
+	struct peer   p;
+	int           accepted, copy;
+
+	peer_connect(w, &p);
+	accepted = dup(p.fd); /* the lowest free number, which the listener gets next */
+	close(accepted);
+	turns(w);
+	copy = dup(accepted);
+	assert_true(copy >= 0);
+	peer_leave(&p);
+	turns(w);
+	close(copy);
+}
+
 int
 main(void)
 {
@@ -932,6 +951,7 @@ main(void)
 		CASE(a_frame_of_no_bytes_is_a_call_of_zeroes),
 		CASE(leaving_in_the_middle_of_a_frame),
 		CASE(random_bytes_end_sessions_not_the_listener),
+		CASE(a_session_ends_although_its_socket_has_a_copy),
 		CASE(socket_made_anew),
 		CASE(session_that_lasts),
 		CASE(no_more_sessions_than_allowed),
