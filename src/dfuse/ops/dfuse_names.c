@@ -147,6 +147,8 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
 	if (rc == 0 && has_read_leases(inode) && dfuse_pages_sync(dfuse_of(req), inode))
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
+	if (rc == 0 && has_read_leases(inode) && S_ISDIR(st.st_mode))
+		readlease_loans_check(inode);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
@@ -471,8 +473,10 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	do
 		rc = dir->cont == NULL ? EROFS : dfs_unlink_permitted(dir->cont->dfs, dir->obj, name, type, permits.permits, &gone);
 	while (dfuse_permits_extend(&permits, rc));
-	if (rc == 0 && type == S_IFDIR)
+	if (rc == 0 && type == S_IFDIR) {
+		readlease_loans_remove(dir, name);
 		dfuse_subdirs_changed(dir, -1, begin_ns);
+	}
 	if (rc == 0)
 		dfuse_inode_gone(d, dir->cont, &gone);
 	ult_rwlock_unlock(&d->names_lock);
@@ -586,7 +590,9 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 	rc = flags == RENAME_EXCHANGE ? exchange(d, &r) : move(d, &r);
 	ult_rwlock_unlock(&d->names_lock);
 	rc = dfuse_dir_error(r.dir, dfuse_dir_error(r.new_dir, rc));
-	if (rc == 0)
+	if (rc == 0) {
+		readlease_loans_rename(r.dir, name, r.new_dir, new_name, flags == RENAME_EXCHANGE);
 		destroy_gone(r.dir->cont, &r.gone);
+	}
 	dfuse_reply_err(req, rc);
 }

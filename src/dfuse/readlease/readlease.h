@@ -153,6 +153,16 @@ bool readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket);
 /** Has a program looked a name up in @dir since the last call? It then probably wants attributes with the listing. */
 bool readlease_dir_was_searched(struct dfuse_inode *dir);
 
+/* ---- names that the kernel caches: readlease_loans.c ---- */
+
+/** Returns when the kernel has no name in @dir that was outdated at the call. The container must have read leases. */
+MAY_YIELD void readlease_loans_check(struct dfuse_inode *dir);
+/** The reply to rmdir(2) is about to remove the name from the kernel. */
+void readlease_loans_remove(struct dfuse_inode *dir, const char *name);
+/** The reply to a rename is about to move names in the kernel, which keep their timeouts. */
+MAY_YIELD void readlease_loans_rename(struct dfuse_inode *dir, const char *name, struct dfuse_inode *new_dir, const char *new_name,
+				      bool exchanges);
+
 /* ---- the pages of open files: readlease_pages.c ---- */
 
 /** Before the kernel gets pages: tries to get the lease that covers them. */

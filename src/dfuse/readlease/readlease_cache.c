@@ -407,7 +407,8 @@ readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_
 		return ADJUSTED_SEC;
 	readlease_lock(rl);
 	if (attrs_state(inode) != READLEASE_ATTRS_UNLEASED && readlease_covers(rl, lease->object.slot, ticket) &&
-	    readlease_covers(rl, lease->entry.slot, ticket) && readlease_covers(rl, lease->entries.slot, ticket))
+	    readlease_covers(rl, lease->entry.slot, ticket) && readlease_covers(rl, lease->entries.slot, ticket) &&
+	    !readlease_dir_has_doubts(inode))
 		sec = attrs_tell(rl, inode);
 	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
 	readlease_unlock(rl);

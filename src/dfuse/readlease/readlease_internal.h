@@ -6,6 +6,9 @@
 #include "dfs/session/dfs_read_leases.h"
 #include "dfuse/dfuse.h"
 
+/** The kernel has used a reply by then, or never will. Its timeouts begin only at that use. */
+#define READLEASE_REPLY_NS NSEC_PER_SEC
+
 /** A name that dfuse has cached. It can also say that the name does not exist. */
 struct readlease_name {
 	struct d_hash_node  node; /**< in readlease_dir.names, while the name is valid */
@@ -14,13 +17,18 @@ struct readlease_name {
 	struct dfuse_inode *dir;
 	daos_obj_id_t       oid; /**< nil: the name does not exist */
 	uint64_t            ticket;
-	char                text[];
+
+	struct readlease_loan *loan;       /**< NULL: none */
+	uint64_t               counted_ns; /**< since when @lookup_nr counts */
+	uint32_t               lookup_nr;
+	char                   text[];
 };
 
 /** The cache of a directory. */
 struct readlease_dir {
 	struct d_hash    names;
 	d_list_t         valid;      /**< struct readlease_name */
+	d_list_t         loans;      /**< struct readlease_loan */
 	void            *listing;    /**< NULL: none */
 	size_t           listing_bytes;
 	uint64_t         listing_ticket;
@@ -43,6 +51,7 @@ struct readlease {
 	size_t              listing_bytes;
 	uint32_t            change_nr;     /**< the sum of that member of all inodes */
 	uint64_t            change_ticket; /**< the latest of that member of all inodes */
+	uint64_t            lends_from_ns; /**< no name is lent before then */
 
 	d_list_t page_drops, watched; /**< open files */
 	uint32_t dropper_nr;          /**< tasks */
@@ -80,6 +89,10 @@ void readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode);
 
 /* ---- readlease_names.c. All need the lock. ---- */
 
+/** Returns NULL if there is no memory. */
+struct readlease_dir *readlease_dir_get(struct dfuse_inode *inode);
+/** Returns NULL if no lease covers @reply. @param oid  nil: the name does not exist */
+struct readlease_name *readlease_name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_id_t oid);
 /** The name is not valid any more. This frees it. */
 void readlease_name_recall(struct readlease *rl, struct readlease_name *name);
 /** The same for all names of @dir, and for its listing. */
@@ -88,6 +101,17 @@ void readlease_listing_recall(struct readlease *rl, struct dfuse_inode *dir);
 /** Has @dir been leased since before @ticket? */
 bool readlease_dir_is_leased(struct readlease *rl, const struct dfuse_inode *dir, uint64_t ticket);
 void readlease_dir_free(struct readlease *rl, struct dfuse_inode *dir);
+
+/* ---- readlease_loans.c. All need the lock. ---- */
+
+/** A lookup has found the directory @st. Returns for how many seconds the kernel may cache its name. */
+double readlease_name_lend(struct readlease *rl, struct readlease_name *name, const struct stat *st);
+/** @name loses its lease. */
+void readlease_loan_doubt(struct readlease *rl, struct readlease_name *name);
+/** The kernel may then cache no attributes of @dir. */
+bool readlease_dir_has_doubts(const struct dfuse_inode *dir);
+/** Returns how many loans are left. */
+unsigned readlease_loans_expire(struct readlease_dir *dir, uint64_t now_ns);
 
 /* ---- readlease_kernel.c ---- */
 

@@ -5,7 +5,6 @@
 #include <unistd.h>
 #include "platform/platform.h"
 
-#define NEW_INODE_NS  NSEC_PER_SEC          /* the kernel has made an inode by then after our reply, or never will */
 #define POLL_MAX_NS   (2 * NSEC_PER_MSEC)
 
 /** Runs on a helper thread, because the kernel waits for an inode that it is freeing, and that may need a worker. */
@@ -28,7 +27,7 @@ drops_send(void *arg)
 		do { /* a reply with these attributes may still be on its way to a new inode */
 			readlease_unlock(rl);
 			rc = -fuse_lowlevel_notify_inval_inode(rl->d->session, node, -1, 0);
-			if (rc == ENOENT && plat_boot_ns() < told_ns + NEW_INODE_NS && !fuse_session_exited(rl->d->session))
+			if (rc == ENOENT && plat_boot_ns() < told_ns + READLEASE_REPLY_NS && !fuse_session_exited(rl->d->session))
 				(void)usleep(500);
 			else
 				rc = 0;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The names and listings of leased directories. Missing names and listings last until the directory changes, and other names until
- * their own entry does. The kernel gets none of them to cache, because it forgets a name only under the lock of its directory,
- * for which a recall cannot wait.
+ * their own entry does. The kernel caches only those that readlease_loans.c lends to it.
  */
 #include "dfuse/readlease/readlease_internal.h"
 
+#include "dfs/dfs_format.h"
 #include "platform/platform.h"
 
 #define NAME_NR_MAX       (1u << 20)  /* with more valid names in a container, the cache is emptied */
@@ -19,9 +19,8 @@ name_has_text(const struct d_hash_node *node, const void *text, size_t bytes)
 	return strncmp(name->text, text, bytes) == 0 && name->text[bytes] == '\0';
 }
 
-/** Returns NULL if there is no memory. */
-static struct readlease_dir *
-dir_get(struct dfuse_inode *inode)
+struct readlease_dir *
+readlease_dir_get(struct dfuse_inode *inode)
 {
 	struct readlease_dir *dir = inode->readlease.dir;
 
@@ -31,6 +30,7 @@ dir_get(struct dfuse_inode *inode)
 	if (dir != NULL) {
 		d_hash_init(&dir->names, name_has_text);
 		d_list_init(&dir->valid);
+		d_list_init(&dir->loans);
 	}
 	return dir;
 }
@@ -69,7 +69,7 @@ name_get(struct readlease *rl, struct dfuse_inode *dir, const char *text)
 	size_t                 length = strlen(text);
 	int                    rc;
 
-	if (name != NULL || dir_get(dir) == NULL)
+	if (name != NULL || readlease_dir_get(dir) == NULL)
 		return name;
 	name = calloc(1, sizeof(*name) + length + 1);
 	if (name == NULL)
@@ -90,6 +90,7 @@ readlease_name_recall(struct readlease *rl, struct readlease_name *name)
 {
 	struct readlease_dir *dir = name->dir->readlease.dir;
 
+	readlease_loan_doubt(rl, name);
 	d_hash_remove(&dir->names, &name->node);
 	d_list_del(&name->link);
 	d_list_del(&name->dep.link);
@@ -143,6 +144,7 @@ readlease_dir_free(struct readlease *rl, struct dfuse_inode *inode)
 	if (dir == NULL)
 		return;
 	readlease_dir_recall(rl, inode);
+	(void)readlease_loans_expire(dir, UINT64_MAX);
 	d_hash_fini(&dir->names);
 	free(dir);
 	inode->readlease.dir = NULL;
@@ -150,9 +152,8 @@ readlease_dir_free(struct readlease *rl, struct dfuse_inode *inode)
 
 /* ---- lookups ---- */
 
-/** The caller holds the lock. */
-static void
-name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_id_t oid)
+struct readlease_name *
+readlease_name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_id_t oid)
 {
 	struct readlease_name *name;
 	uint32_t               slot =
@@ -162,19 +163,23 @@ name_cache(struct readlease *rl, const struct readlease_reply *reply, daos_obj_i
 		readlease_recall_all(rl);
 	if (!readlease_dir_is_leased(rl, reply->dir, reply->ticket) ||
 	    (!reply->is_new && !dir_is_unchanged(reply->dir, reply->ticket)))
-		return;
+		return NULL;
 	name = readlease_covers(rl, slot, reply->ticket) ? name_get(rl, reply->dir, reply->name) : NULL;
 	if (name == NULL)
-		return;
+		return NULL;
+	if (!dfs_same_oid(name->oid, oid))
+		readlease_loan_doubt(rl, name);
 	name->oid = oid;
 	name->ticket = reply->ticket;
 	readlease_dep_link(rl, &name->dep, slot);
+	return name;
 }
 
 MAY_YIELD void
 readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode, struct fuse_entry_param *entry)
 {
-	struct readlease *rl = readlease_of(reply->dir);
+	struct readlease      *rl = readlease_of(reply->dir);
+	struct readlease_name *name;
 
 	if (inode != NULL && readlease_of(inode) != NULL)
 		entry->attr_timeout = readlease_attr_timeout(inode, &entry->attr, reply->ticket);
@@ -184,7 +189,9 @@ readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *i
 	if (inode != NULL && inode->cont != rl->cont) /* .snapshots, or a container that may be destroyed without a recall */
 		return;
 	readlease_lock(rl);
-	name_cache(rl, reply, inode == NULL ? DAOS_OBJ_NIL : inode->ie.oid);
+	name = readlease_name_cache(rl, reply, inode == NULL ? DAOS_OBJ_NIL : inode->ie.oid);
+	if (name != NULL && S_ISDIR(entry->attr.st_mode))
+		entry->entry_timeout = readlease_name_lend(rl, name, &entry->attr);
 	readlease_unlock(rl);
 }
 
@@ -230,7 +237,7 @@ readlease_listing_store(struct dfuse_inode *inode, uint64_t ticket, void *data, 
 	struct readlease_dir *dir;
 
 	readlease_lock(rl);
-	dir = readlease_dir_is_leased(rl, inode, ticket) && dir_is_unchanged(inode, ticket) ? dir_get(inode) : NULL;
+	dir = readlease_dir_is_leased(rl, inode, ticket) && dir_is_unchanged(inode, ticket) ? readlease_dir_get(inode) : NULL;
 	if (dir != NULL)
 		listing_free(rl, dir);
 	if (dir != NULL && rl->listing_bytes + bytes <= LISTING_BYTES_MAX) {

@@ -34,6 +34,8 @@ int restart_device_fd(const struct dfuse *d);
 int restart_mounted(struct dfuse *d) MUST_CHECK;
 /** d->marks replace those of the last daemon. */
 void restart_marks_save(struct dfuse *d);
+/** The kernel may cache a name until @end_ns, so the next daemon serves nothing before then. */
+void restart_loan_save(struct dfuse *d, uint64_t end_ns);
 /** No daemon is to follow this one. */
 void restart_end(struct dfuse *d);
 

@@ -14,6 +14,7 @@
 #include "dfuse/dfuse_top.h"
 #include "object/session/obj_read_lease_step.h"
 #include "pool/pool_client.h"
+#include "platform/platform.h"
 
 static int
 serials_compare(const void *a, const void *b)
@@ -195,6 +196,17 @@ read_leases_begin(struct dfuse *d, struct restart_record *record)
 {
 	if (record->live != NULL)
 		readlease_begin(record->live);
+	return 0;
+}
+
+/** This daemon does not know which names the last one has lent to the kernel. */
+static MAY_YIELD int
+loans_await(struct dfuse *d, struct restart_record *session)
+{
+	uint64_t now_ns = plat_boot_ns(), end_ns = d->restart->state.header->loans_end_ns;
+
+	if (now_ns < end_ns)
+		ult_sleep_ns(end_ns - now_ns);
 	return 0;
 }
 
@@ -567,6 +579,7 @@ restart_resume(struct dfuse *d)
 		{SAVED_WRITE_ERROR, false, restart_write_error_restore},
 		{SAVED_EXTENT, false, restart_extent_replay},
 		{SAVED_INTENT, false, intent_restore},
+		{SAVED_SESSION, false, loans_await},
 		{SAVED_REQUEST, false, restart_request_restore},
 		{SAVED_NODE, false, node_release},
 	};

@@ -139,6 +139,16 @@ restart_marks_save(struct dfuse *d)
 }
 
 void
+restart_loan_save(struct dfuse *d, uint64_t end_ns)
+{
+	uint64_t saved_ns = 0;
+
+	while (d->restart != NULL && saved_ns < end_ns &&
+	       !atomic_compare_exchange_weak(&d->restart->state.header->loans_end_ns, &saved_ns, end_ns))
+		;
+}
+
+void
 restart_root_save(struct dfuse *d, const struct dfuse_inode *root)
 {
 	if (d->restart != NULL)

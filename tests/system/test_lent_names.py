@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The kernel caches the names of busy directories (src/dfuse/readlease/readlease_loans.c)."""
+import contextlib, os
+import pytest
+from test_read_leases import cost_of, leased, mounted, system
+
+STAT_NR = 500
+
+
+@pytest.fixture
+def tops(request):
+    """One directory on two mounts. The first mount is new, because a mount lends nothing for a while after a conflict."""
+    c, name = system(), request.node.name
+    (c.plain / name / 'a/b/c/d').mkdir(parents=True)
+    (c.plain / name / 'other').mkdir()
+    with mounted(c, leased(c, 'reader')) as mount:
+        yield mount / name, c.plain / name
+
+
+def make_busy(path):
+    for _ in range(STAT_NR):
+        os.stat(path)
+
+
+def test_a_deep_path_costs_few_lookups(tops):
+    here, there = tops
+    (there / 'a/b/c/d/file').touch()
+    assert cost_of(system(), here.parent, lambda: make_busy(here / 'a/b/c/d/file'))['lookup'] < 3 * STAT_NR
+
+
+def replace_directory(top):
+    (top / 'other').rename(top / 'a/b/c/d')
+
+
+def move_ancestor(top):
+    (top / 'a/b').rename(top / 'other/b')
+
+
+def replace_by_link(top):
+    (top / 'a/b').rename(top / 'a/old')
+    (top / 'a/b').symlink_to('../other')
+
+
+def inode_number(path):
+    with contextlib.suppress(FileNotFoundError):
+        return path.stat().st_ino
+
+
+@pytest.mark.parametrize('change', [replace_directory, move_ancestor, replace_by_link])
+def test_a_busy_path_follows_another_mount(tops, change):
+    here, there = tops
+    make_busy(here / 'a/b/c/d')
+    change(there)
+    assert inode_number(here / 'a/b/c/d') == inode_number(there / 'a/b/c/d')
+
+
+def test_a_name_that_was_confirmed_is_recalled_again(tops):
+    here, there = tops
+    make_busy(here / 'a/b')
+    (there / 'a/b').chmod(0o700)
+    assert (here / 'a/b').stat().st_mode & 0o777 == 0o700
+    move_ancestor(there)
+    assert not (here / 'a/b').exists()
+
+
+def test_a_name_that_was_moved_here_follows_another_mount(tops):
+    here, there = tops
+    make_busy(here / 'a/b')
+    move_ancestor(here)
+    (there / 'other/b').rename(there / 'other/new')
+    assert not (here / 'other/b').exists()
+
+
+def test_a_name_that_could_not_be_removed_follows_another_mount(tops):
+    here, there = tops
+    make_busy(here / 'a/b')
+    with pytest.raises(OSError, match='not empty'):
+        (here / 'a/b').rmdir()
+    move_ancestor(there)
+    assert not (here / 'a/b').exists()
