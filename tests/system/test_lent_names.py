@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The kernel caches the names of busy directories (src/dfuse/readlease/readlease_loans.c)."""
-import contextlib, os
+import contextlib, os, struct, subprocess
 import pytest
+from test_outage import begin_or_finish_call, ready
 from test_read_leases import cost_of, leased, mounted, system
 
 STAT_NR = 500
@@ -78,3 +79,32 @@ def test_a_name_that_could_not_be_removed_follows_another_mount(tops):
         (here / 'a/b').rmdir()
     move_ancestor(there)
     assert not (here / 'a/b').exists()
+
+
+@contextlib.contextmanager
+def opened(path):
+    fd = os.open(path, os.O_RDONLY)
+    try:
+        yield fd
+    finally:
+        os.close(fd)
+
+
+def kernel_stat(form, path='-', fd=None):
+    """Returns the attribute by which the kernel decides on permissions."""
+    return subprocess.check_output(['stat', '--cached=always', '--printf', form, path], stdin=fd, text=True)
+
+
+def test_a_request_that_has_waited_brings_no_old_mode(tops):
+    """The kernel takes the first of two replies, and ignores the second."""
+    here, there = tops
+    earlier = [ready(here / 'a', 'fd = os.open(".", 0)', 'os.fstat(fd)') for _ in range(4)]
+    with opened(here / 'a') as fd:
+        make_busy(here / 'a/b')
+        move_ancestor(there)
+        for program in earlier:
+            begin_or_finish_call(program)
+        (there / 'a').chmod(0o700)
+        os.fstat(fd)
+        assert {program.wait(60) for program in earlier} == {0}
+        assert kernel_stat('%a', fd=fd) == '700'

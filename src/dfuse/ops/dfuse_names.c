@@ -147,8 +147,11 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
 	if (rc == 0 && has_read_leases(inode) && dfuse_pages_sync(dfuse_of(req), inode))
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
-	if (rc == 0 && has_read_leases(inode) && S_ISDIR(st.st_mode))
-		readlease_loans_check(inode);
+	if (rc == 0 && has_read_leases(inode) && S_ISDIR(st.st_mode) && readlease_loans_check(inode)) {
+		/* Old attributes would make the kernel ignore the replies to later requests, which have waited too. */
+		ticket = readlease_ticket(inode->cont);
+		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
+	}
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else

@@ -155,8 +155,11 @@ bool readlease_dir_was_searched(struct dfuse_inode *dir);
 
 /* ---- names that the kernel caches: readlease_loans.c ---- */
 
-/** Returns when the kernel has no name in @dir that was outdated at the call. The container must have read leases. */
-MAY_YIELD void readlease_loans_check(struct dfuse_inode *dir);
+/**
+ * Waits until the kernel has no name in @dir that was outdated at the call. Returns false if there was nothing to check.
+ * The container must have read leases.
+ */
+MAY_YIELD bool readlease_loans_check(struct dfuse_inode *dir);
 /** The reply to rmdir(2) is about to remove the name from the kernel. */
 void readlease_loans_remove(struct dfuse_inode *dir, const char *name);
 /** The reply to a rename is about to move names in the kernel, which keep their timeouts. */

@@ -177,7 +177,7 @@ expiry_await(uint64_t end_ns)
 		ult_sleep_ns(end_ns - now_ns);
 }
 
-MAY_YIELD void
+MAY_YIELD bool
 readlease_loans_check(struct dfuse_inode *dir)
 {
 	struct readlease      *rl = readlease_of(dir);
@@ -205,6 +205,7 @@ readlease_loans_check(struct dfuse_inode *dir)
 	}
 	readlease_unlock(rl);
 	expiry_await(end_ns);
+	return seen.ticket != 0;
 }
 
 /* ---- changes by this mount ---- */
