@@ -591,6 +591,8 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 
 	if (inode->st.st_uid != st->st_uid)
 		inode->past_owners |= dfuse_owner_bit(inode->st.st_uid);
+	if (inode->st.st_uid != st->st_uid || inode->st.st_gid != st->st_gid)
+		inode->readlease.owner_ticket = readlease_ticket(inode->cont);
 	inode->st          = *st;
 	inode->st.st_nlink = link_nr;
 	inode->st.st_ino = dfuse_inode_number(inode->cont, st->st_ino);

@@ -108,3 +108,43 @@ def test_a_request_that_has_waited_brings_no_old_mode(tops):
         os.fstat(fd)
         assert {program.wait(60) for program in earlier} == {0}
         assert kernel_stat('%a', fd=fd) == '700'
+
+
+@pytest.mark.parametrize('giver', [0, 1], ids=['here', 'there'])
+def test_a_directory_that_was_given_back_has_its_owner(tops, giver):
+    here, there = tops
+    with opened(here / 'a/b') as fd:
+        make_busy(here / 'a/b')
+        os.chown(tops[giver] / 'a/b', 1234, -1)
+        assert os.fstat(fd).st_uid == 1234
+        os.chown(there / 'a/b', 0, -1)
+        assert kernel_stat('%u', here / 'a/b') == '0'
+
+
+ACL = 'system.posix_acl_access'
+
+
+def acl_of(user, mask=7):
+    entries = (1, 7, -1), (2, 7, user), (4, 5, -1), (16, mask, -1), (32, 0, -1)
+    return struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *entry) for entry in entries)
+
+
+def test_chmod_limits_an_acl_from_another_mount(tops):
+    here, there = tops
+    make_busy(here / 'a/b')
+    os.setxattr(there / 'a/b', ACL, acl_of(1))
+    (here / 'a/b').chmod(0o700)
+    assert os.getxattr(there / 'a/b', ACL) == acl_of(1, mask=0)
+
+
+def test_the_acl_of_a_directory_without_a_lease_follows_another_mount(tops):
+    """An engine grants no lease for what it has just recalled eight times."""
+    here, there = tops
+    for user in range(1, 12):
+        make_busy(here / 'a/b')
+        for nr in range(10):
+            (there / f'a/b/{user}.{nr}').touch()
+            os.stat(here / 'a/b')
+        for acl in acl_of(user), acl_of(user, mask=0):
+            os.setxattr(there / 'a/b', ACL, acl)
+            assert os.getxattr(here / 'a/b', ACL) == acl

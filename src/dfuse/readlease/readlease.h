@@ -49,6 +49,7 @@ struct readlease_inode {
 	uint64_t              attrs_ticket;   /**< with which the attributes were read; 0: they are not leased */
 	uint64_t              learnt_ticket;  /**< the same, whether or not they are leased */
 	uint64_t              change_ticket;  /**< when a request of this mount last began or ended a change */
+	_Atomic uint64_t      owner_ticket;   /**< when dfuse last learnt of another owner or group */
 	uint64_t              told_ns;        /**< when the kernel was last allowed to cache the attributes; 0: it has none */
 	off_t                 size_max;       /**< a file that grows beyond this spreads to targets that have granted no lease */
 	_Atomic uint64_t      shown_mtime_ns; /**< the modification time in the last reply to the kernel */

@@ -21,6 +21,7 @@ struct readlease_loan {
 	d_list_t               link;   /**< in readlease_dir.loans, ordered by ticket */
 	struct readlease_name *name;   /**< NULL: the loan is in doubt */
 	uint64_t               ticket; /**< identifies it */
+	uint64_t               lookup_ticket; /**< from the last lookup */
 	uint64_t               end_ns;
 	daos_obj_id_t          oid;
 	uid_t                  uid; /**< chmod(2) and rmdir(2) use the owner that the last lookup has brought */
@@ -83,6 +84,7 @@ readlease_name_lend(struct readlease *rl, struct readlease_name *name, const str
 		d_list_add_tail(&loan->link, &dir->loans);
 		name->loan = loan;
 	}
+	loan->lookup_ticket = readlease_ticket(rl->cont);
 	loan->uid = st->st_uid;
 	loan->gid = st->st_gid;
 	loan->end_ns = now_ns + LOAN_NS + READLEASE_REPLY_NS;
@@ -151,6 +153,30 @@ entry_is_unchanged(struct readlease *rl, struct dfuse_inode *dir, const struct r
 	return is_same;
 }
 
+/**
+ * A lookup would renew the kernel's owner and ACLs of the subdirectory, which may have no lease of their own. This drops the ACLs.
+ * Returns false if the kernel may have got another owner since the last lookup, because no notification corrects that.
+ */
+static MAY_YIELD bool
+subdir_revalidate(struct readlease *rl, const struct readlease_loan *loan)
+{
+	struct dfuse_ientry *e = dfuse_itable_find(rl->d->itable, rl->cont, loan->oid);
+	struct dfuse_inode  *inode;
+	bool                 has_same_owner;
+
+	if (e == NULL)
+		return true;
+	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
+	readlease_lock(rl);
+	if (inode->readlease.has_told_acl)
+		readlease_drop_queue(rl, inode);
+	readlease_unlock(rl);
+	readlease_flush(rl);
+	has_same_owner = inode->readlease.owner_ticket < loan->lookup_ticket;
+	dfuse_inode_put(rl->d, inode, 1);
+	return has_same_owner;
+}
+
 /** The doubt stays unless a lease covers the entry that @reply has read. */
 static void
 loan_confirm(struct readlease *rl, struct readlease_loan *loan, const struct readlease_reply *reply)
@@ -191,7 +217,7 @@ readlease_loans_check(struct dfuse_inode *dir)
 
 		seen = *loan;
 		readlease_unlock(rl);
-		is_same = entry_is_unchanged(rl, dir, &seen);
+		is_same = entry_is_unchanged(rl, dir, &seen) && subdir_revalidate(rl, &seen);
 		readlease_lock(rl);
 		loan = doubt_find(dir, seen.ticket);
 		if (loan == NULL || loan->ticket != seen.ticket)
