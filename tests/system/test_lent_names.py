@@ -148,3 +148,14 @@ def test_the_acl_of_a_directory_without_a_lease_follows_another_mount(tops):
         for acl in acl_of(user), acl_of(user, mask=0):
             os.setxattr(there / 'a/b', ACL, acl)
             assert os.getxattr(here / 'a/b', ACL) == acl
+
+
+def test_a_listing_lends_no_name(tops):
+    """The kernel can take any time over a listing, and would then cache its names after their loans have ended."""
+    def list_and_look_up():
+        for _ in range(STAT_NR):
+            os.stat(*os.listdir(fd), dir_fd=fd)
+
+    here, _ = tops
+    with opened(here / 'a') as fd:
+        assert cost_of(system(), here.parent, list_and_look_up)['lookup'] > STAT_NR / 2

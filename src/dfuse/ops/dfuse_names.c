@@ -68,7 +68,7 @@ lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct dfuse            *d   = dfuse_of(req);
 	struct dfuse_inode      *dir = dfuse_inode_of(d, parent), *inode;
-	struct readlease_reply   how = {dir, name, readlease_ticket(dir->cont)};
+	struct readlease_reply   how = {dir, name, readlease_ticket(dir->cont), .may_lend = true};
 	struct stat              st;
 	int                      rc;
 

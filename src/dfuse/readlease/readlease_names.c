@@ -190,7 +190,7 @@ readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *i
 		return;
 	readlease_lock(rl);
 	name = readlease_name_cache(rl, reply, inode == NULL ? DAOS_OBJ_NIL : inode->ie.oid);
-	if (name != NULL && S_ISDIR(entry->attr.st_mode))
+	if (name != NULL && reply->may_lend && S_ISDIR(entry->attr.st_mode))
 		entry->entry_timeout = readlease_name_lend(rl, name, &entry->attr);
 	readlease_unlock(rl);
 }
