@@ -476,10 +476,8 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	do
 		rc = dir->cont == NULL ? EROFS : dfs_unlink_permitted(dir->cont->dfs, dir->obj, name, type, permits.permits, &gone);
 	while (dfuse_permits_extend(&permits, rc));
-	if (rc == 0 && type == S_IFDIR) {
-		readlease_loans_remove(dir, name);
+	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
-	}
 	if (rc == 0)
 		dfuse_inode_gone(d, dir->cont, &gone);
 	ult_rwlock_unlock(&d->names_lock);
@@ -487,6 +485,8 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 		destroy_gone(dir->cont, &gone);
 		gone.found = false;
 	}
+	if (rc == 0 && type == S_IFDIR)
+		readlease_loans_remove(dir, name);
 	dfuse_reply_err(req, dfuse_dir_error(dir, rc));
 	if (rc == 0)
 		destroy_gone(dir->cont, &gone);
@@ -594,8 +594,8 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 	ult_rwlock_unlock(&d->names_lock);
 	rc = dfuse_dir_error(r.dir, dfuse_dir_error(r.new_dir, rc));
 	if (rc == 0) {
-		readlease_loans_rename(r.dir, name, r.new_dir, new_name, flags == RENAME_EXCHANGE);
 		destroy_gone(r.dir->cont, &r.gone);
+		readlease_loans_rename(r.dir, name, r.new_dir, new_name, flags == RENAME_EXCHANGE);
 	}
 	dfuse_reply_err(req, rc);
 }
