@@ -6,6 +6,7 @@ from test_outage import begin_or_finish_call, ready
 from test_read_leases import cost_of, leased, mounted, system
 
 STAT_NR = 500
+SPOILS_FREED_MEMORY = {'GLIBC_TUNABLES': 'glibc.malloc.tcache_count=0:glibc.malloc.perturb=165'}
 
 
 @pytest.fixture
@@ -159,3 +160,22 @@ def test_a_listing_lends_no_name(tops):
     here, _ = tops
     with opened(here / 'a') as fd:
         assert cost_of(system(), here.parent, list_and_look_up)['lookup'] > STAT_NR / 2
+
+
+def test_the_kernel_may_forget_a_directory_whose_killed_request_waits():
+    """A mount that shares its handles keeps no state for a restart, which would hold the inode."""
+    c = system()
+    for name in 'forgotten', 'later':
+        (c.plain / name / 'busy').mkdir(parents=True)
+    with mounted(c, leased(c, 'reader', '--dump-handles', c.dir / 'handles', env=SPOILS_FREED_MEMORY)) as mount:
+        killed = ready(mount / 'forgotten', '', 'os.stat(".")')
+        for name in 'forgotten', 'later':
+            with contextlib.chdir(mount / name):
+                make_busy('busy')
+            (c.plain / name / 'busy').rmdir()
+        begin_or_finish_call(killed)
+        killed.kill()
+        killed.wait(60)
+        (c.plain / 'forgotten').rmdir()
+        assert not (mount / 'forgotten').exists()
+        assert os.listdir(mount / 'later') == []  # waits for longer than the killed request

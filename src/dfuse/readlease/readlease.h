@@ -135,7 +135,7 @@ struct readlease_reply {
 	const char         *name;
 	uint64_t            ticket;
 	bool                is_new;     /**< the request has created the name */
-	bool                may_lend;   /**< never in a listing, where the kernel can wait for a page or a lookup before each name */
+	bool                may_lend; /**< never in a listing, where the kernel can wait for a page or a lookup before each name */
 };
 /** Records the name, and sets the timeouts of @entry. @param inode  NULL: the name does not exist */
 MAY_YIELD void readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode,

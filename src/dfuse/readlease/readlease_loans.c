@@ -18,9 +18,9 @@
 #define PAUSE_NS       (30 * NSEC_PER_SEC) /* without new loans, after a request had to wait for one */
 
 struct readlease_loan {
-	d_list_t               link;   /**< in readlease_dir.loans, ordered by ticket */
-	struct readlease_name *name;   /**< NULL: the loan is in doubt */
-	uint64_t               ticket; /**< identifies it */
+	d_list_t               link;          /**< in readlease_dir.loans, ordered by ticket */
+	struct readlease_name *name;          /**< NULL: the loan is in doubt */
+	uint64_t               ticket;        /**< identifies it */
 	uint64_t               lookup_ticket; /**< from the last lookup */
 	uint64_t               end_ns;
 	daos_obj_id_t          oid;

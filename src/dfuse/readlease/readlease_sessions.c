@@ -188,10 +188,8 @@ readlease_request_begin(struct dfuse *d, const struct fuse_buf *buf, bool change
 
 		if (inode == NULL || readlease_of(inode) == NULL)
 			continue;
+		dfuse_itable_get(d->itable, &inode->ie); /* the request outlives a program that is killed */
 		sessions_await(readlease_of(inode));
-		if (hdr->opcode == FUSE_GETATTR)
-			return;
-		dfuse_itable_get(d->itable, &inode->ie);
 		ret_request->inodes[i] = inode;
 		request_count(inode, 1, ret_request->changes, hdr->opcode == FUSE_LOOKUP);
 	}
