@@ -24,6 +24,7 @@ struct client_array {
 	bool             is_progressive; /* @oid and @oh are its head: client_array_tail.c */
 	_Atomic bool     is_spread;      /* the head is known to have the spread mark */
 	_Atomic uint64_t tail_cookie;    /* of the handle of the tail; 0: it is not open yet */
+	daos_epoch_t     decided_at;     /* for that handle */
 
 	_Atomic(struct client_array_receipt *) receipt; /**< of the next append, or NULL */
 };
@@ -128,6 +129,8 @@ daos_obj_id_t client_array_tail_of(daos_obj_id_t head);
 /** Opens a progressive array of bytes, for all calls of <daos_array.h>. Sends no request. */
 int client_array_open_head(daos_handle_t coh, daos_obj_id_t head, unsigned int mode, uint64_t chunk_bytes,
 			   daos_handle_t *ret_oh) MUST_CHECK;
+/** dc_obj_set_decided_at() for the head and the tail, right after the open. */
+void client_array_set_decided_at(daos_handle_t oh, daos_epoch_t epoch);
 /** Finds out whether the tail has data although the head has no spread mark. With @stores it then stores the mark. */
 int client_array_restore_mark(daos_handle_t oh, bool stores, bool *ret_was_missing) MUST_CHECK;
 

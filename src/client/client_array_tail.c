@@ -67,6 +67,8 @@ tail_open(struct client_array *array, daos_handle_t *ret_oh)
 
 	if (cookie == 0) {
 		rc = dc_obj_open(array->cl, &args);
+		if (rc == 0)
+			dc_obj_set_decided_at(array->cl, *ret_oh, array->decided_at);
 		if (rc != 0 || atomic_compare_exchange_strong(&array->tail_cookie, &cookie, ret_oh->cookie))
 			return rc;
 		(void)!dc_hdl_delete(array->cl, *ret_oh, DAOS_HTYPE_OBJ); /* another thread has opened or closed it meanwhile */
@@ -91,6 +93,19 @@ array_tail_changed_at(struct client_array *array)
 	daos_epoch_t  epoch = 0;
 
 	return oh.cookie != 0 && oh.cookie != TAIL_CLOSED && dc_obj_changed_at(array->cl, oh, &epoch) == 0 ? epoch : 0;
+}
+
+void
+client_array_set_decided_at(daos_handle_t oh, daos_epoch_t epoch)
+{
+	struct client_array *array = client_array_get(client_current(), oh);
+
+	if (array == NULL)
+		return;
+	D_ASSERT(array->tail_cookie == 0);
+	array->decided_at = epoch;
+	dc_obj_set_decided_at(array->cl, array->oh, epoch);
+	client_array_put(array);
 }
 
 int

@@ -47,6 +47,8 @@ MAY_YIELD int ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds
 MAY_YIELD int ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
 /** Is it certain that the container has not been rolled back at or after @epoch? */
 bool ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch);
+/** The epoch of the container's last rollback, or 0. While one is being decided, it is DAOS_EPOCH_MAX. */
+daos_epoch_t ds_cont_last_rollback(const struct ds_cont_hdl *hdl);
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
 /**
  * A client's change begins, with no wait since ds_cont_hdl_get(). ds_cont_change_end() must follow a success.

@@ -642,6 +642,14 @@ ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch)
 	return cont_child_is_informed(cc) && cc->cc_timeline.rollback < epoch;
 }
 
+daos_epoch_t
+ds_cont_last_rollback(const struct ds_cont_hdl *hdl)
+{
+	const struct cont_child *cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
+
+	return cc->cc_timeline.state == CONT_TIMELINE_FROZEN ? DAOS_EPOCH_MAX : cc->cc_timeline.rollback;
+}
+
 /** Replaces the UUID in @arg with the next higher one. */
 static int
 cont_next_cb(const uuid_t uuid, void *arg)

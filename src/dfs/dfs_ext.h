@@ -54,7 +54,6 @@ dfs_is_same_time(const struct timespec *a, const struct timespec *b)
 
 /** Store where an open object is now, so that it is found by its number. */
 int dfs_place_note(dfs_obj_t *obj) MUST_CHECK;
-int dfs_place_forget(dfs_t *dfs, ino_t ino) MUST_CHECK;
 /** To write, if the mount may. ENOENT: it is gone, or has no hard links and is not where it was last noted */
 int dfs_open_by_number(dfs_t *dfs, ino_t ino, dfs_obj_t **ret_obj) MUST_CHECK;
 
@@ -98,7 +97,8 @@ struct dfs_gone {
 	bool                 stays_charged; /**< the caller wants quotas to count it while any client has it open */
 	bool                 is_unwritten;  /**< the reaper has found that its object does not exist */
 	enum dfs_orphan_kind kind;
-	daos_size_t          bytes; /**< its size, if the caller knows it; a large file is freed sooner */
+	daos_size_t          bytes;      /**< its size, if the caller knows it; a large file is freed sooner */
+	daos_epoch_t         decided_at; /**< it is not freed after a rollback since then; 0: unknown, as on a mount */
 };
 
 /**
@@ -140,6 +140,7 @@ int dfs_unnamed_resume(dfs_obj_t *file) MUST_CHECK;
 int dfs_orphan_adopt(dfs_obj_t *file, const struct stat *st, enum dfs_orphan_kind kind) MUST_CHECK;
 /** The caller is done with what has lost its name. Its space is freed when no session has it open. */
 int dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
+int dfs_place_forget(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 /** An open object was renamed by somebody else: where it is now. */
 void dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name);
 /** Whether calls on @obj look for it under another name if it has lost the one that it was opened by. That is the default. */

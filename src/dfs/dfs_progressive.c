@@ -39,13 +39,14 @@ dfs_array_open(dfs_t *dfs, daos_obj_id_t oid, unsigned int mode, daos_size_t chu
 }
 
 int
-dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head)
+dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head, daos_epoch_t decided_at)
 {
 	daos_handle_t oh;
 	int           rc = dfs_array_open(dfs, head, DAOS_OO_RW, 1, &oh); /* the chunk size plays no part */
 
 	if (rc != 0)
 		return daos_der2errno(rc);
+	client_array_set_decided_at(oh, decided_at);
 	rc = daos_array_destroy(oh, DAOS_TX_NONE, NULL);
 	(void)daos_array_close(oh, NULL);
 	return daos_der2errno(rc);
@@ -72,20 +73,21 @@ unspread_head_punch(daos_handle_t oh, daos_handle_t th)
 }
 
 int
-dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head)
+dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head, daos_epoch_t decided_at)
 {
 	daos_handle_t oh, th;
 	int           rc = daos_obj_open(dfs->coh, head, DAOS_OO_RW, &oh, NULL);
 
 	if (rc != 0)
 		return daos_der2errno(rc);
+	dc_obj_set_decided_at(client_current(), oh, decided_at);
 	rc = daos_tx_open(dfs->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL);
 	if (rc == 0) {
 		rc = unspread_head_punch(oh, th);
 		(void)daos_tx_close(th, NULL);
 	}
 	(void)daos_obj_close(oh, NULL);
-	return rc == -DER_EXIST || rc == -DER_NOSPACE ? dfs_head_destroy(dfs, head) : daos_der2errno(rc);
+	return rc == -DER_EXIST || rc == -DER_NOSPACE ? dfs_head_destroy(dfs, head, decided_at) : daos_der2errno(rc);
 }
 
 int

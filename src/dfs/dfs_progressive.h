@@ -25,7 +25,7 @@ void dfs_dir_note_new(dfs_t *dfs, daos_obj_id_t oid);
 void dfs_file_note_write(dfs_obj_t *file, daos_off_t off, daos_size_t bytes);
 /** Notes that a write to @file has failed with ENOSPC, so that one full target does not fail all new files of a directory. */
 void dfs_file_note_no_space(dfs_obj_t *file);
-/** Punches the head of a file, and its tail if the file is spread. */
-int dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;
+/** Punches the head of a file, and its tail if the file is spread. A rollback since @decided_at prevents that. */
+int dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head, daos_epoch_t decided_at) MUST_CHECK;
 /** The same with one request less if the file is not spread, and with one more if it is. */
-int dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;
+int dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head, daos_epoch_t decided_at) MUST_CHECK;

@@ -841,7 +841,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 
 	gone->stays_charged = dfs_may_have_quotas(cont->dfs);
 	if (gone->found && cont->exported)
-		(void)!dfs_place_forget(cont->dfs, dfs_oid2ino(gone->oid)); /* else a check does */
+		(void)!dfs_place_forget(cont->dfs, gone); /* else a check does */
 	if (e == NULL)
 		return;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);

@@ -211,8 +211,11 @@ CRT_FIELD_TYPE(obj_filters, struct obj_pipe) /**< decoded names and constants ar
 	F(obj_rhdr, hdr) F(u64s, sizes) F(u32s, run_nrs) F(u64s, runs) F(iov, data)
 CRT_RPC_DECLARE(obj_rw, OBJ_RW_IN, OBJ_RW_OUT)
 
-/** Object: no key. Dkeys: dkeys. Akeys: one dkey and akeys. @keys_sum: with OBJ_RF_CSUM, obj_csum_keys_sum(). */
-#define OBJ_PUNCH_IN(F)  F(obj_hdr, hdr) F(obj_keys, dkeys) F(obj_keys, akeys) F(uint32_t, keys_sum)
+/**
+ * Object: no key. Dkeys: dkeys. Akeys: one dkey and akeys. @keys_sum: with OBJ_RF_CSUM, obj_csum_keys_sum().
+ * @decided_at, here and in a transaction: see dc_obj_set_decided_at().
+ */
+#define OBJ_PUNCH_IN(F)  F(obj_hdr, hdr) F(obj_keys, dkeys) F(obj_keys, akeys) F(uint32_t, keys_sum) F(uint64_t, decided_at)
 #define OBJ_PUNCH_OUT(F) F(obj_rhdr, hdr)
 CRT_RPC_DECLARE(obj_punch, OBJ_PUNCH_IN, OBJ_PUNCH_OUT)
 
@@ -239,7 +242,8 @@ CRT_RPC_DECLARE(obj_enum, OBJ_ENUM_IN, OBJ_ENUM_OUT)
 CRT_RPC_DECLARE(obj_query, OBJ_QUERY_IN, OBJ_QUERY_OUT)
 
 /** @ops by redundancy group. The first group's leader decides. A part's request names that group and the transaction's id there. */
-#define OBJ_TX_IN(F)  F(obj_hdr, hdr) F(obj_uoid, decider) F(obj_dti, id) F(obj_tx_ops, ops) F(uint32_t, cell_bytes)
+#define OBJ_TX_IN(F) \
+	F(obj_hdr, hdr) F(obj_uoid, decider) F(obj_dti, id) F(obj_tx_ops, ops) F(uint32_t, cell_bytes) F(uint64_t, decided_at)
 #define OBJ_TX_OUT(F) F(obj_rhdr, hdr)
 CRT_RPC_DECLARE(obj_tx, OBJ_TX_IN, OBJ_TX_OUT)
 

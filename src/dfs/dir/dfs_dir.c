@@ -310,6 +310,7 @@ unlink_tx(daos_handle_t th, void *arg)
 	if (rc == 0 && S_ISDIR(entry.mode))
 		rc = dfs_dir_retire(u->dfs, th, entry.oid);
 	u->unlisted.mode = 0;
+	u->gone.decided_at = dfs_decided_at(th);
 	if (rc == 0 && u->is_exempt && dfs_orphan_is_plain(u->dfs, &entry))
 		u->unlisted = entry;
 	else if (rc == 0)
@@ -421,7 +422,8 @@ dfs_remove(dfs_t *dfs, dfs_obj_t *parent, const char *name, bool force, daos_obj
 	for (unsigned tries = 0; rc == ENOTEMPTY && force && tries < 16; tries++)
 		rc = remove_children(dfs, parent, name) ?: unlink_checked(&u);
 	if (rc == 0)
-		rc = u.unlisted.mode != 0 ? dfs_reaper_add_exempt(dfs, &u.unlisted) : dfs_gone_destroy(dfs, &u.gone);
+		rc = u.unlisted.mode != 0 ? dfs_reaper_add_exempt(dfs, &u.unlisted, u.gone.decided_at)
+					  : dfs_gone_destroy(dfs, &u.gone);
 	if (rc == 0 && oid != NULL)
 		*oid = u.unlisted.mode != 0 ? u.unlisted.oid : u.gone.oid;
 	return rc;

@@ -8,6 +8,7 @@
 
 #include "base/planted.h"
 #include "object/client/obj_client.h"
+#include "object/client/obj_client.h"
 
 struct dfs_place
 dfs_place_of(daos_obj_id_t dir, const char *name)
@@ -165,10 +166,16 @@ dfs_place_note(dfs_obj_t *obj)
 }
 
 int
-dfs_place_forget(dfs_t *dfs, ino_t ino)
+dfs_place_forget(dfs_t *dfs, const struct dfs_gone *gone)
 {
-	int rc = dfs_row_remove(dfs, DFS_ROW_PLACE, ino);
+	struct dfs_row row;
+	int            rc = dfs_row_open(dfs, DFS_ROW_PLACE, dfs_oid2ino(gone->oid), &row);
 
+	if (rc == 0) {
+		dc_obj_set_decided_at(client_current(), row.oh, gone->decided_at);
+		rc = dfs_entry_remove(row.oh, DAOS_TX_NONE, row.key);
+		dfs_row_close(&row);
+	}
 	return rc == ENOENT ? 0 : rc;
 }
 

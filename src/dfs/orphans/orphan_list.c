@@ -49,7 +49,16 @@ struct adding {
 	struct dfs_entry     entry;
 	daos_handle_t        oh; /* where the extended attributes are */
 	const char          *key;
+	daos_epoch_t         decided_at; /* if an earlier transaction has removed the name */
 };
+
+daos_epoch_t
+dfs_decided_at(daos_handle_t th)
+{
+	daos_epoch_t epoch;
+
+	return daos_tx_hdl2epoch(th, &epoch) == 0 ? epoch : 0;
+}
 
 static int
 add_tx(daos_handle_t th, void *arg)
@@ -61,6 +70,7 @@ add_tx(daos_handle_t th, void *arg)
 
 	if (rc != 0)
 		return rc;
+	dc_obj_set_decided_at(client_current(), row.oh, a->decided_at);
 	a->entry.link_nr = 0;
 	a->entry.size |= DFS_SIZE_UNLINKED;
 	dfs_oid_encode(a->entry.oid, oid);
@@ -100,6 +110,7 @@ dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, 
 	struct adding adding = {dfs, DFS_ORPHAN_REMOVED, *entry, oh, is_as_created(entry) ? NULL : key};
 
 	*ret_gone = dfs_gone_of(entry);
+	ret_gone->decided_at = dfs_decided_at(th);
 	if (plat_now_ns() < dfs->full_until_ns || part_is_damaged(dfs, dfs_orphan_part(dfs_oid2ino(entry->oid))))
 		ret_gone->kind = DFS_ORPHAN_NONE;
 	adding.entry.ctime = dfs_now();
@@ -113,9 +124,9 @@ dfs_orphan_is_plain(const dfs_t *dfs, const struct dfs_entry *entry)
 }
 
 int
-dfs_orphan_add_late(dfs_t *dfs, const struct dfs_entry *entry)
+dfs_orphan_add_late(dfs_t *dfs, const struct dfs_entry *entry, daos_epoch_t decided_at)
 {
-	return dfs_tx_run(dfs, add_tx, &(struct adding){dfs, DFS_ORPHAN_REMOVED, *entry});
+	return dfs_tx_run(dfs, add_tx, &(struct adding){dfs, DFS_ORPHAN_REMOVED, *entry, .decided_at = decided_at});
 }
 
 void
@@ -284,9 +295,13 @@ dfs_orphans_each(dfs_t *dfs, uint32_t part, int64_t timeout_us, dfs_orphan_cb_t 
 	return rc;
 }
 
-/** Applies @change, which returns a DER, to the rows of @orphans in one request. The transaction reads nothing. */
+/**
+ * Applies @change, which returns a DER, to the rows of @orphans in one request. The transaction reads nothing.
+ * @param epoch  [in] for dc_obj_set_decided_at() [out] that of the commit
+ */
 static int
-rows_change(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr, int (*change)(const struct dfs_row *row, daos_handle_t th))
+rows_change(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr, int (*change)(const struct dfs_row *row, daos_handle_t th),
+	    daos_epoch_t *epoch)
 {
 	struct dfs_row row;
 	daos_handle_t  th;
@@ -294,6 +309,7 @@ rows_change(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr, int (*chang
 
 	if (rc != 0)
 		return rc;
+	dc_obj_set_decided_at(client_current(), row.oh, *epoch);
 	rc = daos_tx_open(dfs->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL);
 	if (rc == 0) {
 		for (uint32_t i = 0; rc == 0 && i < nr; i++) {
@@ -301,7 +317,7 @@ rows_change(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr, int (*chang
 			rc = change(&row, th);
 		}
 		if (rc == 0)
-			rc = daos_tx_commit(th, NULL);
+			rc = daos_tx_commit(th, NULL) ?: daos_tx_hdl2epoch(th, epoch);
 		(void)daos_tx_close(th, NULL);
 	}
 	dfs_row_close(&row);
@@ -318,9 +334,14 @@ row_claim(const struct dfs_row *row, daos_handle_t th)
 }
 
 int
-dfs_orphans_claim(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr)
+dfs_orphans_claim(dfs_t *dfs, struct dfs_gone *orphans, uint32_t nr)
 {
-	return rows_change(dfs, orphans, nr, row_claim);
+	daos_epoch_t epoch = 0;
+	int          rc = rows_change(dfs, orphans, nr, row_claim, &epoch);
+
+	for (uint32_t i = 0; rc == 0 && i < nr; i++)
+		orphans[i].decided_at = epoch;
+	return rc;
 }
 
 static int
@@ -335,5 +356,5 @@ row_punch(const struct dfs_row *row, daos_handle_t th)
 int
 dfs_orphans_remove(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr)
 {
-	return rows_change(dfs, orphans, nr, row_punch);
+	return rows_change(dfs, orphans, nr, row_punch, &(daos_epoch_t){orphans->decided_at});
 }

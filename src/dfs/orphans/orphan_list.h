@@ -22,10 +22,12 @@ int dfs_orphan_row_open(dfs_t *dfs, enum dfs_orphan_kind kind, uint64_t ino, str
  */
 int dfs_orphan_add(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *key, const struct dfs_entry *entry,
 		   struct dfs_gone *ret_gone) MUST_CHECK;
+/** The epoch of the commit of @th, or before that of its reads, or 0. A rollback between the two restarts the transaction. */
+daos_epoch_t dfs_decided_at(daos_handle_t th);
 /** Is @entry all that is stored about a regular file, apart from its data? Then it can also be listed after its removal. */
 bool dfs_orphan_is_plain(const dfs_t *dfs, const struct dfs_entry *entry);
-/** Lists such a file, whose name is already gone. */
-int dfs_orphan_add_late(dfs_t *dfs, const struct dfs_entry *entry) MUST_CHECK;
+/** Lists such a file, whose name is already gone, unless there was a rollback since @decided_at. */
+int dfs_orphan_add_late(dfs_t *dfs, const struct dfs_entry *entry, daos_epoch_t decided_at) MUST_CHECK;
 /** A transaction that added an orphan has found no space. For a while, removals store nothing, so that they can make room. */
 void dfs_orphans_note_full(dfs_t *dfs);
 
@@ -50,8 +52,8 @@ typedef int (*dfs_orphan_cb_t)(void *arg, const struct dfs_gone *orphan);
 int dfs_orphans_each(dfs_t *dfs, uint32_t part, int64_t timeout_us, dfs_orphan_cb_t cb, void *arg) MUST_CHECK;
 /**
  * Removes the entries of orphans of one part, but leaves their rows. From then on nobody can use or name them.
- * ENOENT: one of them is not on the list, and nothing has changed
+ * It sets their decided_at. ENOENT: one of them is not on the list, and nothing has changed
  */
-int dfs_orphans_claim(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr) MUST_CHECK;
+int dfs_orphans_claim(dfs_t *dfs, struct dfs_gone *orphans, uint32_t nr) MUST_CHECK;
 /** Removes the rows of freed orphans of one part. */
 int dfs_orphans_remove(dfs_t *dfs, const struct dfs_gone *orphans, uint32_t nr) MUST_CHECK;

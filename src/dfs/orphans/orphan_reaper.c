@@ -12,6 +12,7 @@
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"
+#include "object/client/obj_client.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
 
@@ -90,13 +91,14 @@ object_free(dfs_t *dfs, const struct dfs_gone *gone)
 	dfs_charge_drop(dfs, gone->oid);
 	if (!S_ISREG(gone->mode) && !S_ISDIR(gone->mode))
 		return 0;
-	rc = gone->is_placed ? dfs_place_forget(dfs, dfs_oid2ino(gone->oid)) : 0;
+	rc = gone->is_placed ? dfs_place_forget(dfs, gone) : 0;
 	if (rc != 0 || gone->is_unwritten)
 		return rc;
 	if (client_array_is_head(gone->oid))
-		return is_small(dfs, gone) ? dfs_small_head_destroy(dfs, gone->oid) : dfs_head_destroy(dfs, gone->oid);
+		return (is_small(dfs, gone) ? dfs_small_head_destroy : dfs_head_destroy)(dfs, gone->oid, gone->decided_at);
 	rc = daos_obj_open(dfs->coh, gone->oid, DAOS_OO_RW, &oh, NULL);
 	if (rc == 0) {
+		dc_obj_set_decided_at(client_current(), oh, gone->decided_at);
 		rc = daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL); /* shards without data have nothing to write */
 		daos_obj_close(oh, NULL);
 	}
@@ -449,14 +451,15 @@ dfs_reaper_is_exempt(dfs_t *dfs)
 
 /** If the reply to the removal had no notice, the name was gone before any session began. */
 int
-dfs_reaper_add_exempt(dfs_t *dfs, const struct dfs_entry *entry)
+dfs_reaper_add_exempt(dfs_t *dfs, const struct dfs_entry *entry, daos_epoch_t decided_at)
 {
 	struct dfs_gone gone = dfs_gone_of(entry);
 
 	D_ASSERT(dfs->reaper->exemption == EXEMPTION_GRANTED);
+	gone.decided_at = decided_at;
 	if (*dfs->notice == 0 && object_free(dfs, &gone) == 0)
 		return 0;
-	if (dfs_orphan_add_late(dfs, entry) != 0)
+	if (dfs_orphan_add_late(dfs, entry, decided_at) != 0)
 		gone.kind = DFS_ORPHAN_NONE;
 	return dfs_reaper_add(dfs, &gone);
 }

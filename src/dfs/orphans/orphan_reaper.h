@@ -26,7 +26,7 @@ int dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 /** A file is about to be removed. May it bypass the list, because the container has no sessions? This can ask the service. */
 bool dfs_reaper_is_exempt(dfs_t *dfs);
 /** Hands over a file that has bypassed the list. It is freed at once, unless a session has begun. */
-int dfs_reaper_add_exempt(dfs_t *dfs, const struct dfs_entry *entry) MUST_CHECK;
+int dfs_reaper_add_exempt(dfs_t *dfs, const struct dfs_entry *entry, daos_epoch_t decided_at) MUST_CHECK;
 /** This mount has closed a file that a reaper had asked about. */
 void dfs_reaper_closed(dfs_obj_t *file);
 

@@ -118,6 +118,17 @@ dc_obj_put(struct dc_obj *obj)
 	d_hlink_putref(&obj->hlink);
 }
 
+void
+dc_obj_set_decided_at(struct client *cl, daos_handle_t oh, daos_epoch_t epoch)
+{
+	struct dc_obj *obj = dc_hdl2obj(cl, oh);
+
+	if (obj == NULL)
+		return;
+	obj->decided_at = epoch;
+	dc_obj_put(obj);
+}
+
 int
 dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch)
 {

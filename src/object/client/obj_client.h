@@ -179,6 +179,12 @@ int dc_obj_anchor_key(struct client *cl, daos_handle_t oh, const daos_key_t *dke
 uint64_t dc_obj_dkey_order(const daos_key_t *dkey);
 /** List hashed dkeys from the first one in group @grp whose dc_obj_dkey_order() is at least @order. Later groups follow. */
 void dc_obj_anchor_order(daos_anchor_t *anchor, uint32_t grp, uint64_t order);
+/**
+ * The punches through @oh follow from the state at @epoch, which an engine has chosen. So do the transactions whose first change is
+ * through @oh. If the container has been rolled back since, they succeed without effect, as if they had come before the rollback.
+ * Call it before the first of them. 0 means no such condition.
+ */
+void dc_obj_set_decided_at(struct client *cl, daos_handle_t oh, daos_epoch_t epoch);
 /** Epoch of the newest change that was made through an open object, 0: none. NO_HDL */
 int dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** The ID of an open object. NO_HDL */

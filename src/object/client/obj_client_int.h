@@ -47,6 +47,7 @@ struct dc_obj {
 	daos_epoch_t         own_epoch;
 	_Atomic daos_epoch_t changed_at; /**< newest change through this handle */
 	_Atomic uint64_t     busy_ns;    /**< when an answer depended on a change that not all members knew to be committed */
+	daos_epoch_t         decided_at; /**< see dc_obj_set_decided_at() */
 	bool                 is_unleased; /**< see dc_obj_read_unleased() */
 
 	bool                     follows_split; /**< dc_obj_follow_split() */

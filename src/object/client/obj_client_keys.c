@@ -46,9 +46,7 @@ prepare_punch(struct obj_op *op)
 static int
 fill_punch(struct obj_op *op, struct obj_part *part, void *in)
 {
-	(void)op;
-	(void)part;
-	(void)in;
+	((struct obj_punch_in *)in)->decided_at = op->obj->decided_at;
 	return 0;
 }
 
@@ -150,7 +148,7 @@ fill_punch_dkeys(struct obj_op *op, struct obj_part *part, void *in_)
 	in->dkeys = (struct obj_keys){.nr = part->nr, .v = (daos_key_t *)op->buf + part->first};
 	if (op->req_flags & OBJ_RF_CSUM)
 		in->keys_sum = obj_csum_keys_sum(&in->dkeys, NULL, NULL);
-	return 0;
+	return fill_punch(op, part, in);
 }
 
 /** A dkey that is not there is an error only under the condition; then it is one for each. */
@@ -208,7 +206,7 @@ fill_punch_akeys(struct obj_op *op, struct obj_part *part, void *in_)
 	in->akeys = (struct obj_keys){.nr = args->akey_nr, .v = args->akeys};
 	if (op->req_flags & OBJ_RF_CSUM)
 		in->keys_sum = obj_csum_keys_sum(&in->dkeys, NULL, &in->akeys);
-	return 0;
+	return fill_punch(op, part, in);
 }
 
 static const struct obj_op_kind punch_akeys_kind = {.opc     = OBJ_OPC_PUNCH_AKEY,

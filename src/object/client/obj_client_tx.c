@@ -669,6 +669,7 @@ fill_commit(struct obj_op *op, struct obj_part *part, void *in_)
 	int               rc = 0;
 
 	in->ops = (struct obj_tx_ops){.nr = part->nr, .v = op->buf};
+	in->decided_at = op->obj->decided_at;
 	in->cell_bytes = (uint32_t)op->obj->cont->dc_props.ec_cell_bytes;
 	for (uint32_t i = 0; rc == 0 && i < part->nr; i++) /* The caller has checked only the first object that changes. */
 		if (in->ops.v[i].kind != OBJ_TX_READ)

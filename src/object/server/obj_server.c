@@ -329,7 +329,8 @@ begin_tx_look(struct obj_call *call)
 	if (CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_TX) /* each of its reads has an epoch */
 		return 0;
 	call->epoch = call->in->epoch;
-	rc = dtx_read_begin(call->hdl->sch_pool, call->in->cont.b, call->in->oid, dkey, &call->epoch);
+	rc = dtx_read_begin(call->hdl->sch_pool, call->in->cont.b, call->in->oid, dkey, &call->epoch)
+		     ?: obj_call_check_timeline(call);
 	call->out->epoch = call->epoch;
 	return rc == 0 && (call->in->flags & OBJ_RF_DRAFT) ? obj_call_draft(call) : rc;
 }
@@ -424,6 +425,8 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 		rc = ds_cont_hdl_member(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0)
 		return not_yet(rc);
+	if (!call->member && !call->part && (call->rollback = ds_cont_last_rollback(call->hdl)) == DAOS_EPOCH_MAX)
+		return -DER_AGAIN;
 	rc = access == OBJ_CHANGES ? admit_change(call) : 0;
 	if (rc != 0)
 		return rc;

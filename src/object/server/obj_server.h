@@ -47,6 +47,7 @@ struct obj_call {
 	struct obj_resend_ent *ent;   /**< of a change */
 	struct dtx_id          dti;   /**< of a change: goes with it into the container */
 	uint64_t               epoch; /**< of a change: now; of a look: as asked, or the newest */
+	daos_epoch_t           rollback; /**< the last one when a client's request was admitted; 0 for that of an engine */
 	bool                   replayed; /**< carried out before: rc and epoch of then are in @out */
 	bool                   answered; /**< the reply is sent */
 	bool                   is_counted; /**< ds_cont_change_begin() has counted it */
@@ -201,3 +202,17 @@ MAY_YIELD void ds_obj_lease_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_read_lease_hdlr(crt_rpc_t *rpc);
 
 extern const struct dss_module dss_module_obj;
+
+/** Has the container been rolled back since @epoch? 0 stands for no epoch. Members and parts follow their leader instead. */
+static inline bool
+obj_call_is_rolled_back(const struct obj_call *call, daos_epoch_t epoch)
+{
+	return epoch != 0 && epoch <= call->rollback;
+}
+
+/** A client's request has got its epoch. AGAIN: a rollback has begun since its admission, and may have an earlier epoch. */
+static inline int
+obj_call_check_timeline(const struct obj_call *call)
+{
+	return ds_cont_last_rollback(call->hdl) == call->rollback ? 0 : -DER_AGAIN;
+}

@@ -320,7 +320,7 @@ do_punch(struct obj_call *call, const void *vin)
 	int rc = check_punch(CRT_OPC_IDX(call->rpc->cr_opc), in);
 
 	call->cells = obj_is_ec(in->hdr.oid.id_pub);
-	return rc != 0 ? rc : obj_change_run(call, &body);
+	return rc != 0 || obj_call_is_rolled_back(call, in->decided_at) ? rc : obj_change_run(call, &body);
 }
 
 MAY_YIELD void

@@ -357,6 +357,16 @@ has_reads(const struct obj_tx_in *in)
 	return false;
 }
 
+/** A rollback changes data without a write, so dtx_read_check() does not notice it. */
+static int
+reads_check_rollback(const struct obj_call *call, const struct obj_tx_in *in)
+{
+	for (uint32_t i = 0; i < in->ops.nr; i++)
+		if (in->ops.v[i].kind == OBJ_TX_READ && obj_call_is_rolled_back(call, in->ops.v[i].epoch))
+			return -DER_TX_RESTART;
+	return 0;
+}
+
 static MAY_YIELD int
 do_tx(struct obj_call *call, const void *vin)
 {
@@ -365,13 +375,13 @@ do_tx(struct obj_call *call, const void *vin)
 	struct dtx_note         note = {.oid = in->decider, .id = in->id};
 	struct obj_body         body = {.conditional = true, .judge = judge_tx};
 	uint32_t                grp_nr;
-	int                     rc = check_tx(in, &grp_nr);
+	int                     rc = check_tx(in, &grp_nr) ?: reads_check_rollback(call, in);
 
 	if (rc == 0 && call->member && grp_nr > 1)
 		rc = -DER_PROTO;
 	if (rc == 0 && !call->member && (grp_nr > 1 || has_reads(in)))
 		rc = dtx_watch(call->hdl->sch_pool);
-	if (rc != 0)
+	if (rc != 0 || obj_call_is_rolled_back(call, in->decided_at))
 		return rc;
 	D_ASSERT(grp_nr > 0);
 	mine.ops = grp_ops(&in->ops, 0);

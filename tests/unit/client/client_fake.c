@@ -781,6 +781,11 @@ dc_obj_lease_task(tse_task_t *task)
 	return not_faked(task);
 }
 
+void
+dc_obj_set_decided_at(struct client *cl, daos_handle_t oh, daos_epoch_t epoch)
+{
+}
+
 int
 dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch)
 {

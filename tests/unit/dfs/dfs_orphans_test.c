@@ -4,6 +4,7 @@
 
 #include <daos_fs_session.h>
 #include "client/client_array.h"
+#include "container/cont_notice.h"
 #include "container/cont_session.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
@@ -307,6 +308,109 @@ an_exempt_job_asks_again_once_a_session_begins(void **state)
 	}
 }
 
+/* ---- a rollback through the remover's handle ---- */
+
+static daos_epoch_t snapshot;
+static uint32_t     rollback_in; /* steps; each commit has one before it and one after it. 0: no rollback is planned */
+
+static void
+rollback_step(void)
+{
+	if (rollback_in > 0 && --rollback_in == 0)
+		OK(daos_cont_rollback(user->coh, snapshot, NULL));
+}
+
+typeof(daos_tx_commit) __wrap_daos_tx_commit, __real_daos_tx_commit;
+
+int
+__wrap_daos_tx_commit(daos_handle_t th, daos_event_t *ev)
+{
+	int rc;
+
+	rollback_step();
+	rc = __real_daos_tx_commit(th, ev);
+	rollback_step();
+	return rc;
+}
+
+enum removal { REMOVAL_LISTED, REMOVAL_EXEMPT, REMOVAL_LISTED_LATE, REMOVAL_UNLISTED, REMOVAL_BY_RENAME, REMOVAL_OF_DIRECTORY };
+
+static void
+user_file_make(dfs_obj_t *dir, const char *name, daos_size_t bytes)
+{
+	OK(dfs_open(user, dir, name, S_IFREG | 0600, O_CREAT | O_RDWR, 0, 0, NULL, &file));
+	OK(dfs_extend(user, file, bytes));
+	OK(dfs_release(file));
+}
+
+/** The snapshot has "kept". Afterwards that is named "f", in place of another file, and is empty if it is a directory. */
+static void
+removal_prepare(enum removal how, daos_size_t bytes)
+{
+	dfs_obj_t *dir = NULL;
+
+	if (how == REMOVAL_OF_DIRECTORY)
+		OK(dfs_open(user, NULL, "kept", S_IFDIR | 0700, O_CREAT | O_RDWR, 0, 0, NULL, &dir));
+	user_file_make(dir, "kept", bytes);
+	user_file_make(NULL, "f", 1);
+	user_file_make(NULL, "g", 1);
+	OK(daos_cont_create_snap(user->coh, &snapshot, NULL, NULL));
+	OK(dfs_move(user, NULL, "f", NULL, "aside", NULL));
+	OK(dfs_move(user, NULL, "kept", NULL, "f", NULL));
+	if (dir != NULL) {
+		OK(dfs_remove(user, dir, "kept", false, NULL));
+		OK(dfs_release(dir));
+	}
+	if (how == REMOVAL_EXEMPT || how == REMOVAL_LISTED_LATE) {
+		OK(dfs_remove(user, NULL, "aside", false, NULL));
+		assert_true(dfs_reaper_is_exempt(user));
+	}
+	if (how == REMOVAL_LISTED_LATE)
+		OK(client_run(dc_cont_notify, &user->coh, sizeof(user->coh), NULL));
+	if (how == REMOVAL_UNLISTED)
+		dfs_orphans_note_full(user);
+}
+
+/** Returns false if the removal has fewer steps. */
+static bool
+removal_roll_back(enum removal how, daos_size_t bytes, uint32_t step)
+{
+	daos_handle_t coh;
+	struct stat   st;
+	bool          has_step;
+
+	OK(dfs_cont_create_with_label(m.poh, "rolled", NULL, NULL, &coh, &user));
+	removal_prepare(how, bytes);
+	rollback_in = step;
+	OK(how == REMOVAL_BY_RENAME ? dfs_move(user, NULL, "g", NULL, "f", NULL) : dfs_remove(user, NULL, "f", true, NULL));
+	OK(dfs_reap_all(user));
+	has_step = rollback_in == 0;
+	rollback_in = !has_step;
+	rollback_step();
+	OK(dfs_lookup(user, how == REMOVAL_OF_DIRECTORY ? "/kept/kept" : "/kept", O_RDONLY, &file, NULL, &st));
+	if ((daos_size_t)st.st_size != bytes)
+		fail_msg("removal %d, step %u: %jd of %ju bytes are left", how, step, (intmax_t)st.st_size, (uintmax_t)bytes);
+	OK(dfs_remove(user, NULL, "kept", true, NULL)); /* A removal after the rollback frees its file. */
+	OK(dfs_reap_all(user));
+	OK(dfs_get_size_by_oid(user, file->oid, 0, &bytes));
+	assert_int_equal(bytes, 0);
+	user_stop();
+	OK(daos_cont_destroy(m.poh, "rolled", false, NULL));
+	return has_step;
+}
+
+static void
+a_rollback_at_any_step_of_a_removal_restores_the_whole_file(void **state)
+{
+	for (enum removal how = REMOVAL_LISTED; how <= REMOVAL_OF_DIRECTORY; how++) {
+		uint32_t step = 1;
+
+		while (removal_roll_back(how, 4, step))
+			(void)removal_roll_back(how, 1u << 30, step++);
+		assert_true(step > 2);
+	}
+}
+
 /* ---- sessions ---- */
 
 static void
@@ -483,6 +587,7 @@ main(void)
 		cmocka_unit_test(a_file_that_release_3_holds_is_left_to_it),
 		cmocka_unit_test(a_late_write_to_an_empty_orphan_is_freed),
 		cmocka_unit_test(an_exempt_job_asks_again_once_a_session_begins),
+		cmocka_unit_test(a_rollback_at_any_step_of_a_removal_restores_the_whole_file),
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
 		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
 		cmocka_unit_test(a_transaction_ends_when_a_request_has_given_up),

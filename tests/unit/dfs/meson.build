@@ -48,7 +48,8 @@ if is_variable('testcluster_dep')
     suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/orphans',
     executable('dfs_orphans_test', 'dfs_orphans_test.c', 'dfs_mounted.c', include_directories: inc,
-      dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dfs_session_find_open,--wrap=dc_cont_session'),
+      dependencies: [dfs_dep, testcluster_dep],
+      link_args: '-Wl,--wrap=dfs_session_find_open,--wrap=dc_cont_session,--wrap=daos_tx_commit'),
     suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/journal',
     executable('dfs_journal_test', 'dfs_journal_test.c', 'dfs_mounted.c', include_directories: inc,

@@ -461,6 +461,12 @@ dc_cont_losses(struct dc_cont *cont, enum cont_losses_action action, struct cont
 	return -DER_NOSYS;
 }
 
+daos_epoch_t
+ds_cont_last_rollback(const struct ds_cont_hdl *hdl)
+{
+	return 0;
+}
+
 /* No session is ever fenced. */
 int
 ds_cont_change_begin(struct ds_cont_hdl *hdl, uint64_t generation)

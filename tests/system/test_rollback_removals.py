@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Known defects of removals through libdfs."""
+"""Removals through libdfs beside a rollback. The unit test dfs/orphans aims the rollback at each step."""
 import sys
-import pytest
 import cluster
 from configurations import System
-from defects import attempts
 
 # Threads remove files while the main thread rolls back. It prints the number of files that have a name but not their bytes.
 REMOVE_AND_ROLL_BACK = """import concurrent.futures, ctypes, sys, threading
@@ -32,12 +30,11 @@ print(sum(fs.read(fs.open_file(top, name)) != b'data' for name in fs.list(top)))
 """
 
 
-@pytest.mark.known_defect('removal-empties-a-restored-file')
 def test_a_rollback_beside_removals_restores_whole_files():
     with System() as c:
         c.up().pool()
-        for nr in attempts():
+        for nr in range(5):
             c.daos('cont', 'create', 'tank', f'try{nr}', '--type', 'POSIX', check=True)
             r = c.run(sys.executable, '-c', REMOVE_AND_ROLL_BACK, cluster.top / 'tests/system',
                       cluster.build.resolve() / 'src/dfs/libdaos.so.2', f'try{nr}', check=True)
-            cluster.expect_right(int(r.out) == 0, 'a restored file is empty')
+            assert int(r.out) == 0, 'a restored file is empty'
