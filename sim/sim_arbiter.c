@@ -28,7 +28,7 @@ claim_decide(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt
 			(struct ms_member){.rank = se->rank, .state = se->eng != NULL ? MS_MEMBER_JOINED : MS_MEMBER_ERRORED};
 	rc = arbiter_decide(&record, &db, claim);
 	record.service.copies = (struct ms_ranks){0}; /* They belong to the claim. */
-	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(&record), .mirror = arbiter_mirror(&record)};
+	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(&record), .mirror = arbiter_in_sync(&record)};
 	sim_log("rank %u claims %d in epoch %u, configuration %lu%s: %d", claim->rank, claim->kind, claim->epoch,
 		(unsigned long)claim->conf_index, claim->leader_lost ? ", its leader is lost" : "", rc);
 	if (rc == 0 && claim->kind == MGMT_CLAIM_REPORT)

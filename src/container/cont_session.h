@@ -18,7 +18,7 @@ _Static_assert(CONT_SESSION_CALL_S * NSEC_PER_SEC < CONT_SESSION_NOTICE_NS, "aft
 #define CONT_SESSION_ASK_NR_MAX  1024u      /**< files in one CONT_SESSION_ASK */
 #define CONT_SESSION_FILE_NR_MAX (1u << 20) /**< open files of a session, and files with its locks */
 
-/** A recovery of the service adds this to each generation. A lost leader has added less than half of it unnoticed. */
+/** A recovery of the service adds this to each generation. A lost leader has added less than that unnoticed. */
 #define CONT_SESSION_RECOVERY_STEP 1024ull
 
 /** A step that needs a token fails with -DER_EVICTED if the token is not valid. The client then joins again. */

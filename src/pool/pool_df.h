@@ -68,3 +68,4 @@ _Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df
 #define POOL_KEY_LOSSES  "losses"
 #define POOL_KEY_MAP    "map"
 #define POOL_KEY_EPOCH   "epoch"
+#define POOL_KEY_GAP     "gap" /**< uint32_t: the last epoch whose first leader may have lacked committed changes */

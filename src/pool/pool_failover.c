@@ -114,8 +114,11 @@ take_over(struct ds_pool *pool, struct mgmt_svc_claim *claim, d_rank_t voter)
 	db = rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid);
 	if (db != NULL && (rc == -DER_NONEXIST || (rc == -DER_NO_PERM && grant.mirror != claim->rank)))
 		rdb_mirror_concede(db);
-	if (rc == 0)
-		rc = pool_svc_seize(pool->sp_engine, pool->sp_uuid, grant.epoch);
+	if (rc != 0)
+		return rc;
+	if (grant.mirror == claim->rank) /* Otherwise a command has granted the epoch, perhaps to a mirror that was released. */
+		pool->sp_mirror_epoch = grant.epoch;
+	rc = pool_svc_seize(pool->sp_engine, pool->sp_uuid, grant.epoch);
 	if (rc == 0)
 		dss_ras(pool->sp_engine, &event, "rank %u has taken over the pool service from rank %u", claim->rank, voter);
 	return rc;

@@ -44,6 +44,7 @@ struct ds_pool {
 	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
 	bool             sp_has_props;   /**< the service has sent the properties that targets act upon; on xstream 0 */
 	uint64_t         sp_shard_props[5]; /**< their last values, for a shard that opens again; on xstream 0 */
+	uint32_t         sp_mirror_epoch; /**< The epoch of the service that this engine was granted as its mirror; on xstream 0 */
 	struct cont_iv  *sp_iv;          /**< the pool's incast variables, kept by the container module; on xstream 0 */
 
 	struct accepted_loss *_Atomic sp_losses; /**< pool_losses.h; set before the map that follows them */

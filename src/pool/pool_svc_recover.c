@@ -273,6 +273,18 @@ stored_epoch(struct pool_svc *svc, uint32_t *ret_epoch)
 	return pool_tx_end(svc, tx, false, rc == -DER_NONEXIST ? 0 : rc);
 }
 
+/** An engine that restarts within its takeover no longer knows this, and errs on the safe side. */
+static bool
+was_mirror(struct pool_svc *svc, uint32_t epoch)
+{
+	struct ds_pool *pool = ds_pool_lookup(svc->ps_rsvc.rs_engine, svc->ps_rsvc.rs_uuid);
+	bool            was = pool != NULL && pool->sp_mirror_epoch == epoch;
+
+	if (pool != NULL)
+		ds_pool_put(pool);
+	return was;
+}
+
 MAY_YIELD static int
 store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 {
@@ -287,6 +299,9 @@ store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 	d_iov_set(&key, POOL_KEY_EPOCH, strlen(POOL_KEY_EPOCH));
 	d_iov_set(&value, &epoch, sizeof(epoch));
 	rc = rdb_tx_update(tx, &path, &key, &value);
+	d_iov_set(&key, POOL_KEY_GAP, strlen(POOL_KEY_GAP));
+	if (rc == 0 && !was_mirror(svc, epoch))
+		rc = rdb_tx_update(tx, &path, &key, &value);
 	if (rc == 0)
 		rc = pool_map_put(tx, map);
 	if (rc == 0)

@@ -2,7 +2,7 @@
 """Pool services and the system database survive what the data survives: by failover, or by recovery from one copy."""
 import errno, fcntl, json, os, signal, subprocess, time
 import pytest
-from cluster import Cluster, expect_right, kernel_version, store, wait_until
+from cluster import Cluster, kernel_version, store, wait_until
 from test_mount_restart import Supervised
 
 
@@ -117,15 +117,15 @@ def test_three_hosts_recover_from_one_and_the_old_majority_is_replaced():
         assert c.containers() == ['home', 'second'] and c.has('before', 'after')
 
 
-def test_a_recovery_ends_the_locks_of_an_expired_session():
-    """The lost leader may have given them to another client, without the recovered replica hearing of it."""
+def test_a_recovery_ends_all_locks():
+    """The lost leader may have fenced or evicted their holder, without the recovered replica hearing of it."""
     with System(engines=3, targets=1, disk='512MiB') as c:
         c.begin(db_host=2)
         c.pool('tank', '600MB', '--properties=rd_fac:2')
         c.cont()
         mounts = [c.mount('tank', 'home', '--disable-caching', f'--lock-timeout={s}', name=f'm{s}') for s in (2, 1000)]
-        with open(mounts[0] / 'expired', 'wb', 0) as expired, open(mounts[1] / 'valid', 'wb', 0) as valid:
-            for f in expired, valid:
+        with open(mounts[0] / 'expired', 'wb', 0) as expired, open(mounts[1] / 'unexpired', 'wb', 0) as unexpired:
+            for f in expired, unexpired:
                 fcntl.flock(f, fcntl.LOCK_EX)
             c.power_off(0)
             c.power_off(1)
@@ -135,17 +135,31 @@ def test_a_recovery_ends_the_locks_of_an_expired_session():
             assert 'on rank 2' in c.recover().out
             with open(mounts[1] / 'other', 'wb') as other:
                 fcntl.flock(other, fcntl.LOCK_EX)  # A session has joined, so the engines know of the recovery.
-            assert valid.write(b'x') == 1
-            with pytest.raises(OSError) as error:
-                expired.write(b'x')
-            assert error.value.errno == errno.EIO
-            fcntl.flock(expired, fcntl.LOCK_UN)
-            fcntl.flock(expired, fcntl.LOCK_EX)
-            assert expired.write(b'x') == 1
+            for f in expired, unexpired:
+                with pytest.raises(OSError) as error:
+                    f.write(b'x')
+                assert error.value.errno == errno.EIO
+                fcntl.flock(f, fcntl.LOCK_UN)
+                fcntl.flock(f, fcntl.LOCK_EX)
+                assert f.write(b'x') == 1
+
+
+def test_a_failover_keeps_all_locks():
+    with System(engines=3, targets=1, disk='512MiB') as c:
+        c.begin(db_host=2)
+        c.pool('tank', '400MB', '--ranks=0,1')
+        c.cont()
+        c.await_survival(hosts=1)
+        mount = c.mount('tank', 'home', '--disable-caching')
+        script = 'exec 3>"$0" && flock 3 && echo locked && read go && flock "$0.other" true && echo x >&3 && echo written'
+        with subprocess.Popen(['sh', '-c', script, mount / 'file'], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            assert holder.stdout.readline() == b'locked\n'
+            c.power_off(0)
+            wait_until('the mirror leads', lambda: c.query().get('svc_reps') == [1], 120)
+            assert holder.communicate(b'\n')[0] == b'written\n'
 
 
 @pytest.mark.skipif(kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
-@pytest.mark.known_defect('recovery-revives-a-lock')
 def test_a_recovery_ends_the_expired_locks_of_a_restarted_mount():
     with System(engines=3, targets=1, disk='512MiB') as c:
         c.begin(db_host=2)
@@ -164,7 +178,7 @@ def test_a_recovery_ends_the_expired_locks_of_a_restarted_mount():
             wait_until('the timeout has passed', lambda: time.monotonic() > lost_at + 15)
             os.kill(daemon, signal.SIGKILL)
             assert 'on rank 2' in c.recover().out
-            expect_right(holder.communicate(b'\n')[0] == b'', 'the lock is still valid')
+            assert holder.communicate(b'\n')[0] == b'', 'the lock is still valid'
 
 
 def test_two_hosts_lose_the_system_database_and_the_pool_service():

@@ -105,7 +105,7 @@ claim_free(struct svc_claim *claim)
 static void
 svc_claim_seize(struct svc_claim *claim)
 {
-	D_ASSERT(claim->session->state == SVC_SESSION_FENCED && claim->session->df.is_fenced);
+	D_ASSERT(claim->session->state == SVC_SESSION_FENCED && claim->session->df.standing == SVC_FENCED);
 	claim_free(claim);
 }
 
@@ -316,8 +316,10 @@ claim_state(struct svc_claim *claim, const struct cont_session_in *in)
 static bool
 reclaim_is_credible(const struct svc_claim *claim)
 {
+	bool may_have_locks = claim->session->has_unknown_locks && claim->session->df.standing == SVC_TRUSTED;
+
 	for (uint32_t i = 0; i < claim->held.nr; i++)
-		if (!claim->session->has_unknown_locks || holder_find(claim, &claim->held.v[i]) != NULL)
+		if (!may_have_locks || holder_find(claim, &claim->held.v[i]) != NULL)
 			return false;
 	return true;
 }

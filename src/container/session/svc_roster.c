@@ -6,6 +6,8 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "container/session/svc_session.h"
+#include "pool/pool_df.h"
+#include "raft/raft.h"
 
 #define TICK_NS (200 * NSEC_PER_MSEC) /* a waiting request checks this often whether the service still leads */
 
@@ -16,9 +18,9 @@ svc_session_check_invariants(const struct svc_roster *roster, const struct svc_s
 {
 	D_ASSERT_SYS_XS();
 	D_ASSERT((session->token != 0) == (session->state == SVC_SESSION_RECLAIMING || session->state == SVC_SESSION_ACTIVE));
-	D_ASSERT(session->state != SVC_SESSION_FENCED || session->df.is_fenced);
-	D_ASSERT(session->state != SVC_SESSION_ACTIVE || !session->df.is_fenced);
-	D_ASSERT(!session->has_unknown_locks || (roster->unknown_nr > 0 && !session->df.is_fenced));
+	D_ASSERT(session->state != SVC_SESSION_FENCED || session->df.standing == SVC_FENCED);
+	D_ASSERT(session->state != SVC_SESSION_ACTIVE || session->df.standing == SVC_TRUSTED);
+	D_ASSERT(!session->has_unknown_locks || (roster->unknown_nr > 0 && session->df.standing != SVC_FENCED));
 }
 
 static bool
@@ -179,8 +181,9 @@ cont_rosters_drop(struct cont_svc *cs, const unsigned char *cont)
 /* ---- the stored roster ---- */
 
 static int
-row_load(const d_iov_t *key, const d_iov_t *value, void *roster)
+row_load(const d_iov_t *key, const d_iov_t *value, void *arg)
 {
+	struct svc_roster  *roster = arg;
 	struct svc_session *session;
 	uint64_t            id;
 
@@ -190,8 +193,11 @@ row_load(const d_iov_t *key, const d_iov_t *value, void *roster)
 	session = session_add(roster, id, value->iov_buf);
 	if (session == NULL)
 		return -DER_NOMEM;
+	if (session->df.standing == SVC_TRUSTED && session->df.epoch < roster->gap_epoch)
+		session->df.standing = SVC_DOUBTED;
+	session->df.epoch = 0;
 	unknown_locks_set(roster, session, true);
-	state_set(roster, session, session->df.is_fenced ? SVC_SESSION_FENCED : SVC_SESSION_ABSENT);
+	state_set(roster, session, session->df.standing == SVC_FENCED ? SVC_SESSION_FENCED : SVC_SESSION_ABSENT);
 	return 0;
 }
 
@@ -204,6 +210,19 @@ roster_find(struct cont_svc *cs, const uuid_t cont)
 		if (uuid_compare(roster->cont, cont) == 0)
 			return roster;
 	return NULL;
+}
+
+MAY_YIELD static int
+gap_load(struct svc_roster *roster, struct rdb_tx *tx)
+{
+	struct rdb_path path = pool_path(POOL_KVS_POOL);
+	d_iov_t         key, value;
+	int             rc;
+
+	d_iov_set(&key, POOL_KEY_GAP, strlen(POOL_KEY_GAP));
+	d_iov_set(&value, &roster->gap_epoch, sizeof(roster->gap_epoch));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
 MAY_YIELD static int
@@ -228,7 +247,7 @@ roster_load(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont)
 	for (uint32_t i = 0; i < SVC_NEWS_NR; i++)
 		ult_cond_init(&roster->news[i]);
 	svc_locks_init(roster);
-	rc = rdb_tx_iterate(tx, &path, row_load, roster);
+	rc = gap_load(roster, tx) ?: rdb_tx_iterate(tx, &path, row_load, roster);
 	if (rc == -DER_NONEXIST)
 		rc = 0;
 	if (rc == 0 && roster_find(cs, cont) == NULL) /* Another request may have loaded it meanwhile. */
@@ -254,18 +273,23 @@ svc_roster_get(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, struc
 static int
 row_put(struct svc_roster *roster, struct rdb_tx *tx, uint64_t id, const struct svc_session_df *df)
 {
-	struct rdb_path parent = pool_path_uuid(CONT_KVS_CONT, roster->cont);
-	struct rdb_path path = pool_path_uuid_kvs(CONT_KVS_CONT, roster->cont, CONT_SUB_SESSIONS);
-	d_iov_t         key, value;
-	int             rc;
+	struct svc_session_df row;
+	struct rdb_path       parent = pool_path_uuid(CONT_KVS_CONT, roster->cont);
+	struct rdb_path       path = pool_path_uuid_kvs(CONT_KVS_CONT, roster->cont, CONT_SUB_SESSIONS);
+	d_iov_t               key, value;
+	int                   rc;
 
 	d_iov_set(&key, CONT_SUB_SESSIONS, strlen(CONT_SUB_SESSIONS));
 	rc = rdb_tx_create_kvs(tx, &parent, &key, RDB_KVS_U64);
 	if (rc != 0 && rc != -DER_EXIST)
 		return rc;
 	d_iov_set(&key, &id, sizeof(id));
-	d_iov_set(&value, (void *)df, sizeof(*df));
-	return df == NULL ? rdb_tx_delete(tx, &path, &key) : rdb_tx_update(tx, &path, &key, &value);
+	if (df == NULL)
+		return rdb_tx_delete(tx, &path, &key);
+	row = *df;
+	row.epoch = RAFT_EPOCH(roster->svc->ps_rsvc.rs_term);
+	d_iov_set(&value, &row, sizeof(row));
+	return rdb_tx_update(tx, &path, &key, &value);
 }
 
 MAY_YIELD static int
@@ -344,7 +368,7 @@ session_fence(struct svc_roster *roster, struct svc_session *session)
 	rc = D_PLANTED(D_PLANTED_NO_FENCE) ? 0 : generation_raise(roster->svc, df.hdl);
 	if (rc == 0 || rc == -DER_NO_HDL)
 		rc = cont_holders_drain(roster->svc);
-	df.is_fenced = true;
+	df.standing = SVC_FENCED;
 	if (rc == 0)
 		rc = session_store(roster, session, &df);
 	if (rc == 0)
@@ -464,7 +488,7 @@ session_begin(struct svc_request *req, const struct svc_session_df *df, struct s
 	if (req->in->flags & CONT_JOIN_INHERITS) {
 		struct svc_session_df trusted = *df;
 
-		trusted.is_fenced = false;
+		trusted.standing = SVC_TRUSTED;
 		rc = session_store(req->roster, session, &trusted);
 		unknown_locks_set(req->roster, session, rc == 0);
 	}
@@ -492,7 +516,7 @@ session_change_hdl(struct svc_request *req, struct svc_session *session, const s
 MAY_YIELD static int
 session_continue(struct svc_request *req, struct svc_session *session, struct svc_session_df *df)
 {
-	df->is_fenced = session->df.is_fenced;
+	df->standing = session->df.standing;
 	if (uuid_compare(session->df.hdl, df->hdl) == 0)
 		return session_store(req->roster, session, df);
 	if (strcmp(session->df.owner.user, df->owner.user) != 0 || !hdl_is_closed(req->roster, session))
@@ -512,12 +536,12 @@ svc_session_join(struct svc_request *req)
 	if (rc != 0)
 		return rc;
 	rc = pool_tx_end(req->roster->svc, tx, false, row_of_sender(req, tx, &df));
-	df.is_fenced = true;
+	df.standing = SVC_FENCED;
 	if (rc == 0)
 		rc = cont_holders_confirm_recovery(req->roster->svc);
 	if (rc == 0)
 		rc = session == NULL ? session_begin(req, &df, &session) : session_continue(req, session, &df);
-	if (rc == 0 && df.is_fenced) /* The row is stored first, so that an open cannot slip in behind this check. */
+	if (rc == 0 && df.standing != SVC_TRUSTED) /* The row is stored first, so that an open cannot slip in behind this check. */
 		rc = svc_releases_admit_session(req);
 	if (rc == -DER_MISMATCH && session != NULL && session->claim_nr == 0)
 		(void)session_remove(req->roster, session);
@@ -526,7 +550,7 @@ svc_session_join(struct svc_request *req)
 	session_renew(session);
 	state_set(req->roster, session, SVC_SESSION_RECLAIMING);
 	req->out->token = session->token;
-	req->out->verdict = df.is_fenced ? CONT_LOST : CONT_GRANTED;
+	req->out->verdict = df.standing != SVC_TRUSTED ? CONT_LOST : CONT_GRANTED;
 	return 0;
 }
 
@@ -540,7 +564,7 @@ svc_session_activate(struct svc_request *req)
 	if (session == NULL)
 		return -DER_EVICTED;
 	df = session->df;
-	df.is_fenced = false;
+	df.standing = SVC_TRUSTED;
 	rc = session_store(req->roster, session, &df);
 	if (rc != 0)
 		return rc;

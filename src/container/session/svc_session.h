@@ -22,14 +22,22 @@ enum svc_session_state {
 	SVC_SESSION_FENCED, /**< Others may take its rights. It keeps the remaining ones if it joins again. */
 };
 
+/** Can a leader believe what a session reclaims? The values are stored. */
+enum svc_standing {
+	SVC_TRUSTED,
+	SVC_FENCED,
+	SVC_DOUBTED, /**< A lost leader may have fenced it. It has lost its locks, but is still asked about its open files. */
+};
+
 /** A row of the roster. The key is the ID of the session. */
 struct svc_session_df {
 	uint8_t                   hdl[16];
 	uint32_t                  timeout_s;
-	uint16_t                  is_resumable, is_fenced;
+	uint16_t                  is_resumable, standing;
 	struct cont_session_owner owner;
+	uint32_t                  epoch; /**< of the service when it stored the row; 0 in memory */
 };
-_Static_assert(sizeof(struct svc_session_df) == 280, "stored");
+_Static_assert(sizeof(struct svc_session_df) == 284, "stored");
 
 struct svc_session {
 	struct d_hash_node     node;
@@ -53,8 +61,9 @@ struct svc_roster {
 	d_list_t         link; /**< in cont_svc.rosters */
 	struct pool_svc *svc;
 	uuid_t           cont;
-	uint32_t         ref;  /**< of requests */
-	struct ult_mutex lock; /**< is held while the stored roster changes, and while a session is being fenced */
+	uint32_t         ref;       /**< of requests */
+	struct ult_mutex lock;      /**< is held while the stored roster changes, and while a session is being fenced */
+	uint32_t         gap_epoch; /**< POOL_KEY_GAP; the rows of earlier epochs are doubted */
 	struct d_hash    by_id;
 	d_list_t         sessions;
 	uint32_t         unknown_nr; /**< sessions with has_unknown_locks */

@@ -133,14 +133,6 @@ report_attach(struct dfs_session *session, struct renewal *renewal, struct cont_
 	pthread_mutex_unlock(&session->lock);
 }
 
-/** A recovered service may not know that its lost leader has fenced this session, and so believes its reclaim. */
-static bool
-fence_may_be_forgotten(const struct dfs_session *session, uint64_t generation)
-{
-	return session->generation != 0 && generation > session->generation + CONT_SESSION_RECOVERY_STEP / 2 &&
-	       plat_boot_ns() > session->expiry_ns;
-}
-
 static int
 session_renew(struct dfs_session *session, struct renewal *renewal)
 {
@@ -155,12 +147,7 @@ session_renew(struct dfs_session *session, struct renewal *renewal)
 		renewal_reset(renewal);
 		return rc;
 	}
-	if (fence_may_be_forgotten(session, renewal->generation)) {
-		session->complete_from = ++session->clock;
-		session_locks_lose(session);
-	}
 	session->generation = renewal->generation;
-	session->expiry_ns = sent_ns + session->conf.timeout_s * NSEC_PER_SEC;
 	session->valid_ns = sent_ns + session->conf.timeout_s * NSEC_PER_SEC / 2;
 	session_pins_answer(session, &renewal->files);
 	for (uint32_t i = 0; i < renewal->recalls.nr; i++)

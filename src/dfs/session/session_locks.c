@@ -172,8 +172,8 @@ held_lose(struct locked_file *file)
 	file->claim = CLAIM_NONE;
 	if (file->state != DFS_LOCKED)
 		return;
-	D_ERROR("the locks on inode %ju are lost, because this client was evicted or silent for %u s (--lock-timeout). Writes to "
-		"that file fail until it is unlocked or closed\n",
+	D_ERROR("the locks on inode %ju are lost, because this client was evicted or silent for %u s (--lock-timeout), or the "
+		"pool service was recovered. Writes to that file fail until it is unlocked or closed\n",
 		(uintmax_t)file->item.ino, file->session->conf.timeout_s);
 	file->state = DFS_LOCKS_LOST;
 	held_publish(file);

@@ -4,9 +4,11 @@
 
 #include <string.h>
 #include "base/log.h"
+#include "container/cont_lockset.h"
 #include "container/cont_notice.h"
 #include "container/cont_session.h"
 #include "platform/platform.h"
+#include "pool/pool_df.h"
 #include "raft/raft.h"
 
 #define RANKS  4u
@@ -431,6 +433,51 @@ no_session_joins_before_the_engines_know_of_a_recovery(void)
 	}
 }
 
+/** Joins, and reclaims a lock. The reclaim is complete only with @renews. */
+static enum cont_verdict
+lock_reclaim(bool renews)
+{
+	struct cont_session_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(2), .step = CONT_SESSION_CLAIM, .id = 7};
+	const struct cont_session_out *out;
+	uint64_t                       words[CONT_LOCK_WORDS];
+	enum cont_verdict              verdict;
+
+	cont_lock_encode(&(struct cont_lock){.last = CONT_LOCK_END, .type = CONT_LOCK_WRITE}, words);
+	in.held = (struct crt_u64_array){.nr = CONT_LOCK_WORDS, .v = words};
+	in.token = session_step(2, CONT_SESSION_JOIN, 0)->token;
+	out = SW_CONT(SESSION, in);
+	assert_int_equal(out->rc, 0);
+	verdict = out->verdict;
+	if (renews)
+		assert_int_equal(session_step(2, CONT_SESSION_RENEW, in.token)->rc, 0);
+	return verdict;
+}
+
+static void
+a_recovery_from_a_copy_ends_the_locks_once_and_keeps_open_files(void)
+{
+	struct cont_session_in ask = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(3), .step = CONT_SESSION_ASK};
+	struct rdb_path        path = pool_path(POOL_KVS_POOL);
+	struct rdb_tx         *tx;
+	d_iov_t                key, value;
+
+	begin_with_current_clients();
+	assert_int_equal(session_join(2)->rc, 0);
+	d_iov_set(&key, POOL_KEY_GAP, strlen(POOL_KEY_GAP));
+	d_iov_set(&value, &(uint32_t){1}, sizeof(uint32_t));
+	assert_int_equal(pool_tx_begin(sw.svc, true, &tx), 0);
+	assert_int_equal(pool_tx_end(sw.svc, tx, true, rdb_tx_update(tx, &path, &key, &value)), 0);
+	service_recover();
+	sw.svc->ps_rsvc.rs_state = RSVC_UP; /* A request that waits checks this. */
+	ask.files = (struct crt_u64_array){.nr = 1, .v = &(uint64_t){5}};
+	assert_int_equal(sw_rc(SW_CONT(SESSION, ask)), -DER_BUSY);
+	assert_int_equal(lock_reclaim(false), CONT_LOST);
+	sw_step_over();
+	assert_int_equal(lock_reclaim(true), CONT_LOST);
+	sw_step_over();
+	assert_int_equal(lock_reclaim(true), CONT_GRANTED);
+}
+
 static void
 a_new_leader_completes_the_end_of_an_exemption(void)
 {
@@ -497,6 +544,7 @@ main(void)
 		CASE(pool_properties_come_on_request),
 		CASE(a_recovery_fences_each_handle_that_knows_sessions),
 		CASE(no_session_joins_before_the_engines_know_of_a_recovery),
+		CASE(a_recovery_from_a_copy_ends_the_locks_once_and_keeps_open_files),
 		CASE(a_new_leader_completes_the_end_of_an_exemption),
 		CASE(a_session_does_not_continue_beside_an_earlier_writer),
 	};

@@ -86,6 +86,22 @@ test_mirror_waits_until_the_leader_is_gone(void **state)
 	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, (struct mgmt_svc_claim){.kind = 3, .conf_index = 1}), -DER_INVAL);
 }
 
+/** A released mirror does not know that, and can claim the epoch that a command has just granted to its rank. */
+static void
+test_only_a_takeover_counts_as_complete(void **state)
+{
+	for (int by_command = 0; by_command < 2; by_command++) {
+		struct ms_pool *pool = &(struct ms_pool){0};
+
+		assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, by_command ? release : report), 0);
+		if (by_command)
+			arbiter_grant(pool, 1, 1);
+		assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, take_over), 0);
+		assert_int_equal(arbiter_in_sync(pool), by_command ? MGMT_NO_MIRROR : 1);
+		assert_int_equal(arbiter_mirror(pool), MGMT_NO_MIRROR);
+	}
+}
+
 static void
 test_restored_database_names_no_mirror(void **state)
 {
@@ -193,6 +209,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_leader_and_mirror_never_both_go_on),
 		cmocka_unit_test(test_mirror_waits_until_the_leader_is_gone),
+		cmocka_unit_test(test_only_a_takeover_counts_as_complete),
 		cmocka_unit_test(test_restored_database_names_no_mirror),
 		cmocka_unit_test(test_recovery_chooses_the_newest_replica),
 		cmocka_unit_test(test_survival_counts_data_and_service),

@@ -14,9 +14,15 @@ arbiter_epoch(const struct ms_pool *pool)
 }
 
 uint32_t
-arbiter_mirror(const struct ms_pool *pool)
+arbiter_in_sync(const struct ms_pool *pool)
 {
 	return pool != NULL && pool->service.mirror.is_set ? pool->service.mirror.rank : MGMT_NO_MIRROR;
+}
+
+uint32_t
+arbiter_mirror(const struct ms_pool *pool)
+{
+	return pool != NULL && !pool->service.pending ? arbiter_in_sync(pool) : MGMT_NO_MIRROR;
 }
 
 /** Was the present epoch granted to @rank, which has not reported since? */
@@ -121,6 +127,7 @@ decide_for_mirror(struct ms_pool *pool, const struct ms_db *db, const struct mgm
 	    !leader_is_gone(pool, db, claim))
 		return -DER_NO_PERM;
 	arbiter_grant(pool, claim->rank, claim->epoch + 1);
+	pool->service.mirror = (struct ms_optional_rank){true, claim->rank}; /* for arbiter_in_sync() */
 	return 0;
 }
 

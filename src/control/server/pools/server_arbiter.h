@@ -18,6 +18,8 @@
 uint32_t arbiter_epoch(const struct ms_pool *pool);
 /** The rank that may take over, or MGMT_NO_MIRROR. */
 uint32_t arbiter_mirror(const struct ms_pool *pool);
+/** For replies to claims: the mirror, also between its takeover and its first report. A recovery by command leaves none. */
+uint32_t arbiter_in_sync(const struct ms_pool *pool);
 /**
  * Decides a claim, and changes @pool accordingly. @pool then borrows the claim's list of copies.
  * Errors, which change nothing: STALE the sender's epoch is over | NO_PERM refused | INVAL

@@ -113,7 +113,7 @@ method_pool_claim(struct server *srv, json_t *req, struct answer *a)
 		rc = server_ms_redirect(srv, a);
 	if (rc == 0)
 		a->response = json_pack("{s:i, s:I, s:I}", "decision", decision.result, "epoch", (json_int_t)arbiter_epoch(pool),
-					"mirror", (json_int_t)arbiter_mirror(pool));
+					"mirror", (json_int_t)arbiter_in_sync(pool));
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }
