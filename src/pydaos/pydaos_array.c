@@ -2,7 +2,14 @@
 /** Arrays of numbers. */
 #include "pydaos/pydaos_native.h"
 
-#define CHUNK_BYTES (1u << 20)
+#include <unistd.h>
+#include "client/client_array.h"
+#include "platform/platform.h"
+
+#define CHUNK_BYTES  (1u << 20)
+#define PAUSE_US_MIN 100u
+#define PAUSE_US_MAX 20000u
+#define END_AKEY     "end"
 
 /** Bytes of a number, by its letter in Python's module array. */
 static daos_size_t
@@ -81,4 +88,91 @@ int
 pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const void *buf, uint64_t bytes)
 {
 	return transfer_ranges(oh, range_nr, ranges, (void *)buf, bytes, daos_array_write);
+}
+
+/* ---- moving the end: README.md explains it ---- */
+
+struct end_move {
+	daos_handle_t oh;
+	int (*change)(struct end_move *move, daos_handle_t th, uint64_t size);
+	uint64_t cell_bytes, row_cells, first, cells;
+	d_iov_t  last; /* the values of the last cells */
+};
+
+/** The size is read outside @th, so that writes to the rows do not restart it, and it does not span all groups. */
+static int
+end_move_try(struct end_move *move, daos_handle_t obj, daos_handle_t th)
+{
+	uint64_t   dkey_nr = ARRAY_DKEY_ATTR, size = 0;
+	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
+	d_iov_t    dkey;
+	int        rc;
+
+	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
+	d_iov_set(&iod.iod_name, END_AKEY, sizeof(END_AKEY) - 1);
+	rc = daos_obj_fetch(obj, th, 0, &dkey, 1, &iod, NULL, NULL, NULL);
+	if (rc == 0)
+		rc = daos_array_get_size(move->oh, DAOS_TX_NONE, &size, NULL);
+	if (rc == 0)
+		rc = move->change(move, th, size);
+	if (rc == 0)
+		rc = daos_obj_punch_akeys(obj, th, 0, &dkey, 1, &iod.iod_name, NULL);
+	return rc != 0 ? rc : daos_tx_commit(th, NULL);
+}
+
+static int
+end_move_run(struct end_move *move)
+{
+	struct client_array *array = client_array_get(client_current(), move->oh);
+	daos_handle_t        th;
+	int                  rc;
+
+	if (array == NULL)
+		return -DER_NO_HDL;
+	move->cell_bytes = array->cell_bytes;
+	for (uint32_t us = PAUSE_US_MIN; (rc = daos_tx_open(array->coh, &th, 0, NULL)) == 0; us = MIN_OF(2 * us, PAUSE_US_MAX)) {
+		rc = end_move_try(move, array->oh, th);
+		(void)daos_tx_close(th, NULL);
+		if (rc != -DER_TX_RESTART)
+			break;
+		(void)usleep(plat_random() % us);
+	}
+	client_array_put(array);
+	return rc;
+}
+
+static int
+end_raise(struct end_move *move, daos_handle_t th, uint64_t size)
+{
+	daos_range_t     range = {.rg_len = move->last.iov_len / move->cell_bytes};
+	daos_array_iod_t iod = {.arr_nr = 1, .arr_rgs = &range};
+
+	move->first = size - size % move->row_cells; /* A killed writer of an earlier release can have left a part of a row. */
+	range.rg_idx = move->first + move->cells - range.rg_len;
+	return daos_array_write(move->oh, th, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &move->last}, NULL);
+}
+
+int
+pydaos_array_grow(uint64_t oh, uint64_t row_cells, uint64_t cells, const void *last, uint64_t bytes, uint64_t *ret_end)
+{
+	struct end_move move = {.oh = {oh}, .change = end_raise, .row_cells = row_cells, .cells = cells};
+	int             rc;
+
+	d_iov_set(&move.last, (void *)last, bytes);
+	rc = row_cells == 0 ? -DER_INVAL : end_move_run(&move);
+	if (rc == 0)
+		*ret_end = move.first + cells;
+	return rc;
+}
+
+static int
+end_lower(struct end_move *move, daos_handle_t th, uint64_t size)
+{
+	return size == move->first + move->cells ? daos_array_set_size(move->oh, th, move->first, NULL) : -DER_EXIST;
+}
+
+int
+pydaos_array_take_back(uint64_t oh, uint64_t first, uint64_t cells)
+{
+	return end_move_run(&(struct end_move){.oh = {oh}, .change = end_lower, .first = first, .cells = cells});
 }

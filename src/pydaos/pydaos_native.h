@@ -85,3 +85,7 @@ int pydaos_array_resize(uint64_t oh, uint64_t cells);
 /** Transfers @range_nr ranges of cells, which follow each other in @buf. */
 int pydaos_array_read(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes);
 int pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const void *buf, uint64_t bytes);
+/** Atomically adds @cells behind the last whole row. The last of them get the values at @last. Only success sets @ret_end. */
+int pydaos_array_grow(uint64_t oh, uint64_t row_cells, uint64_t cells, const void *last, uint64_t bytes, uint64_t *ret_end);
+/** Removes such cells again. EXIST: they stay, because they are no longer the last ones */
+int pydaos_array_take_back(uint64_t oh, uint64_t first, uint64_t cells);

@@ -3,6 +3,7 @@
 import array
 import random
 import tracemalloc
+from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 import pytest
 import pydaos
@@ -79,7 +80,7 @@ def test_no_copy_is_made(cont, name, shape):
     assert np.array_equal(back, values)
 
 
-@pytest.mark.parametrize('shape', [(4,), (2, 2)], ids=str)
+@pytest.mark.parametrize('shape', [(200_000,), (2, 100_000)], ids=str)  # Smaller ones take one transaction.
 def test_a_failed_write_adds_nothing(cont, name, shape, monkeypatch):
     stored, write = cont.array(name, np.ones(shape)), Driver.array_write
 
@@ -91,6 +92,28 @@ def test_a_failed_write_adds_nothing(cont, name, shape, monkeypatch):
         with pytest.raises(pydaos.PyDError):
             attempt()
     assert len(stored) == shape[0] and name + '2' not in cont
+
+
+def test_a_failed_write_spares_later_rows(cont, name, monkeypatch):
+    stored = cont.array(name, [1.0])
+
+    def append_and_fail(*args):
+        stored.append(2.0)
+        raise pydaos.PyDError('full', -1007)
+    monkeypatch.setattr(Driver, 'array_write', append_and_fail)
+    with pytest.raises(pydaos.PyDError):
+        stored.extend(np.ones(200_000))
+    assert (stored[0], stored[-1]) == (1, 2)
+
+
+@pytest.mark.parametrize('row_shape', [(), (3,)], ids=str)
+def test_threads_extend_one_array(cont, name, row_shape):
+    stored, lengths = cont.array(name, np.zeros((1, *row_shape))), [1] + [1, 7, 140_000, 1, 1000, 2, 1, 40_000] * 3
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(lambda nr: stored.extend(np.full((lengths[nr], *row_shape), float(nr))), range(1, len(lengths))))
+    rows = np.asarray(stored).reshape(sum(lengths), -1)
+    assert (rows == rows[:, :1]).all() and np.bincount(rows[:, 0].astype(int)).tolist() == lengths
+    assert np.count_nonzero(np.diff(rows[:, 0])) == len(lengths) - 1
 
 
 def test_integers_of_numpy_are_integers(cont, name):

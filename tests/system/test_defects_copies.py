@@ -176,7 +176,18 @@ def test_a_large_append_fails_in_a_full_pool(c):
     assert 0 < size == written < 128 << 20
 
 
-@pytest.mark.known_defect('array-appends-overwrite')
+def test_a_large_extend_fails_in_a_full_pool(c):
+    program = '''if True:
+        import contextlib, pydaos
+        array = pydaos.DCont('tight', 'arrays').array('bytes', b'abc')
+        with contextlib.suppress(pydaos.PyDError):
+            array.extend(b'x' * (128 << 20))
+        print(len(array))'''
+    c.pool('tight', '100MB')
+    c.daos('cont', 'create', 'tight', 'arrays', '--type', 'PYTHON', check=True)
+    assert int(c.run(sys.executable, '-c', program, check=True).out) == 3
+
+
 def test_processes_append_to_one_array(c):
     program = '''if True:
         import multiprocessing, sys, pydaos
@@ -188,5 +199,5 @@ def test_processes_append_to_one_array(c):
             workers.map(append, range(3))
         print(len(array))'''
     c.daos('cont', 'create', 'tank', 'arrays', '--type', 'PYTHON', check=True)
-    for nr in attempts():
-        expect_right(int(c.run(sys.executable, '-c', program, nr, check=True).out) == 151, 'rows are lost')
+    for nr in range(3):
+        assert int(c.run(sys.executable, '-c', program, nr, check=True).out) == 151, 'rows are lost'

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ._object import Container, DObject, Entry, undone_on_error
+from ._object import Container, DObject, Entry
 
 TYPECODES = 'bBhHiIqQfd'
 _RANGE = struct.Struct('=QQ')  # daos_range_t
@@ -115,12 +115,11 @@ class DArray(DObject):
         self._write(wanted.start, cells)
 
     def extend(self, v: Iterable[float]) -> None:
-        """Adds numbers at the end. If several processes do that at once, they may overwrite each other's numbers."""
+        """Adds numbers at the end. Several processes can do that at once."""
         _, cells = as_cells(v, self.typecode)
         if len(cells) > 0:
-            first = len(self)
-            with undone_on_error(lambda: self.resize(first)):
-                self._write(first, cells)
+            handle = self.oh
+            handle.driver.array_append(handle, self.name, 1, len(cells), cells)
 
     def append(self, v: float) -> None:
         self.extend([v])

@@ -11,6 +11,7 @@ import enum
 import errno
 import itertools
 import os
+import struct
 import time
 import weakref
 from collections.abc import Sequence
@@ -20,6 +21,7 @@ from typing import Any, NamedTuple
 from ._native import (KEY2BIG, Anchor, Cont, NativeAttrs, NativeMoment, NativeNewFile, NativeStat, NativeXattr, address, check, decode,
                       text, unfilled_bytes)
 
+ATOMIC_APPEND_BYTES = 1 << 20
 KEYS_PER_PAGE = 512
 STOP_WAIT_SECONDS = 10
 Buffer = bytes | memoryview
@@ -266,6 +268,20 @@ class Driver:
         view = memoryview(data)
         rc = self._call('array_write', handle.value, len(ranges) // 16, ranges, address(view), view.nbytes)
         check(f"'{name}' cannot be written", rc)
+
+    def array_append(self, handle: Handle, name: str, row_cells: int, cells: int, data: Buffer) -> None:
+        """Data that is too large for a transaction reserves its place with one cell, and is written afterwards."""
+        view, end = memoryview(data), c_uint64()
+        last = view if view.nbytes <= ATOMIC_APPEND_BYTES else memoryview(bytes(view.nbytes // cells))
+        try:
+            rc = self._call('array_grow', handle.value, row_cells, cells, address(last), last.nbytes, byref(end))
+            check(f"'{name}' cannot be written", rc)
+            if last is not view:
+                self.array_write(handle, name, struct.pack('=QQ', end.value - cells, cells), view)
+        except BaseException:
+            if end.value != 0:
+                self._call('array_take_back', handle.value, end.value - cells, cells)
+            raise
 
     # ---- mounts of POSIX containers ----
 

@@ -68,6 +68,8 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'array_close': (_u64,),
     'array_size': (_u64, POINTER(_u64)),
     'array_resize': (_u64, _u64),
+    'array_grow': (_u64, _u64, _u64, _ptr, _u64, POINTER(_u64)),
+    'array_take_back': (_u64, _u64, _u64),
     'array_read': (_u64, _u64, _ptr, _ptr, _u64),
     'array_write': (_u64, _u64, _ptr, _ptr, _u64),
     'pool_list': (_str, POINTER(_ptr), POINTER(_u64)),

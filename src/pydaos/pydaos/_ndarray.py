@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from ._array import as_numpy
 from ._native import INVAL, PyDError
-from ._object import Container, DObject, Entry, undone_on_error
+from ._object import Container, DObject, Entry
 
 np: Any = importlib.import_module('numpy')
 RANGES_PER_CALL = 4096
@@ -169,23 +169,19 @@ class DNdArray(DObject):
         else:
             block = np.zeros(block_shape, self.dtype)
             block[selection.view + (Ellipsis,)][Ellipsis if selection.row_order is None else selection.row_order] = values
-        self._write(selection.positions, shape, block)
-
-    def _write(self, positions: list[Any], shape: tuple[int, ...], block: Any) -> None:
         if block.size:
             memory, handle = _bytes_of(block), self.oh
-            for ranges, place in _byte_ranges(positions, shape, self.dtype.itemsize):
+            for ranges, place in _byte_ranges(selection.positions, shape, self.dtype.itemsize):
                 handle.driver.array_write(handle, self.name, ranges, memory[place])
 
     def extend(self, rows: Any) -> None:
-        """Adds rows at the end. If several processes do that at once, they may overwrite each other's rows."""
+        """Adds rows at the end. Several processes can do that at once."""
         rows = as_numpy(rows, self.dtype)
         if rows.ndim == 0 or (len(rows) > 0 and rows.shape[1:] != self._row_shape):
             raise ValueError(f"cannot add an array of the shape {rows.shape} to '{self.name}', whose rows have the shape {self._row_shape}")
-        first = len(self)
-        positions = [range(first, first + len(rows)), *map(range, self._row_shape)]
-        with undone_on_error(lambda: self.resize(first)):
-            self._write(positions, (first + len(rows), *self._row_shape), np.ascontiguousarray(rows))
+        if len(rows) > 0:
+            handle = self.oh
+            handle.driver.array_append(handle, self.name, self._row_bytes, rows.nbytes, _bytes_of(np.ascontiguousarray(rows)))
 
     def append(self, row: Any) -> None:
         self.extend(as_numpy(row, self.dtype)[None])
