@@ -74,6 +74,8 @@ struct rebuild_rights {
 };
 /** What @copy may do with the object, with @dkey, or with @akey. */
 struct rebuild_rights rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey);
+/** The next remnant of @akey that the source serves, and that lies in a range which @copy fills. *@at starts as 0. NULL: none */
+const struct vos_remnant *rebuild_remnant_next(const struct rebuild_copy *copy, const struct vos_wanted *akey, size_t *at);
 
 /* rebuild_offer.c */
 uint32_t rebuild_member_id(const struct rebuild_round *round, const struct dtx_member *member);

@@ -184,6 +184,51 @@ is_covered(const struct vos_lost_list *ranges, const struct vos_span *span, daos
 	return false;
 }
 
+/** Does one of @ranges refuse each read that @range refuses? */
+static bool
+is_implied(const struct vos_lost_list *ranges, const struct vos_lost_range *range)
+{
+	for (size_t i = 0; i < ranges->nr; i++) {
+		const struct vos_lost_range *other = &ranges->v[i];
+		bool implies = other->epoch >= range->epoch && vos_span_contains(&other->span, &range->span);
+
+		/* A target that has missed a write may have an outdated remnant, unless no lost version is later. */
+		for (size_t k = 0; k < VOS_REMNANT_NR && implies; k++)
+			implies = other->remnants[k].epoch >= range->epoch || vos_lost_has_remnant(range, &other->remnants[k]);
+		if (implies)
+			return true;
+	}
+	return false;
+}
+
+/** Does each of the @ranges that overlap @span let @remnant be read? */
+static bool
+is_spared(const struct vos_lost_list *ranges, const struct vos_span *span, const struct vos_remnant *remnant)
+{
+	for (size_t i = 0; i < ranges->nr; i++)
+		if (vos_span_overlaps(&ranges->v[i].span, span) && remnant->epoch <= ranges->v[i].epoch &&
+		    !vos_lost_has_remnant(&ranges->v[i], remnant))
+			return false;
+	return true;
+}
+
+const struct vos_remnant *
+rebuild_remnant_next(const struct rebuild_copy *copy, const struct vos_wanted *akey, size_t *at)
+{
+	struct vos_span span;
+
+	vos_span_of(copy->to, &akey->dkey, &akey->iod.iod_name, &span);
+	while (copy->only != NULL && *at < copy->lost.nr * VOS_REMNANT_NR) {
+		const struct vos_lost_range *range = &copy->lost.v[*at / VOS_REMNANT_NR];
+		const struct vos_remnant    *remnant = &range->remnants[(*at)++ % VOS_REMNANT_NR];
+
+		if (remnant->lo < remnant->hi && vos_span_overlaps(&range->span, &span) &&
+		    remnant->epoch <= overlap_epoch(copy->only, &span) && is_spared(&copy->lost, &span, remnant))
+			return remnant;
+	}
+	return NULL;
+}
+
 struct rebuild_rights
 rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey)
 {
@@ -227,18 +272,21 @@ shard_inherit(struct rebuild_round *round, const struct vos_lost_list *theirs, d
 	struct vos_lost_list own = {0};
 	int                  rc = vos_lost_get(round->child->spc_vos, theirs->v->cont, oid, &own);
 	size_t               had_nr = own.nr;
+	bool                 lacks_more = false; /* Other remnants are no reason for a further resync. */
 
 	for (size_t i = 0; i < theirs->nr && rc == 0; i++) {
 		struct vos_lost_range range = theirs->v[i];
 
 		range.oid = oid;
-		if (!is_covered(&own, &range.span, range.epoch) && !has_keys_of(round, &range, since))
-			rc = vos_lost_list_add(&own, &range);
+		if (is_implied(&own, &range) || has_keys_of(round, &range, since))
+			continue;
+		lacks_more |= !is_covered(&own, &range.span, range.epoch);
+		rc = vos_lost_list_add(&own, &range);
 	}
-	if (rc == 0 && own.nr > had_nr) {
+	if (rc == 0 && own.nr > had_nr)
 		rc = vos_lost_set(round->child->spc_vos, theirs->v->cont, oid, &own);
-		rc = rc ?: ds_pool_child_lost_keys(round->child);
-	}
+	if (rc == 0 && lacks_more)
+		rc = ds_pool_child_lost_keys(round->child);
 	free(own.v);
 	return rc;
 }
@@ -280,6 +328,15 @@ rebuild_lost_inherit(struct rebuild_round *round, uint32_t id, daos_epoch_t sinc
 
 /* ---- filling the own ranges ---- */
 
+/** If the slots run out, the other target still serves its own remnants. */
+static void
+remnants_unite(struct vos_lost_range *range, const struct vos_lost_range *own, const struct vos_lost_range *theirs)
+{
+	memcpy(range->remnants, own->remnants, sizeof(range->remnants));
+	for (size_t i = 0; i < VOS_REMNANT_NR; i++)
+		(void)vos_lost_add_remnant(range, theirs->remnants[i]);
+}
+
 /** Reduces @own to the keys that are in @theirs too. */
 static int
 ranges_intersect(struct vos_lost_list *own, const struct vos_lost_list *theirs)
@@ -296,7 +353,8 @@ ranges_intersect(struct vos_lost_list *own, const struct vos_lost_list *theirs)
 			range.oid = own->v[i].oid;
 			range.span = own->v[i].span;
 			vos_span_clip(&range.span, &theirs->v[k].span);
-			if (!is_covered(&both, &range.span, range.epoch))
+			remnants_unite(&range, &own->v[i], &theirs->v[k]);
+			if (!is_implied(&both, &range))
 				rc = vos_lost_list_add(&both, &range);
 		}
 	}

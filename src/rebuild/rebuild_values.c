@@ -476,6 +476,29 @@ entry_copy(struct akey_copy *akey, const struct obj_enum_out *out, uint32_t idx,
 	return rc == -DER_CSUM ? value_copy(akey, wanted, version.code) : rc;
 }
 
+/** @version lies in a lost range of the source, so only its remnants can be read there. */
+MAY_YIELD static int
+remnants_copy(struct akey_copy *akey, const struct version *version)
+{
+	const struct vos_remnant *remnant;
+	int                       rc = 0;
+
+	for (size_t at = 0; rc == 0 && (remnant = rebuild_remnant_next(akey->copy, &akey->wanted, &at)) != NULL;) {
+		struct version    part = version_within(version, &(daos_recx_t){remnant->lo, remnant->hi - remnant->lo}, 0);
+		struct vos_wanted wanted = wanted_of(akey, &part, &part.recx);
+
+		if (part.epoch != remnant->epoch || part.recx.rx_nr == 0 || !may_be_merged(akey, &part))
+			continue;
+		if (gap_find(&akey->own, &part, part.recx.rx_idx).rx_nr > 0)
+			rc = value_copy(akey, wanted, 0);
+		if (rc == 0)
+			rc = death_copy(akey->copy, wanted, part.death);
+		else if (rc == -DER_IO) /* A punch of the same epoch can hide it. The range then refuses these records here too. */
+			rc = 0;
+	}
+	return rc;
+}
+
 MAY_YIELD static int
 page_copy(struct akey_copy *akey, const struct obj_enum_out *out)
 {
@@ -485,8 +508,10 @@ page_copy(struct akey_copy *akey, const struct obj_enum_out *out)
 	for (uint32_t i = 0; i < out->recxs.nr && rc == 0 && akey->content != CONTENT_EQUAL; i++) {
 		struct version version = version_in(out, i);
 
-		if (version.epoch <= akey->rights.lost_epoch)
+		if (version.epoch <= akey->rights.lost_epoch) {
+			rc = remnants_copy(akey, &version);
 			continue;
+		}
 		if (i >= copied_end)
 			rc = entry_copy(akey, out, i, &copied_end);
 		if (rc == 0 && akey->prunes)

@@ -3,8 +3,8 @@
  * Cuts lost pages out of the trees. A walk over copies of all records plans patches that remove each reference to such a page, and
  * notes the keys that go with them. One transaction then replaces the pages, applies the patches and stores the lost ranges.
  *
- * The unit of loss is an akey, so nothing is cut if one has both lost and readable values. Records below a lost one are not found
- * any more, so their heap space stays allocated.
+ * The unit of loss is an akey, so nothing is cut if one has both lost and readable values. Of a small extent that reaches into a
+ * lost page, the rest stays as a remnant. Records below a lost one are not found any more, so their heap space stays allocated.
  * Throughout, DATA_LOSS means that the record at hand is lost, and DF_INVAL that the shard cannot do without it.
  */
 #define D_LOGFAC LOG_FAC_VOS
@@ -28,10 +28,19 @@ struct patch {
 	uint8_t       data[];
 };
 
+/** A remnant that the transaction puts back into its akey. */
+struct rescue {
+	struct rescue *next;
+	umem_off_t     akey;
+	struct vos_ext ext;
+};
+
 struct excision {
 	struct vos_pool      *pool;
 	struct umem_loss      loss;
 	struct patch         *patches;
+	struct rescue        *rescues;
+	struct vos_ext_list   remnants; /**< of the akey at which the walk stands */
 	struct vos_lost_list  lost;
 	struct vos_lost_range at; /**< The container, the object and the dkey at which the walk stands. */
 	struct vos_live_df    last_extent;
@@ -229,34 +238,45 @@ values_check(struct excision *ex, struct vos_key_df *akey)
 	return rc ?: tree_check(ex, vos_sv_tree(ex->pool, &akey->sv), single_visit);
 }
 
+/** Notes the records of @ext that lie in intact pages. Errors: DATA_LOSS for the others | NOMEM */
+static int
+remnants_find(struct excision *ex, const struct vos_ext *ext)
+{
+	int rc = 0;
+
+	for (uint64_t first = 0, end, nr = ext->hi - ext->lo; first < nr && rc == 0; first = end + 1) {
+		for (end = first; end < nr && bytes_check(ex, ext->addr + end * ext->rsize, ext->rsize) == 0;)
+			end++;
+		if (end > first)
+			rc = vos_ext_list_add(&ex->remnants, (struct vos_ext[]){evt_ext_part(ext, ext->lo + first, ext->lo + end)});
+	}
+	return rc ?: -DER_DATA_LOSS;
+}
+
 /**
  * An extent in the heap counts as readable if it is larger than a block, or if only other bytes of its write are lost.
- * Most pages of small files hold a part of a smaller extent, so those do not prevent a cut (`cut-drops-end-of-small-write`).
+ * Most pages of small files hold a part of a smaller extent, so those do not prevent a cut. A cell is used only as a whole.
  */
-static bool
-has_parts(const struct excision *ex, uint32_t flags, uint64_t addr, uint64_t bytes)
+MAY_YIELD static int
+extent_part_visit(struct excision *ex, struct vos_ext ext)
 {
-	return vos_media_is(flags, VOS_MEDIA_HEAP) && (bytes > BIO_BLOCK_BYTES || bytes_check(ex, addr, bytes) == 0);
+	if (!vos_media_is(ext.flags, VOS_MEDIA_HEAP))
+		return extent_check(ex, ext.flags, ext.addr, ext.delta) ?: -DER_EXIST;
+	if (vos_ext_bytes(&ext) > BIO_BLOCK_BYTES || bytes_check(ex, ext.addr, vos_ext_bytes(&ext)) == 0)
+		return -DER_EXIST;
+	return uoid_has_cells(ex->at.oid.id_shard) ? -DER_DATA_LOSS : remnants_find(ex, &ext);
 }
 
 MAY_YIELD static int
 live_part_visit(struct walk *walk, const void *ent)
 {
-	const struct vos_live_df *live = ent;
-
-	if (has_parts(walk->ex, live->flags, live->addr, (live->hi - live->lo) * live->rsize))
-		return -DER_EXIST;
-	return live_visit(walk, ent) ?: -DER_EXIST;
+	return extent_part_visit(walk->ex, evt_ext_of_live(ent));
 }
 
 MAY_YIELD static int
 hist_part_visit(struct walk *walk, const void *ent)
 {
-	const struct vos_hist_df *hist = ent;
-
-	if (has_parts(walk->ex, hist->flags, hist->addr, (hist->hi - hist->lo) * hist->rsize))
-		return -DER_EXIST;
-	return hist_visit(walk, ent) ?: -DER_EXIST;
+	return extent_part_visit(walk->ex, evt_ext_of_hist(ent));
 }
 
 MAY_YIELD static int
@@ -288,6 +308,7 @@ values_confirm_lost(struct excision *ex, struct vos_key_df *akey)
 	struct vos_evt evt = vos_akey_evt(ex->pool, akey);
 	int            rc;
 
+	ex->remnants.nr = 0;
 	if (ex->is_in_garbage)
 		return 0;
 	if (akey->type == VOS_AKEY_ARRAY) {
@@ -419,9 +440,27 @@ last_visit(struct walk *walk, const void *ent)
 	return 0;
 }
 
+/** The record of the akey at @off stays with its punches, and its remnants replace its extents. */
+static int
+remnants_keep(struct excision *ex, struct vos_lost_range *range, umem_off_t off)
+{
+	for (const struct vos_ext *ext = ex->remnants.exts; ext < ex->remnants.exts + ex->remnants.nr; ext++) {
+		struct rescue *rescue;
+
+		if (!vos_lost_add_remnant(range, (struct vos_remnant){ext->lo, ext->hi, ext->epoch, ext->death}))
+			return require(ex, -DER_DATA_LOSS, "parts of many extents of an akey");
+		rescue = malloc(sizeof(*rescue));
+		if (rescue == NULL)
+			return -DER_NOMEM;
+		*rescue = (struct rescue){ex->rescues, off, *ext};
+		ex->rescues = rescue;
+	}
+	return patch_add(ex, off + offsetof(struct vos_key_df, evt), &(struct vos_evt_df){0}, sizeof(struct vos_evt_df));
+}
+
 /** The record of @akey is readable, so it tells more than its parent about the lost values. */
 MAY_YIELD static int
-akey_drop(struct key_walk *keys, struct vos_key_df *akey, const uint8_t *pos)
+akey_drop(struct key_walk *keys, struct vos_key_df *akey, umem_off_t off, const uint8_t *pos)
 {
 	struct excision       *ex = keys->walk.ex;
 	struct vos_evt         evt = vos_akey_evt(ex->pool, akey);
@@ -443,6 +482,8 @@ akey_drop(struct key_walk *keys, struct vos_key_df *akey, const uint8_t *pos)
 		range->array_end = ex->last_extent.hi;
 		range->rsize = ex->last_extent.rsize;
 	}
+	if (ex->remnants.nr > 0)
+		return remnants_keep(ex, range, off);
 	keys->is_noted = true;
 	return -DER_DATA_LOSS;
 }
@@ -480,7 +521,7 @@ key_visit(struct walk *walk, const void *entry)
 		memcpy(walk->ex->at.span.hi.dkey, pos, VOS_POS_BYTES);
 	}
 	rc = key_walk_below(walk->ex, &key, ent->key);
-	return rc == -DER_DATA_LOSS ? (values_confirm_lost(walk->ex, &key) ?: akey_drop(keys, &key, pos)) : rc;
+	return rc == -DER_DATA_LOSS ? (values_confirm_lost(walk->ex, &key) ?: akey_drop(keys, &key, ent->key, pos)) : rc;
 }
 
 MAY_YIELD static int
@@ -680,6 +721,20 @@ ranges_store(struct excision *ex)
 	return rc;
 }
 
+/** The bytes move, because the header of their blob may be lost. */
+static int
+rescue_apply(struct vos_pool *pool, const struct rescue *rescue)
+{
+	struct vos_evt evt = vos_akey_evt(pool, umem_range(pool->umem, rescue->akey, VOS_AKEY_BYTES));
+	struct vos_ext ext = rescue->ext;
+	const void    *bytes = umem_range(pool->umem, ext.addr, vos_ext_bytes(&ext));
+	int            rc = vos_sighted(pool, 0) ?: vos_heap_put(&pool->space, bytes, vos_ext_bytes(&ext), &ext.addr);
+
+	ext.delta = 0;
+	rc = rc ?: evt_piece_insert(&evt, &ext);
+	return rc != 0 || ext.death == UINT64_MAX ? rc : evt_gap_note(&evt, ext.death);
+}
+
 static int
 plan_apply(struct excision *ex, bool recounts)
 {
@@ -693,6 +748,8 @@ plan_apply(struct excision *ex, bool recounts)
 		if (rc == 0)
 			memcpy(at, patch->data, patch->bytes);
 	}
+	for (const struct rescue *rescue = ex->rescues; rescue != NULL && rc == 0; rescue = rescue->next)
+		rc = rescue_apply(pool, rescue);
 	rc = rc ?: ranges_store(ex);
 	if (rc != 0 || !recounts)
 		return rc;
@@ -740,6 +797,9 @@ vos_excise(struct vos_pool *pool, daos_epoch_t now)
 		       DP_UUID(pool->uuid), ex.loss.nr, ex.lost.nr);
 	for (struct patch *patch; (patch = ex.patches) != NULL; free(patch))
 		ex.patches = patch->next;
+	for (struct rescue *rescue; (rescue = ex.rescues) != NULL; free(rescue))
+		ex.rescues = rescue->next;
+	vos_ext_list_fini(&ex.remnants);
 	free(ex.lost.v);
 	free(ex.loss.pages);
 	return rc;

@@ -85,6 +85,39 @@ vos_lost_list_add(struct vos_lost_list *list, const struct vos_lost_range *range
 	return 0;
 }
 
+/* ---- remnants ---- */
+
+bool
+vos_lost_has_remnant(const struct vos_lost_range *range, const struct vos_remnant *remnant)
+{
+	for (const struct vos_remnant *has = range->remnants; has < range->remnants + VOS_REMNANT_NR; has++)
+		if (has->epoch == remnant->epoch && has->death >= remnant->death && has->lo <= remnant->lo &&
+		    remnant->hi <= has->hi)
+			return true;
+	return remnant->lo >= remnant->hi;
+}
+
+bool
+vos_lost_add_remnant(struct vos_lost_range *range, struct vos_remnant remnant)
+{
+	struct vos_remnant *slot = NULL;
+
+	if (vos_lost_has_remnant(range, &remnant))
+		return true;
+	for (struct vos_remnant *has = range->remnants; has < range->remnants + VOS_REMNANT_NR; has++) {
+		if (has->epoch == remnant.epoch && has->death == remnant.death && has->lo <= remnant.hi && remnant.lo <= has->hi) {
+			remnant.lo = MIN_OF(remnant.lo, has->lo);
+			remnant.hi = MAX_OF(remnant.hi, has->hi);
+			*has = (struct vos_remnant){0};
+		}
+		if (slot == NULL && has->hi == 0)
+			slot = has;
+	}
+	if (slot != NULL)
+		*slot = remnant;
+	return slot != NULL;
+}
+
 /* ---- the tree ---- */
 
 static int

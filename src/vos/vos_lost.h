@@ -30,6 +30,14 @@ struct vos_parent {
 	uint32_t level; /**< enum vos_parent_level */
 };
 
+#define VOS_REMNANT_NR 4u /**< A lost page cuts through at most two extents. */
+
+/** Records of a lost array that lay beside the lost page. No lost version has overwritten them before @death. */
+struct vos_remnant {
+	uint64_t lo, hi; /**< @hi is exclusive; 0: this slot is free */
+	uint64_t epoch, death;
+};
+
 struct vos_lost_range {
 	uuid_t            cont;
 	daos_unit_oid_t   oid;
@@ -38,8 +46,15 @@ struct vos_lost_range {
 	uint64_t          found_epoch; /**< when the page was given up */
 	struct vos_parent parent;
 	uint64_t          array_end, rsize; /**< of one array that has lost only bytes, and no extents; else 0 */
+
+	struct vos_remnant remnants[VOS_REMNANT_NR];
 };
-_Static_assert(sizeof(struct vos_lost_range) == 600, "stored and sent");
+_Static_assert(sizeof(struct vos_lost_range) == 728, "stored and sent");
+
+/** Is @remnant empty, or inside a remnant of @range? */
+bool vos_lost_has_remnant(const struct vos_lost_range *range, const struct vos_remnant *remnant);
+/** Remnants of one write that touch become one. Returns false if @range has no room. */
+bool vos_lost_add_remnant(struct vos_lost_range *range, struct vos_remnant remnant);
 
 /** A zeroed list is empty; free(v). */
 struct vos_lost_list {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Decides whether an answer depends on a lost range. The trees take writes in such a range as anywhere else. A punch or a value
- * that is later than the range's epoch replaces what was lost. Earlier versions in it may be outdated, and are never returned.
+ * that is later than the range's epoch replaces what was lost. Earlier versions in it may be outdated, so only its
+ * remnants are returned.
  *
  * Cells need no check. Their readers ask for one epoch, and reconstruct a cell that is absent.
  */
@@ -73,31 +74,38 @@ path_find(const struct question *q, const struct vos_lost_range *range)
 }
 
 static bool
-extent_is_covered(const struct vos_evt *evt, const struct vos_view *view, const daos_recx_t *recx)
+extent_is_covered(const struct vos_evt *evt, const struct vos_view *view, const daos_recx_t *recx,
+		  const struct vos_lost_range *range)
 {
 	struct vos_ext_list list = {0};
 	uint64_t            nr = 0;
 	int                 rc = vos_evt_fetch(evt, view, recx->rx_idx, recx->rx_idx + recx->rx_nr, UINT32_MAX, &list, NULL);
 
-	for (uint32_t i = 0; i < list.nr; i++)
-		nr += list.exts[i].hi - list.exts[i].lo;
+	for (uint32_t i = 0; i < list.nr; i++) {
+		const struct vos_ext *ext = &list.exts[i];
+		struct vos_remnant    needed = {ext->lo, ext->hi, ext->epoch, MIN_OF(view->epoch, DAOS_EPOCH_MAX - 1) + 1};
+
+		if (ext->epoch > range->epoch || vos_lost_has_remnant(range, &needed))
+			nr += ext->hi - ext->lo;
+	}
 	vos_ext_list_fini(&list);
 	return rc == 0 && nr == recx->rx_nr;
 }
 
-/** Do the values of @akey that are later than @after answer the question? */
+/** Do the remnants of @range, and the values that are later than it, answer the question? */
 static bool
-is_overwritten(const struct question *q, struct vos_key_df *akey, daos_epoch_t after)
+is_answered(const struct question *q, const struct path *path, const struct vos_lost_range *range)
 {
-	struct vos_view view = vos_view_of(q->cont, q->epoch, (struct vos_ver){.epoch = after + 1, .is_first = true});
+	struct vos_key_df *akey = path->akey;
+	struct vos_view    view = vos_view_of(q->cont, q->epoch, path->punch);
 	struct vos_evt  evt = vos_akey_evt(q->cont->pool, akey);
 
 	if (akey->type != VOS_AKEY_ARRAY || q->level != LEVEL_VALUE)
-		return vos_akey_visible(q->cont, akey, q->epoch, view.punch);
+		return vos_akey_visible(q->cont, akey, q->epoch, (struct vos_ver){.epoch = range->epoch + 1, .is_first = true});
 	if (q->iod == NULL || q->iod->iod_type != DAOS_IOD_ARRAY || q->iod->iod_nr == 0 || q->iod->iod_recxs == NULL)
 		return false;
 	for (uint32_t i = 0; i < q->iod->iod_nr; i++)
-		if (q->iod->iod_recxs[i].rx_nr > 0 && !extent_is_covered(&evt, &view, &q->iod->iod_recxs[i]))
+		if (q->iod->iod_recxs[i].rx_nr > 0 && !extent_is_covered(&evt, &view, &q->iod->iod_recxs[i], range))
 			return false;
 	return true;
 }
@@ -108,7 +116,7 @@ depends_on(const struct question *q, const struct vos_lost_range *range)
 	struct path    path = path_find(q, range);
 	struct vos_ver lost = {.epoch = range->epoch + 1, .is_first = true};
 
-	if (path.punch.epoch > range->epoch || (path.akey != NULL && is_overwritten(q, path.akey, range->epoch)))
+	if (path.punch.epoch > range->epoch || (path.akey != NULL && is_answered(q, &path, range)))
 		return false;
 	if (q->lists && (q->level == LEVEL_OBJ ? path.obj != NULL : q->level == LEVEL_DKEY && path.dkey != NULL))
 		return false;

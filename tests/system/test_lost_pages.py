@@ -2,7 +2,7 @@
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
 import mmap, os
 import pytest
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import outcome
 from file_trees import write_at
 from installed import Installed
@@ -121,16 +121,56 @@ def test_a_shard_that_opens_again_still_scrubs(is_cut):
         wait_until('the scrubber finds the block', lambda: damage(c) == (0, 1))
 
 
-@pytest.mark.known_defect('cut-drops-end-of-small-write')
+def write_small_files(mnt):
+    marks = [f'the start of file {n:02}'.encode() for n in range(24)]
+    for n, mark in enumerate(marks):
+        write_at(mnt / str(n), 0, mark.ljust(3000, b'x'))
+    return marks
+
+
+def file_in_two_pages(disk, marks):
+    with open(disk, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
+        return next(n for n in range(8, 16) if data.find(marks[n]) % BLOCK > BLOCK - 2900)  # The heap lies before the log.
+
+
+def start_and_end(path):
+    with open(path, 'rb', buffering=0) as file:
+        return [outcome(os.pread, file.fileno(), 100, at) for at in (0, 2900)]
+
+
 def test_the_last_copy_keeps_the_end_of_a_write_that_begins_in_a_lost_page():
     with Cluster(engines=1, targets=1, disk='512MiB') as c:
         mnt = start_alone(c)
-        marks = [f'the start of file {n:02}'.encode() for n in range(24)]
-        for n, mark in enumerate(marks):
-            write_at(mnt / str(n), 0, mark.ljust(3000, b'x'))
+        marks = write_small_files(mnt)
         c.dmg('system', 'stop', check=True)
-        with open(c.dir / 'disk0', 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
-            n = next(n for n in range(8, 16) if data.find(marks[n]) % BLOCK > BLOCK - 2900)  # The heap lies before the log.
+        n = file_in_two_pages(c.dir / 'disk0', marks)
         restart_without_page(c, marks[n], 'is damaged')
-        with open(mnt / str(n), 'rb', buffering=0) as file:
-            expect_right(outcome(os.pread, file.fileno(), 100, 2900) == b'x' * 100, 'the bytes in the intact page are gone')
+        assert start_and_end(mnt / str(n)) == ['EIO', b'x' * 100]
+
+
+def test_another_replica_completes_a_write_that_begins_in_a_lost_page():
+    with Installed(hosts=2, targets=1, disk='512MiB') as c:
+        mnt = start(c, 2, '--file-oclass=RP_2G1')
+        marks = write_small_files(mnt)
+        c.dmg('system', 'stop', check=True)
+        turn_bits_of_small_values(c.disks_of(0)[0], marks[file_in_two_pages(c.disks_of(0)[0], marks)])
+        c.dmg('system', 'start', check=True)
+        wait_until('the shard is complete', lambda: REPAIRED in events(c) and all_serve(c, 2))
+        c.dmg('pool', 'exclude', 'tank', '--ranks=1', check=True)
+        assert all((mnt / str(n)).read_bytes() == mark.ljust(3000, b'x') for n, mark in enumerate(marks))
+
+
+def test_a_drain_moves_the_end_of_a_write_that_begins_in_a_lost_page():
+    with Installed(hosts=2, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{SHARD_MB}MB', '--ranks=0', '--properties=rd_fac:0')
+        c.cont('tank', 'home')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        marks = write_small_files(mnt)
+        c.dmg('system', 'stop', check=True)
+        n = file_in_two_pages(c.disks_of(0)[0], marks)
+        turn_bits_of_small_values(c.disks_of(0)[0], marks[n])
+        c.dmg('system', 'start', check=True)
+        wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
+        c.dmg('pool', 'extend', 'tank', '--ranks=1', '--wait', check=True)
+        c.dmg('pool', 'drain', 'tank', '--ranks=0', '--wait', check=True)
+        assert start_and_end(mnt / str(n)) == ['EIO', b'x' * 100]

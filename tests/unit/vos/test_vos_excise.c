@@ -328,6 +328,101 @@ a_lost_start_of_a_write_costs_no_intact_extent(void **state)
 	assert_true(intact_nr > 0);
 }
 
+#define SMALL_BYTES 1400U
+
+static uint8_t
+small_byte(uint64_t idx, daos_epoch_t epoch, uint64_t at)
+{
+	return idx * 7 + epoch * 31 + at % 251;
+}
+
+/** Returns how many bytes of the item can be read one by one. They must be those that were written at @epoch. */
+static uint32_t
+small_readable_nr(struct rig *rig, uint64_t idx, daos_epoch_t epoch)
+{
+	struct item *it = item_of(idx, 0);
+	uint32_t     nr = 0;
+
+	for (it->recx.rx_nr = 1; it->recx.rx_idx < SMALL_BYTES; it->recx.rx_idx++) {
+		int rc = vos_obj_fetch(rig->cont, it->oid, epoch, 0, &it->dkey, 1, &it->iods[1], &it->sgls[1]);
+
+		assert_true(rc == -DER_IO || (rc == 0 && (uint8_t)it->values[1][0] == small_byte(idx, epoch, it->recx.rx_idx)));
+		nr += rc == 0;
+	}
+	return nr;
+}
+
+static const void *
+small_put(struct rig *rig, uint64_t idx, daos_epoch_t epoch, uint64_t flags)
+{
+	struct item *it = item_of(idx, 0);
+
+	for (uint64_t at = 0; at < SMALL_BYTES; at++)
+		((uint8_t *)it->values[1])[at] = small_byte(idx, epoch, at);
+	it->recx.rx_nr = it->iovs[1].iov_len = it->iovs[1].iov_buf_len = SMALL_BYTES;
+	assert_int_equal(vos_obj_update(rig->cont, it->oid, epoch, flags, &it->dkey, 1, &it->iods[1], &it->sgls[1]), 0);
+	return it->values[1];
+}
+
+/** Returns how many bytes the loss of the page with item @marked costs. Each item has @version_nr versions. */
+static uint32_t
+small_writes_cut(uint64_t marked, uint32_t version_nr)
+{
+	const uint64_t item_nr = 16;
+	uint8_t        mark[SMALL_BYTES], *at;
+	uint32_t       lost_nr = 0;
+	struct rig     rig;
+
+	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	for (uint64_t i = 0; i < item_nr * version_nr; i++) {
+		const void *bytes = small_put(&rig, i / version_nr, WRITTEN + i % version_nr, 0);
+
+		if (i / version_nr == marked)
+			memcpy(mark, bytes, sizeof(mark));
+	}
+	assert_int_equal(umem_checkpoint(rig.pool->umem), 0);
+	vos_cont_close(rig.cont);
+	vos_pool_close(rig.pool);
+	parity_erase(rig.ram, NULL);
+	at = memmem(bio_ram_data(rig.ram), bio_ram_bytes(rig.ram), mark, sizeof(mark));
+	assert_non_null(at);
+	*at ^= 1;
+	if (vos_pool_excise(&rig.store, rig.pool_uuid, LATER) != 0)
+		*at ^= 1;
+	assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	for (uint64_t i = 0; i < item_nr * version_nr; i++)
+		lost_nr += SMALL_BYTES - small_readable_nr(&rig, i / version_nr, WRITTEN + i % version_nr);
+	for (uint64_t i = 0; i < item_nr; i++) { /* Neither an older write nor an interrupted copy may show through. */
+		small_put(&rig, i, WRITTEN - 1, VOS_UPDATE_COPY);
+		small_put(&rig, i, WRITTEN, VOS_UPDATE_COPY);
+		(void)small_readable_nr(&rig, i, WRITTEN + version_nr - 1);
+	}
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+	return lost_nr;
+}
+
+static void
+a_lost_page_of_small_writes_costs_only_its_bytes(void **state)
+{
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	assert_int_equal(d_log_setmasks("FATAL"), 0);
+	for (uint32_t version_nr = 1; version_nr <= 2; version_nr++) {
+		uint32_t cut_nr = 0;
+
+		for (uint64_t marked = 4; marked < 12; marked++) {
+			uint32_t lost_nr = small_writes_cut(marked, version_nr);
+
+			assert_in_range(lost_nr, 0, BIO_BLOCK_BYTES);
+			cut_nr += lost_nr > 0;
+		}
+		assert_true(cut_nr > 0);
+	}
+	assert_int_equal(d_log_setmasks("ERR"), 0);
+}
+
 /** The returning shard has all keys and the newest change of each object and dkey, but an older single value. */
 static void
 a_missed_overwrite_never_counts_as_current(void **state)
@@ -409,6 +504,7 @@ group(void)
 					   cmocka_unit_test(unreadable_parity_costs_no_key),
 					   cmocka_unit_test(a_lost_version_costs_no_other),
 					   cmocka_unit_test(a_lost_start_of_a_write_costs_no_intact_extent),
+					   cmocka_unit_test(a_lost_page_of_small_writes_costs_only_its_bytes),
 					   cmocka_unit_test(a_missed_overwrite_never_counts_as_current),
 					   cmocka_unit_test(malformed_ranges_give_no_wrong_data)};
 
