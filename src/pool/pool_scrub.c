@@ -10,6 +10,7 @@
  * hurried pass, which takes a tenth of the time while there are users.
  *
  * Before another engine erases a damaged shard, it asks for a pass (pool_scrub_verify()). That pass takes half of the time.
+ * A shard runs the same pass if its list of damaged blocks was in a lost page.
  *
  * What cannot be mended is tried again after growing pauses, and soon after a new map: another copy may be back.
  */
@@ -358,11 +359,14 @@ pass_end(struct pool_scrub *s)
 		s->suspicion = SUSPICION_NONE;
 		s->suspect_due_ns = plat_now_ns() + SUSPECT_NS;
 	}
+	if (s->lacks_list && s->begun_epoch != 0 && !mend_stop(s)) {
+		(void)!vos_pool_damage_renew(s->child->spc_vos); /* After a failure, the next start repeats the pass. */
+		s->lacks_list = false;
+	}
 	s->running = false;
 	s->pass_nr++;
 	if (!mend_stop(s))
 		s->verified_epoch = s->begun_epoch;
-	s->lacks_list &= s->verified_epoch == 0;
 }
 
 MAY_YIELD static int
@@ -521,6 +525,7 @@ pool_scrub_open(struct ds_pool_child *child)
 {
 	struct vos_scrub_mark mark = vos_pool_scrub_mark(child->spc_vos);
 	struct pool_scrub    *s = malloc(sizeof(*s));
+	int                   rc;
 
 	if (s == NULL)
 		return -DER_NOMEM;
@@ -532,8 +537,11 @@ pool_scrub_open(struct ds_pool_child *child)
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
 	s->noted_nr = 1; /* the stored damage, whose repair begins with the first map */
-	s->lacks_list = vos_pool_damage_load(child->spc_vos) != 0;
-	if (s->lacks_list)
+	rc = vos_pool_damage_load(child->spc_vos);
+	s->lacks_list = rc != 0;
+	if (rc == -DER_TRUNC)
+		s->wanted_epoch = 1; /* Any whole pass will do. */
+	else if (rc != 0)
 		D_ERROR("pool " DF_UUID
 			": target %u cannot read its list of damaged blocks; run `dmg pool scrub` to find them again",
 			DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx);
@@ -571,7 +579,7 @@ pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop)
 	s->mode = mode;
 	s->freq_s = freq_s;
 	s->thresh = prop_list_num(prop, DAOS_PROP_PO_SCRUB_THRESH, s->thresh);
-	if (mode != DAOS_SCRUB_MODE_OFF || mend_due_ns(s) != NEVER || s->page_nr != s->said_page_nr)
+	if (mode != DAOS_SCRUB_MODE_OFF || is_verifying(s) || mend_due_ns(s) != NEVER || s->page_nr != s->said_page_nr)
 		wake(s);
 }
 
@@ -598,6 +606,12 @@ pool_scrub_verify(struct ds_pool_child *child, uint64_t since)
 	vos_pool_damage(child->spc_vos, &stat);
 	return s->lacks_page || stat.left_nr > 0 || vos_pool_lost_nr(child->spc_vos) > 0 ? POOL_VERIFIED_DAMAGED
 											 : POOL_VERIFIED_INTACT;
+}
+
+bool
+pool_scrub_renews_list(const struct ds_pool_child *child)
+{
+	return scrub_of(child)->lacks_list && is_verifying(scrub_of(child));
 }
 
 void

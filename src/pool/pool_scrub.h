@@ -34,6 +34,8 @@ MAY_YIELD void pool_scrub_stop(struct ds_pool_child *child);
 void pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop);
 /** Another copy has become available, so the repairs that have failed are tried again soon. */
 void pool_scrub_retry(struct ds_pool_child *child);
+/** The list of damaged blocks is incomplete until the present pass ends. */
+bool pool_scrub_renews_list(const struct ds_pool_child *child);
 void pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR]);
 /** Returns the result of a pass that began after the epoch @since. It starts such a pass if needed, whatever the properties say. */
 enum pool_verified pool_scrub_verify(struct ds_pool_child *child, uint64_t since);

@@ -628,7 +628,7 @@ start_on(void *arg, uint32_t tgt)
 	struct pool_child *child = child_find(start->pool->sp_uuid);
 
 	pool_missing_of(start->pool)[tgt] = pool_shard_is_missing(start->pool, tgt, rc);
-	if (rc == 0 && child != NULL && vos_pool_lost_nr(child->pub.spc_vos) > 0)
+	if (rc == 0 && child != NULL && (vos_pool_lost_nr(child->pub.spc_vos) > 0 || pool_scrub_renews_list(&child->pub)))
 		start->damaged[tgt] = START_LACKS_KEYS;
 	/* If the pool did not start, its service would conclude that this rank has lost its data. */
 	if (rc != 0 && !pool_tgt_is_usable(start->pool, tgt))

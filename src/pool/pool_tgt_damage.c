@@ -38,6 +38,7 @@ enum damage_outcome {
 	DAMAGE_OTHERS_DAMAGED,
 	DAMAGE_UNREPLICATED,
 	DAMAGE_LACKS_KEYS,
+	DAMAGE_LACKS_LIST,
 	DAMAGE_ERASED, /**< From here on, the outcomes are final. */
 	DAMAGE_REPAIRED,
 	DAMAGE_EXCISED, /**< another ULT watches its lost ranges */
@@ -59,6 +60,7 @@ static const char *const outcome_texts[] = {
 		"back the ranks that are offline, or destroy the containers with rd_fac:0",
 	[DAMAGE_LACKS_KEYS] = "It has lost some keys, and serves all others. If other replicas do not restore them within minutes, "
 			      "bring back the ranks that are offline; `daos container list-damaged` names what is lost",
+	[DAMAGE_LACKS_LIST] = "It has lost its list of corrupt blocks, and reads all of its data to find them again",
 	[DAMAGE_REPAIRED] = "It lacks no keys now; check its disk",
 	[DAMAGE_ERASED] = "The target was erased and is being rebuilt from replicas; check its disk",
 };
@@ -182,7 +184,7 @@ excise_on_target(void *arg)
 	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
 }
 
-/** Errors: DATA_LOSS it has lost ranges | AGAIN it is closed */
+/** Errors: DATA_LOSS it has lost ranges | TRUNC its list of damaged blocks is incomplete | AGAIN it is closed */
 MAY_YIELD static int
 ranges_on_target(void *arg)
 {
@@ -193,7 +195,7 @@ ranges_on_target(void *arg)
 	if (child == NULL)
 		return -DER_AGAIN;
 	(void)!vos_lost_prune(child->spc_vos);
-	rc = vos_pool_lost_nr(child->spc_vos) > 0 ? -DER_DATA_LOSS : 0;
+	rc = vos_pool_lost_nr(child->spc_vos) > 0 ? -DER_DATA_LOSS : pool_scrub_renews_list(child) ? -DER_TRUNC : 0;
 	ds_pool_child_put(child);
 	return rc;
 }
@@ -378,7 +380,7 @@ ranges_step(struct damage *d)
 		return DAMAGE_REPAIRED;
 	if (wanted && (rc != -DER_DATA_LOSS || !may_leave(d) || service_tell(d, POOL_MAP_PAGE_LOST) != 0))
 		d->wants_resync = true;
-	return DAMAGE_LACKS_KEYS;
+	return rc == -DER_TRUNC ? DAMAGE_LACKS_LIST : DAMAGE_LACKS_KEYS;
 }
 
 MAY_YIELD static enum damage_outcome
@@ -528,7 +530,9 @@ pool_damage_text(const struct pool_entry *entry, uint32_t *ret_tgt)
 	if (entry->damages == NULL)
 		return "";
 	*ret_tgt = entry->damages->tgt;
-	return outcome_texts[entry->damages->kind == KIND_RANGES ? DAMAGE_LACKS_KEYS : entry->damages->told];
+	if (entry->damages->kind == KIND_RANGES && entry->damages->told != DAMAGE_LACKS_LIST)
+		return outcome_texts[DAMAGE_LACKS_KEYS];
+	return outcome_texts[entry->damages->told];
 }
 
 int

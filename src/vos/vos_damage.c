@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_headroom.h"
+#include "vos/vos_lost_int.h"
 
 #define PRUNE_SLICE 65536u /**< words */
 
@@ -148,6 +149,21 @@ vos_pool_damage_load(struct vos_pool *pool)
 				vos_damage_note(pool, blk, false);
 		from = stored.found.word + 1;
 	}
+	return rc == 0 && ((struct vos_root_df *)pool->df)->damage_lost ? -DER_TRUNC : rc;
+}
+
+int
+vos_damage_put(struct vos_pool *pool, struct vos_damaged_df more)
+{
+	struct vos_btree       tree = damaged_tree(pool);
+	struct vos_damaged_df *ent = vos_btree_find(&tree, &more.word);
+	int                    rc = vos_sighted(pool, 0);
+
+	if (rc != 0 || ent == NULL)
+		return rc ?: vos_btree_insert(&tree, &more.word, &more);
+	rc = vos_btree_touch(&tree, ent);
+	if (rc == 0)
+		ent->bits |= more.bits;
 	return rc;
 }
 
@@ -197,6 +213,21 @@ vos_pool_damage_save(struct vos_pool *pool)
 	if (rc == 0)
 		pool->damage.saved_version = version;
 	return rc;
+}
+
+MAY_YIELD int
+vos_pool_damage_renew(struct vos_pool *pool)
+{
+	struct vos_root_df *root = (struct vos_root_df *)pool->df;
+	int                 rc = vos_pool_damage_save(pool);
+
+	if (rc != 0 || !has_tree(pool) || !root->damage_lost)
+		return rc;
+	vos_tx_begin(pool);
+	rc = umem_tx_add(pool->umem, &root->damage_lost, sizeof(root->damage_lost));
+	if (rc == 0)
+		root->damage_lost = 0;
+	return vos_tx_end(pool, NULL, rc);
 }
 
 static bool

@@ -304,7 +304,7 @@ struct vos_root_df {
 	struct vos_btree_df change_indexes; /**< offset of a vos_cont_df -> vos_change_index_ent_df */
 	struct vos_btree_df lost_ranges;    /**< (container, object) -> vos_lost_ent_df */
 	uint64_t            return_epoch;   /**< vos_pool_return_epoch() */
-	uint64_t            reserved;
+	uint64_t            damage_lost;    /**< 1: @damaged_blocks has lost entries, and no scrub has ended since */
 	struct vos_btree_df damaged_blocks; /**< block / 64 -> vos_damaged_df */
 };
 _Static_assert(sizeof(struct vos_root_df) == 256, "durable layout");

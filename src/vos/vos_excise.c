@@ -674,14 +674,18 @@ ranges_visit(struct walk *walk, const void *entry)
 MAY_YIELD static int
 table_walk(struct excision *ex, struct vos_btree_df *df, int (*visit)(struct walk *walk, const void *ent))
 {
+	struct vos_root_df *root = (struct vos_root_df *)ex->pool->df;
 	struct walk walk = {ex, 2 * sizeof(uint64_t), sizeof(uint64_t), visit, silent_drop};
 	int         rc = tree_walk(&walk, *df, umem_off(ex->pool->umem, df));
 
-	ex->needs_recount |= df == &ex->pool->df->packs && walk.left_nr != df->nr;
+	if (rc != 0 || walk.left_nr == df->nr)
+		return rc;
+	ex->needs_recount |= df == &root->pool.packs;
+	if (df == &root->damaged_blocks)
+		rc = patch_add(ex, umem_off(ex->pool->umem, &root->damage_lost), &(uint64_t){1}, sizeof(root->damage_lost));
 	return rc;
 }
 
-/** Lost checksums of blocks become zeros, so those blocks count as damaged, and other replicas repair them. */
 MAY_YIELD static int
 root_walk(struct excision *ex)
 {
@@ -695,7 +699,7 @@ root_walk(struct excision *ex)
 	rc = rc ?: table_walk(ex, &root->pool.peers, NULL);
 	rc = rc ?: table_walk(ex, &root->damaged_blocks, NULL);
 	rc = rc ?: table_walk(ex, &root->change_indexes, index_visit);
-	/* A new pass of the scrubber finds the blocks whose checksums, or whose entries as damaged, were in the pages. */
+	/* A disk often fails in several places, so the scrubber begins a new pass. */
 	rc = rc ?: patch_add(ex, umem_off(ex->pool->umem, root->pool.scrub), (uint64_t[2]){0}, sizeof(root->pool.scrub));
 	ex->needs_recount |= umem_loss_hits(&ex->loss, root->pool.bitmap, vea_bitmap_bytes(root->pool.data_blk_nr));
 	return rc;
@@ -759,6 +763,30 @@ plan_apply(struct excision *ex, bool recounts)
 	return vos_sighted(pool, 0) ?: vos_pool_recount(pool);
 }
 
+/** Lost checksums become zeros. Their blocks are listed as damaged, so that other replicas repair them. */
+static int
+unverifiable_list(const struct excision *ex)
+{
+	const struct vos_pool_df *df = ex->pool->df;
+	int                       rc = 0;
+
+	if (df->csums == UMEM_NULL || bytes_check(ex, df->csums, vos_csum_bytes(df->data_blk_nr)) == 0)
+		return 0;
+	for (uint64_t first = 0; first < df->data_blk_nr && rc == 0; first += 64) {
+		uint64_t              nr = MIN_OF(df->data_blk_nr - first, (uint64_t)64);
+		struct vos_damaged_df lost = {.word = first / 64};
+
+		if (bytes_check(ex, df->csums + vos_csum_bytes(first), vos_csum_bytes(nr)) == 0)
+			continue;
+		for (uint64_t i = 0; i < nr; i++)
+			if (bytes_check(ex, df->csums + vos_csum_bytes(first + i), vos_csum_bytes(1)) != 0)
+				lost.bits |= 1ULL << i;
+		lost.bits &= *(const uint64_t *)umem_range(ex->pool->umem, df->bitmap + first / 8, sizeof(uint64_t));
+		rc = lost.bits == 0 ? 0 : vos_damage_put(ex->pool, lost);
+	}
+	return rc;
+}
+
 MAY_YIELD static int
 plan_commit(struct excision *ex)
 {
@@ -770,7 +798,7 @@ plan_commit(struct excision *ex)
 	if (rc != 0)
 		return rc;
 	umem_tx_begin(u);
-	rc = vos_sighted(ex->pool, plan_apply(ex, recounts));
+	rc = vos_sighted(ex->pool, plan_apply(ex, recounts) ?: unverifiable_list(ex));
 	if (rc == 0)
 		rc = umem_tx_commit(u);
 	else

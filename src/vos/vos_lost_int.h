@@ -47,5 +47,7 @@ int vos_lost_expire(struct vos_cont *cont, const struct vos_readers *readers, bo
 
 /** Corrects all accounts, and the bitmap, inside a transaction (vos_check.c). */
 int vos_pool_recount(struct vos_pool *pool) MUST_CHECK;
+/** Adds blocks to the stored list of a closed pool, inside a transaction (vos_damage.c). */
+int vos_damage_put(struct vos_pool *pool, struct vos_damaged_df more) MUST_CHECK;
 /** vos_pool_excise() of a pool of which only the root is loaded (vos_excise.c). */
 MAY_YIELD int vos_excise(struct vos_pool *pool, daos_epoch_t now) MUST_CHECK;

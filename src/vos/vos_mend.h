@@ -12,8 +12,10 @@ struct vos_damage_stat {
 	uint64_t version; /**< rises whenever a block becomes damaged or stops being so */
 };
 void vos_pool_damage(const struct vos_pool *pool, struct vos_damage_stat *ret_stat);
-/** Notes the blocks that were damaged at the last vos_pool_damage_save(). Errors: IO */
+/** Notes the blocks that were damaged at the last vos_pool_damage_save(). Errors: TRUNC a lost page held some | IO */
 MAY_YIELD int vos_pool_damage_load(struct vos_pool *pool) MUST_CHECK;
+/** vos_pool_damage_save() after a scrub of all blocks. It ends the error TRUNC. */
+MAY_YIELD int vos_pool_damage_renew(struct vos_pool *pool) MUST_CHECK;
 /** Forgets the damaged blocks that were freed, and stores the rest. One call at a time. Errors: NOSPACE | NOMEM | IO */
 MAY_YIELD int vos_pool_damage_save(struct vos_pool *pool) MUST_CHECK;
 /** Called when a block is found damaged that was not known to be. Must not yield. */

@@ -121,6 +121,22 @@ work_after_loss(struct rig *rig)
 	return lost_nr;
 }
 
+/** The stored list names each block that a scrub finds, or it says that it is incomplete. Returns whether it does that. */
+static bool
+damage_list_check(struct rig *rig)
+{
+	struct vos_damage_stat listed, found;
+	int                    rc = vos_pool_damage_load(rig->pool);
+
+	vos_pool_damage(rig->pool, &listed);
+	assert_int_equal(vos_pool_scrub(rig->pool, &(struct vos_scrub){0}, UINT32_MAX), 0);
+	vos_pool_damage(rig->pool, &found);
+	assert_true(rc == -DER_TRUNC || (rc == 0 && listed.left_nr > 0 && listed.left_nr == found.left_nr));
+	assert_int_equal(vos_pool_damage_renew(rig->pool), 0);
+	assert_int_equal(vos_pool_damage_load(rig->pool), 0);
+	return rc != 0;
+}
+
 /** Closes the pool. With @crashes, the last keys are only in the log. Returns the place of the @nth stored page, or NULL. */
 static uint8_t *
 fill(struct rig *rig, uint32_t nth, bool crashes)
@@ -130,6 +146,10 @@ fill(struct rig *rig, uint32_t nth, bool crashes)
 
 	for (uint64_t i = 0; i < KEY_NR; i++) {
 		assert_int_equal(put(rig, i, WRITTEN, 0), 0);
+		if (i == KEY_NR / 2) {
+			vos_damage_note(rig->pool, __builtin_ctzll(rig->pool->bitmap[0]), false);
+			assert_int_equal(vos_pool_damage_save(rig->pool), 0);
+		}
 		if (i == KEY_NR - (crashes ? 10 : 1))
 			assert_int_equal(umem_checkpoint(rig->pool->umem), 0);
 	}
@@ -147,7 +167,7 @@ fill(struct rig *rig, uint32_t nth, bool crashes)
 static void
 a_lost_page_costs_its_own_keys(void **state)
 {
-	uint32_t page_nr = 0, refused_nr = 0, small_nr = 0;
+	uint32_t page_nr = 0, refused_nr = 0, small_nr = 0, unlisted_nr = 0;
 
 	setenv("TEST_CACHE_BYTES", "1048576", 1);
 	assert_int_equal(d_log_setmasks("FATAL"), 0);
@@ -169,6 +189,7 @@ a_lost_page_costs_its_own_keys(void **state)
 		assert_true(rc == 0 || rc == -DER_DF_INVAL);
 		assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
 		assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+		unlisted_nr += damage_list_check(&rig);
 		lost_nr = work_after_loss(&rig);
 		assert_true(lost_nr == 0 || (rc == 0 && more));
 		assert_true(lost_nr == 0 || vos_pool_scrub_mark(rig.pool).begun_s == 0);
@@ -180,6 +201,7 @@ a_lost_page_costs_its_own_keys(void **state)
 	print_message("%u pages: %u cannot be cut out, and %u cost at most 12 keys\n", page_nr, refused_nr, small_nr);
 	/* The heap's header, its chunk table, the root, the container and its index of objects. */
 	assert_true(refused_nr <= 5 && small_nr > page_nr * 2 / 3);
+	assert_int_equal(unlisted_nr, 1);
 }
 
 static const uint8_t *unreadable;
