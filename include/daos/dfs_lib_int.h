@@ -70,6 +70,12 @@ int dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail);
  */
 int dfs_loss_is_open(daos_handle_t coh, daos_epoch_t epoch, bool *is_open);
 
+/**
+ * Lets the listings of this mount end without EIO in directories that may have lost names. It is for copies that ask
+ * dfs_loss_is_open() instead. Call it before other threads use the mount.
+ */
+void dfs_ignore_lost_names(dfs_t *dfs);
+
 #if defined(__cplusplus)
 }
 #endif

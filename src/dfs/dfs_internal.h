@@ -117,6 +117,7 @@ struct dfs {
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
 	daos_epoch_t        snap;    /**< 0, or the snapshot that is seen; @coh is the mount's own then */
 	uint64_t                    pin;     /**< 0, or the pin that keeps the moment @snap */
+	bool                        ignores_lost_names;
 	pthread_mutex_t     lock;    /**< of what follows, and of the places of open objects: dfs_obj_place() */
 	struct cont_losses          losses;  /**< as last fetched by dfs_loss.c */
 	uint64_t                    losses_rollback_nr;

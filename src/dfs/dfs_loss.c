@@ -7,8 +7,10 @@
  */
 #include "dfs/dfs_loss.h"
 
+#include <daos/dfs_lib_int.h>
 #include <endian.h>
 #include <inttypes.h>
+#include "base/release.h"
 #include "client/client_array.h"
 #include "client/client_layout.h"
 #include "dfs/dfs_internal.h"
@@ -476,10 +478,10 @@ losses_refuse(dfs_obj_t *file, daos_range_t range, examine_fn examine)
 	rc = records_fetch(file->dfs, &of_pool) ?: losses_examine(file, range, examine, &found);
 	if (rc != 0 || found == DFS_LOSS_NONE)
 		return rc;
-	D_ERROR("the file with the object ID %" PRIu64 ".%" PRIu64
+	D_ERROR("the %s with the object ID %" PRIu64 ".%" PRIu64
 		" may have lost data. Restore or delete what `daos container list-damaged` names, "
 		"or keep the remaining data with `daos container accept-loss`",
-		file->oid.hi, file->oid.lo);
+		S_ISDIR(file->mode) ? "directory" : "file", file->oid.hi, file->oid.lo);
 	return EIO;
 }
 
@@ -503,6 +505,40 @@ int
 dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range)
 {
 	return losses_refuse(file, range, holes_examine);
+}
+
+int
+dfs_loss_check_names(dfs_obj_t *dir)
+{
+	struct client_losses losses = client_cont_losses(dir->dfs->coh);
+
+	if (LIKELY(losses.accepted == NULL) || losses.salvages || dir->dfs->ignores_lost_names || d_compat_d558e95())
+		return 0;
+	return losses_refuse(dir, (daos_range_t){.rg_len = UINT64_MAX}, dir_examine);
+}
+
+void
+dfs_ignore_lost_names(dfs_t *dfs)
+{
+	if (dfs != NULL)
+		dfs->ignores_lost_names = true;
+}
+
+void
+dfs_loss_before_list(daos_anchor_t *anchor)
+{
+	if (anchor->da_type == DFS_ANCHOR_TYPE_LOSS)
+		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
+}
+
+int
+dfs_loss_after_list(dfs_obj_t *dir, daos_anchor_t *anchor, bool has_names)
+{
+	int rc = daos_anchor_is_eof(anchor) ? dfs_loss_check_names(dir) : 0;
+
+	if (rc != 0)
+		anchor->da_type = DFS_ANCHOR_TYPE_LOSS;
+	return has_names ? 0 : rc;
 }
 
 void

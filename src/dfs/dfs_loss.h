@@ -10,6 +10,17 @@
 int dfs_loss_check_end(dfs_obj_t *file) MUST_CHECK;
 /** EIO: a hole in @range stands for lost data. */
 int dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range) MUST_CHECK;
+/** EIO: the directory may have lost names. */
+int dfs_loss_check_names(dfs_obj_t *dir) MUST_CHECK;
+
+/** An anchor of this type stands behind the last remaining name. The next call reports the loss in place of the end. */
+#define DFS_ANCHOR_TYPE_LOSS 0x100
+/** These two enclose each call of a listing. With @has_names, the error waits for the next call. */
+void dfs_loss_before_list(daos_anchor_t *anchor);
+int  dfs_loss_after_list(dfs_obj_t *dir, daos_anchor_t *anchor, bool has_names) MUST_CHECK;
+/** dfs_iterate() without that error, for the walks that examine or repair what remains (dfs_dir.c). */
+int dfs_iterate_remaining(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op,
+			  void *arg) MUST_CHECK;
 
 /** Records the end of a file that has survived a loss, so that no later hole counts as lost. A failure can only cause errors. */
 void dfs_loss_before_write(dfs_obj_t *file);

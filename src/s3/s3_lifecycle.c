@@ -358,7 +358,8 @@ apply_rule(struct sweep *s)
 {
 	char                after[S3_KEY_MAX + 1] = "";
 	const char         *prefix = s->rule->prefix;
-	struct s3_list_args args = {.prefix = prefix, .delimiter = "", .after = after, .max = UINT32_MAX, .versions = true};
+	struct s3_list_args args = {
+		.prefix = prefix, .delimiter = "", .after = after, .max = UINT32_MAX, .versions = true, .skips_lost = true};
 	bool                more = true;
 
 	abort_uploads(s);

@@ -20,6 +20,7 @@
 #include "dfs/dfs_ext.h"
 #include "dfs/dir/dfs_sorted.h"
 #include "s3/s3_key.h"
+#include "dfs/dfs_loss.h"
 
 /* How many names one request reads. The number grows while a listing goes on in one directory. */
 #define BATCH_PROBE    2u /* to find out whether a common prefix exists */
@@ -350,6 +351,8 @@ batch_read(struct walk *w, struct dir *dir, struct dfs_page_args *args, bool ski
 	args->with_inodes = w->args->with_entries && dfs_dir_is_sorted(dir->obj) && s3_list_common_len(w->args, dir->base) == 0;
 	args->xattr = args->with_inodes ? S3_XATTR : NULL;
 	rc = dfs_page_read(dir->obj, args, &page);
+	if (rc == 0 && !w->args->skips_lost)
+		rc = dfs_loss_check_names(dir->obj);
 	for (uint32_t i = 0; rc == 0 && i < page.nr; i++) {
 		const struct dfs_page_entry *entry = &page.entries[i];
 

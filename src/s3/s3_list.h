@@ -17,6 +17,7 @@ struct s3_list_args {
 	bool        versions;
 	bool        with_after;   /**< list the key @after itself, too, unless it belongs to a common prefix */
 	bool        with_entries; /**< read the inodes and the metadata of files together with their names */
+	bool        skips_lost;   /**< a folder that may have lost keys is no error */
 };
 
 struct s3_list_item {

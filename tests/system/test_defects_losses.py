@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects after an accepted loss (docs/reference/known-defects.md)."""
-import os
+import os, sys
 import pytest
-from cluster import Cluster, expect_right, shared
+from cluster import Cluster, build, expect_right, shared
 from defects import outcome
+from s3_clients import Boto
+from test_s3 import Gateway, code
 from test_shrinking import lose_two_disks_and_use_rank_3, pool_led_by_rank_0, retire_rank_3, write_files
 
 CHUNK = 4096
@@ -16,15 +18,15 @@ def after_a_loss():
     pool_led_by_rank_0(c)
     c.cont('tank', 'home', '--oclass=RP_4G1', '--file-oclass=RP_2G1')
     c.cont('tank', 'sparse', '--oclass=RP_4G1', '--file-oclass=RP_2G2', f'--chunk-size={CHUNK}')
-    for cont in 'names', 'copied':
+    for cont in 'names', 'copied', 'reused':
         c.cont('tank', cont, '--oclass=RP_4G1', '--dir-oclass=RP_4G1')
         c.daos('fs', 'set-attr', 'tank', cont, '--dfs-path=/', '--oclass=RP_2G1', check=True)
     c.names = write_files(c, 'home', 80, 5000)
-    c.roots = {cont: c.mount('tank', cont, '--disable-caching', name=cont) for cont in ('home', 'sparse', 'names', 'copied')}
+    c.roots = {cont: c.mount('tank', cont, '--disable-caching', name=cont) for cont in ('home', 'sparse', 'names', 'copied', 'reused')}
     retire_rank_3(c)
     for n, name in enumerate(c.names):
         os.truncate(c.roots['home'] / name, 0)
-        for cont in 'names', 'copied':
+        for cont in 'names', 'copied', 'reused':
             (c.roots[cont] / name).mkdir()
             (c.roots[cont] / name / 'link').symlink_to('target')
         with open(c.roots['sparse'] / name, 'wb', buffering=0) as file:
@@ -51,10 +53,43 @@ def test_a_sparse_file_is_whole_or_fails():
     expect_right(ends <= {b'tail', 'EIO'}, f'files are shorter: {ends}')
 
 
-@pytest.mark.known_defect('lost-names-give-no-error')
 def test_a_directory_is_whole_or_fails():
     sizes = outcomes('names', lambda path: len(os.listdir(path)))
-    expect_right(sizes <= {1, 'EIO'}, f'directories are empty: {sizes}')
+    assert sizes == {1, 'EIO'}
+
+
+def test_a_gateway_refuses_to_list_a_lost_folder():
+    c = after_a_loss()
+    user = c.run('daos_s3', '-j', 'user', 'add', 'tank', 'admin', '--admin', check=True).json['response']
+    s3 = Gateway(c, '--address=127.0.0.1').client(Boto, (user['access_key'], user['secret_key']))
+    by_loss = {outcome(os.listdir, c.roots['names'] / name) == 'EIO': name for name in c.names}
+    s3.call('list_objects_v2', Bucket='names', Prefix=f'{by_loss[False]}/')
+    assert code(lambda: s3.call('list_objects_v2', Bucket='names', Prefix=f'{by_loss[True]}/')) == 'InternalError'
+
+
+def test_a_directory_lists_its_remaining_names_before_the_error():
+    def by_python():
+        return c.run(sys.executable, '-c', f'from pydaos.filesystem import DaosFileSystem as F; F().ls("tank/reused/{lost}")',
+                     env={'PYTHONPATH': str(build / 'python')})
+
+    c = after_a_loss()
+    root, new = c.roots['reused'], {f'new{n}' for n in range(300)}
+    lost, replaced, *_ = (name for name in c.names if outcome(os.listdir, root / name) == 'EIO')
+    for name in new:
+        (root / lost / name).touch()
+    mounts = root, c.mount('tank', 'reused', name='cached')
+    for mnt in mounts * 2:
+        r = c.run('ls', mnt / lost)
+        assert set(r.out.split()) == new and 'Input/output error' in r.err, r
+    assert 'Errno 5' in by_python().err
+    assert set(os.listdir(c.mount('tank', 'reused', '-o', 'salvage', name='salvaged') / lost)) == new
+    (root / replaced).rmdir()
+    (root / replaced).mkdir()
+    assert os.listdir(root / replaced) == []
+    c.daos('fs', 'check', 'tank', 'reused', '--flags=relink', check=True)
+
+    c.daos('cont', 'accept-loss', 'tank', 'reused', '--force', check=True)
+    assert all(set(os.listdir(mnt / lost)) == new for mnt in mounts) and by_python().rc == 0
 
 
 def test_copies_warn_until_the_container_accepts_the_loss():

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_place.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos_uns.h>
 #include <dirent.h>
 #include <errno.h>
@@ -99,11 +100,14 @@ int
 place_open(struct place *p, const char *sys, dfs_attr_t *attr)
 {
 	int flags = (attr == NULL ? O_RDONLY : O_RDWR | O_CREAT) | DFS_BALANCED;
+	dfs_t *dfs;
 	int rc;
 
 	if (p->cont[0] == '\0')
 		return 0;
-	rc = dfs_sys_connect(p->pool, sys, p->cont, flags, 0, attr, &p->sys);
+	rc = dfs_sys_connect(p->pool, sys, p->cont, flags, 0, attr, &p->sys) ?: dfs_sys2base(p->sys, &dfs);
+	if (rc == 0) /* A copy takes all names that remain, and reports a loss at its end. */
+		dfs_ignore_lost_names(dfs);
 	return rc != 0 ? rc : query_cont_uuid(p);
 }
 

@@ -93,6 +93,7 @@ read_snapshot(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, bool sal
 
 	if (rc != 0)
 		return daos_errno2der(rc);
+	dfs_ignore_lost_names(dfs);
 	rc = dfs_lookup(dfs, "/", O_RDONLY, &root, NULL, &st);
 	if (rc == 0) {
 		rc = note_time(times, &st);

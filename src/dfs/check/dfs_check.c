@@ -26,6 +26,7 @@
 #include "dfs/check/dfs_tree.h"
 #include "dfs/session/dfs_session.h"
 #include "platform/platform.h"
+#include "dfs/dfs_loss.h"
 
 #define OIDS_AT_ONCE   256
 #define SILENCE_NS     (60 * NSEC_PER_SEC) /* longer than it takes to fence a silent client */
@@ -501,7 +502,7 @@ sweep_table(struct check *c, daos_obj_id_t oid)
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = 256;
 
-		rc = dfs_iterate(c->dfs, table, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), sweep_row, NULL);
+		rc = dfs_iterate_remaining(c->dfs, table, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), sweep_row, NULL);
 	}
 	(void)dfs_release(table);
 	return rc;

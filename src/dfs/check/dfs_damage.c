@@ -409,7 +409,7 @@ list_part(dfs_t *dfs, dfs_obj_t *dir, uint32_t part, struct name_relay *relay)
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = LIST_NR;
 
-		rc = dfs_iterate(dfs, dir, &anchor, &nr, (size_t)LIST_NR * (DFS_MAX_NAME + 1), relay_name, relay);
+		rc = dfs_iterate_remaining(dfs, dir, &anchor, &nr, (size_t)LIST_NR * (DFS_MAX_NAME + 1), relay_name, relay);
 	}
 	return rc;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "dfs/check/dfs_tree.h"
+#include "dfs/dfs_loss.h"
 
 /** A directory that is still to be read. */
 struct tree_dir {
@@ -124,7 +125,7 @@ list_all_names(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t visit
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = 256;
 
-		rc = dfs_iterate(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), visit_name, visit_arg);
+		rc = dfs_iterate_remaining(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), visit_name, visit_arg);
 	}
 	return rc;
 }

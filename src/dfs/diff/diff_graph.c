@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The part of both trees that a diff has read: names, the inodes that they lead to, and their paths. */
 #include "dfs/diff/diff.h"
+#include "dfs/dfs_loss.h"
 
 #define NAMES_AT_ONCE 256u
 
@@ -166,7 +167,8 @@ diff_dir_read(struct diff_run *run, daos_obj_id_t oid, uint32_t marks)
 		while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 			uint32_t nr = NAMES_AT_ONCE;
 
-			rc = dfs_iterate(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), listed_name_read, &reading);
+			rc = dfs_iterate_remaining(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), listed_name_read,
+						   &reading);
 		}
 		(void)dfs_release(dir);
 	}

@@ -9,6 +9,7 @@
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_ops.h"
+#include "dfs/dfs_loss.h"
 
 #define LIST_NR_MAX 1024
 
@@ -71,8 +72,7 @@ name_pass(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 }
 
 int
-dfs_iterate(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size,
-	    dfs_filler_cb_t op, void *arg)
+dfs_iterate_remaining(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op, void *arg)
 {
 	struct naming naming = {op, arg, size};
 	uint32_t      seen = 0;
@@ -95,6 +95,18 @@ dfs_iterate(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, siz
 	}
 	*nr = seen;
 	return rc;
+}
+
+int
+dfs_iterate(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op, void *arg)
+{
+	bool lists = dir_check(dfs, obj) == 0 && anchor != NULL && nr != NULL && *nr > 0 && size >= DFS_MAX_NAME;
+	int  rc;
+
+	if (lists)
+		dfs_loss_before_list(anchor);
+	rc = dfs_iterate_remaining(dfs, obj, anchor, nr, size, op, arg);
+	return rc == 0 && lists ? dfs_loss_after_list(obj, anchor, *nr > 0) : rc;
 }
 
 /** Names and, if @stbufs, attributes of entries that are still there when they are looked at. */
@@ -155,6 +167,9 @@ fill_dirs(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, struc
 		return rc;
 	if (nr == NULL || (*nr > 0 && (anchor == NULL || fill->dirs == NULL)))
 		return EINVAL;
+	if (*nr == 0)
+		return 0;
+	dfs_loss_before_list(anchor);
 	while (rc == 0 && fill->nr < *nr && !daos_anchor_is_eof(anchor)) {
 		uint32_t ask = MIN_OF(*nr - fill->nr, (uint32_t)LIST_NR_MAX);
 
@@ -162,6 +177,7 @@ fill_dirs(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, struc
 		if (rc == ENOTSUP)
 			rc = list_names(obj, DAOS_TX_NONE, anchor, &ask, (size_t)ask * (DFS_MAX_NAME + 1), fill_one, fill);
 	}
+	rc = rc ?: dfs_loss_after_list(obj, anchor, fill->nr > 0);
 	if (rc == 0)
 		*nr = fill->nr;
 	return rc;

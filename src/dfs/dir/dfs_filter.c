@@ -11,6 +11,7 @@
 #include <endian.h>
 #include <daos_pipeline.h>
 #include "dfs/names/dfs_record.h"
+#include "dfs/dfs_loss.h"
 
 enum part { P_OR_RECORD, P_IS_RECORD, P_KEY, P_RECORD, P_OR, P_IS_DIR, P_MASK, P_MODE, P_FMT, P_DIR, P_AND, P_LIKE,
 	P_NAME, P_PATTERN, P_AFTER, P_UNTIL, P_CTIME, P_NEWER, P_NR };
@@ -246,12 +247,15 @@ dfs_readdir_with_filter(dfs_t *dfs, dfs_obj_t *obj, dfs_pipeline_t *dpipe, daos_
 	l.sizes = malloc((room + 1) * sizeof(*l.sizes));
 	if (l.kds == NULL || l.names == NULL || l.inodes == NULL || l.sizes == NULL)
 		rc = ENOMEM;
+	else
+		dfs_loss_before_list(anchor);
 	while (rc == 0 && filled < room && !daos_anchor_is_eof(anchor)) {
 		l.nr = room - filled;
 		rc = list_some(obj, dpipe, anchor, &l, &scanned);
 		if (rc == 0)
 			rc = list_take(obj, dpipe, &l, dirs, oids, csizes, &filled);
 	}
+	rc = rc ?: dfs_loss_after_list(obj, anchor, filled > 0);
 	free(l.kds);
 	free(l.names);
 	free(l.inodes);

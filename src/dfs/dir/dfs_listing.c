@@ -9,6 +9,7 @@
 #include "dfs/session/read_leases.h"
 #include "object/obj_survey.h"
 #include "platform/platform.h"
+#include "dfs/dfs_loss.h"
 
 #define MODE_BYTES   4
 #define COUNT_NR_MAX 1000 /* entries of a directory whose subdirectories are counted, as in dfs_subdirs_count() */
@@ -239,6 +240,8 @@ page_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, const char *na
 	if (name != NULL)
 		d_iov_set(&survey.dkey, (char *)name, strlen(name));
 	rc = survey_run(&survey);
+	if (rc == 0 && name == NULL && daos_anchor_is_eof(&next) && dfs_loss_check_names(dir) != 0)
+		rc = ENOTSUP; /* The plain listing returns these names, and then the error. */
 	if (rc == 0 && name != NULL && (survey.nr != 1 || survey.kds[0].kd_key_len != survey.dkey.iov_len))
 		rc = ENOTSUP;
 	if (rc == 0 && name != NULL && survey.sizes[AT_INODE] == 0 && survey.sizes[AT_POINTER] == 0)

@@ -5,6 +5,7 @@
 #include <daos_pipeline.h>
 #include "object/client/obj_client.h"
 #include "placement/placement.h"
+#include "dfs/dfs_loss.h"
 
 #define BATCH_NR      512
 #define HEAD_BYTES    (4 + DFS_OID_BYTES) /* of an inode: mode and object */
@@ -100,14 +101,23 @@ list_stored(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
 	return rc;
 }
 
-int
-dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
+static int
+list_remaining(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
 {
 	int rc = anchor->da_type == DAOS_ANCHOR_TYPE_ZERO ? wb_list(dir, cb, arg) : WB_NOT_CACHED;
 
 	if (rc == 0)
 		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
 	return rc == WB_NOT_CACHED ? list_stored(dir, anchor, cb, arg) : rc;
+}
+
+int
+dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
+{
+	bool lists = anchor->da_type != DFS_ANCHOR_TYPE_LOSS;
+
+	dfs_loss_before_list(anchor);
+	return (lists ? list_remaining(dir, anchor, cb, arg) : 0) ?: dfs_loss_after_list(dir, anchor, lists);
 }
 
 /* ---- positions: the group of a name in the high bits, and its order within the group in the others ---- */
@@ -190,7 +200,7 @@ dfs_subdirs_count(dfs_obj_t *dir, uint32_t *ret_nr)
 	int           rc = 0;
 
 	for (unsigned asked = 0; rc == 0 && !daos_anchor_is_eof(&anchor); asked++)
-		rc = asked == COUNT_ASK_MAX ? E2BIG : dfs_list_typed(dir, &anchor, count_one, &count);
+		rc = asked == COUNT_ASK_MAX ? E2BIG : list_remaining(dir, &anchor, count_one, &count);
 	dir->is_large = rc == E2BIG;
 	*ret_nr = count.dir_nr;
 	return rc;

@@ -32,6 +32,7 @@
 #include "base/list.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
+#include "dfs/dfs_loss.h"
 
 #define NUMBER_NR_MAX   6
 #define FILE_LOCK_NR    64
@@ -198,7 +199,7 @@ dfs_ledger_each_row(dfs_t *dfs, dfs_filler_cb_t fn, void *arg)
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = 256;
 
-		rc = dfs_iterate(dfs, &super, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), fn, arg);
+		rc = dfs_iterate_remaining(dfs, &super, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), fn, arg);
 	}
 	return rc;
 }

@@ -6,6 +6,7 @@
 #include "dfs/undo/undo.h"
 
 #include "dfs/dfs_snap.h"
+#include "dfs/dfs_loss.h"
 
 #define DEPTH_MAX     2048
 #define NAMES_AT_ONCE 64
@@ -124,10 +125,11 @@ visit_children(struct dir_visit v, dfs_obj_t *listed)
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = NAMES_AT_ONCE;
 
-		rc = dfs_iterate(listed->dfs, listed, &anchor, &nr, (size_t)NAMES_AT_ONCE * (DFS_MAX_NAME + 1), visit_child, &v);
+		rc = dfs_iterate_remaining(listed->dfs, listed, &anchor, &nr, (size_t)NAMES_AT_ONCE * (DFS_MAX_NAME + 1),
+					   visit_child, &v);
 	}
 	v.walk->depth--;
-	return rc;
+	return rc == 0 && listed == v.dir->past.obj ? dfs_loss_check_names(listed) : rc;
 }
 
 /** Adding and removing names sets the modification time of a directory. This function gives it @mtime again. */

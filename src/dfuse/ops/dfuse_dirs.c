@@ -8,6 +8,7 @@
 #include "dfuse/ops/dfuse_dirs.h"
 
 #include "dfuse/dfuse_snap.h"
+#include "dfs/dfs_loss.h"
 
 #define INO_UNKNOWN 0xffffffff /* glibc would skip 0 */
 #define DOTS_NR     2          /* the offsets before that of the first name */
@@ -188,7 +189,7 @@ handle_read(struct dir_handle *h, struct dfuse_inode *inode)
 	while (rc == 0 && !h->end) {
 		rc = dfs_list_typed(inode->obj, &h->anchor, handle_add, h);
 		h->end = daos_anchor_is_eof(&h->anchor);
-		if (h->is_ordered && h->nr > first)
+		if ((h->is_ordered || h->anchor.da_type == DFS_ANCHOR_TYPE_LOSS) && h->nr > first)
 			break;
 	}
 	if (rc != 0)

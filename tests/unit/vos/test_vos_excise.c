@@ -147,7 +147,11 @@ fill(struct rig *rig, uint32_t nth, bool crashes)
 	for (uint64_t i = 0; i < KEY_NR; i++) {
 		assert_int_equal(put(rig, i, WRITTEN, 0), 0);
 		if (i == KEY_NR / 2) {
-			vos_damage_note(rig->pool, __builtin_ctzll(rig->pool->bitmap[0]), false);
+			uint64_t word = 0;
+
+			while (rig->pool->bitmap[word] == 0)
+				word++;
+			vos_damage_note(rig->pool, word * 64 + __builtin_ctzll(rig->pool->bitmap[word]), false);
 			assert_int_equal(vos_pool_damage_save(rig->pool), 0);
 		}
 		if (i == KEY_NR - (crashes ? 10 : 1))
