@@ -675,8 +675,8 @@ MAY_YIELD static int
 table_walk(struct excision *ex, struct vos_btree_df *df, int (*visit)(struct walk *walk, const void *ent))
 {
 	struct vos_root_df *root = (struct vos_root_df *)ex->pool->df;
-	struct walk walk = {ex, 2 * sizeof(uint64_t), sizeof(uint64_t), visit, silent_drop};
-	int         rc = tree_walk(&walk, *df, umem_off(ex->pool->umem, df));
+	struct walk         walk = {ex, 2 * sizeof(uint64_t), sizeof(uint64_t), visit, silent_drop};
+	int                 rc = tree_walk(&walk, *df, umem_off(ex->pool->umem, df));
 
 	if (rc != 0 || walk.left_nr == df->nr)
 		return rc;

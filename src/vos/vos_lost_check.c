@@ -98,7 +98,7 @@ is_answered(const struct question *q, const struct path *path, const struct vos_
 {
 	struct vos_key_df *akey = path->akey;
 	struct vos_view    view = vos_view_of(q->cont, q->epoch, path->punch);
-	struct vos_evt  evt = vos_akey_evt(q->cont->pool, akey);
+	struct vos_evt     evt = vos_akey_evt(q->cont->pool, akey);
 
 	if (akey->type != VOS_AKEY_ARRAY || q->level != LEVEL_VALUE)
 		return vos_akey_visible(q->cont, akey, q->epoch, (struct vos_ver){.epoch = range->epoch + 1, .is_first = true});

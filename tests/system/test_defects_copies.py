@@ -188,6 +188,19 @@ def test_a_large_extend_fails_in_a_full_pool(c):
     assert int(c.run(sys.executable, '-c', program, check=True).out) == 3
 
 
+@pytest.mark.known_defect('broken-extend-leaves-zeros')
+def test_a_killed_extend_leaves_no_zeros(c):
+    writer = '''if True:
+        import os, pydaos
+        array = pydaos.DCont('tank', 'killed').array('bytes', b'abc')
+        pydaos._driver.Driver.array_write = lambda *args: os._exit(0)
+        array.extend(b'x' * (2 << 20))'''
+    c.daos('cont', 'create', 'tank', 'killed', '--type', 'PYTHON', check=True)
+    c.run(sys.executable, '-c', writer, check=True)
+    last = c.run(sys.executable, '-c', "import pydaos; print(pydaos.DCont('tank', 'killed')['bytes'][-1])", check=True).out
+    expect_right(int(last) != 0, 'the array ends with zeros')
+
+
 def test_processes_append_to_one_array(c):
     program = '''if True:
         import multiprocessing, sys, pydaos

@@ -8,7 +8,6 @@
 
 #include "base/planted.h"
 #include "object/client/obj_client.h"
-#include "object/client/obj_client.h"
 
 struct dfs_place
 dfs_place_of(daos_obj_id_t dir, const char *name)
