@@ -29,7 +29,7 @@ int pydaos_fs_connect(const char *pool, const char *cont, int access, struct pyd
 int pydaos_fs_disconnect(struct pydaos_mount *fs);
 /** What pydaos_fs_attach() needs to mount the same in another process. Without @buf, *bytes is set to the size. */
 int pydaos_fs_describe(struct pydaos_mount *fs, void *buf, uint64_t *bytes);
-int pydaos_fs_attach(void *buf, uint64_t bytes, struct pydaos_mount **ret);
+int pydaos_fs_attach(void *buf, uint64_t bytes, int writable, struct pydaos_mount **ret);
 /** The labels of a pool's containers, each followed by a NUL. The caller frees *ret_buf. */
 int pydaos_pool_list(const char *pool, char **ret_buf, uint64_t *ret_bytes);
 

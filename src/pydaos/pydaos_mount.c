@@ -92,7 +92,7 @@ pydaos_fs_describe(struct pydaos_mount *fs, void *buf, uint64_t *bytes)
 }
 
 int
-pydaos_fs_attach(void *buf, uint64_t bytes, struct pydaos_mount **ret)
+pydaos_fs_attach(void *buf, uint64_t bytes, int writable, struct pydaos_mount **ret)
 {
 	struct pydaos_mount *fs = calloc(1, sizeof(*fs));
 	d_iov_t              glob;
@@ -101,7 +101,7 @@ pydaos_fs_attach(void *buf, uint64_t bytes, struct pydaos_mount **ret)
 	if (fs == NULL)
 		return ENOMEM;
 	d_iov_set(&glob, buf, bytes);
-	rc = dfs_sys_global2local_all(O_RDONLY, 0, glob, &fs->sys);
+	rc = dfs_sys_global2local_all(writable ? O_RDWR : O_RDONLY, 0, glob, &fs->sys);
 	if (rc == 0)
 		rc = dfs_sys2base(fs->sys, &fs->dfs);
 	if (rc == 0)

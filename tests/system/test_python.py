@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The Python package, in processes of their own: what one stores another finds."""
-import json, os, pathlib, shutil, struct, sys
+import os, pathlib, shutil, struct, sys
 import pytest
 import cluster
 from configurations import System
@@ -219,24 +219,6 @@ def test_handles_are_closed():
     c.cont('tank', 'left', '--type', 'PYTHON')
     c.run(sys.executable, '-c', 'import pydaos; c = pydaos.DCont("tank", "left"); d = c.dict("d", {"a": "b"})', check=True)
     c.daos('cont', 'destroy', 'tank', 'left', check=True)  # with an open handle it would be refused
-
-
-def test_a_worker_that_has_saved_a_checkpoint_leaves_no_silent_session():
-    """Its session must end with a handle of its own, because multiprocessing ends a worker without any clean-up."""
-    system().cont('tank', 'saves', '--type', 'POSIX')
-    out = python('''
-import multiprocessing, subprocess, pydaos.torch
-def save():
-    with saved.writer('model') as f:
-        f.write(b'weights')
-    subprocess.run(['daos', '-j', 'cont', 'query', 'tank', 'saves'], check=True)
-saved = pydaos.torch.Checkpoint('tank', 'saves')
-worker = multiprocessing.get_context('fork').Process(target=save)
-worker.start()
-worker.join()
-assert saved.reader('model').read() == b'weights'
-''')
-    assert json.loads(out)['response']['num_handles'] == 3  # the parent, the worker and the command
 
 
 def test_what_is_no_such_container():

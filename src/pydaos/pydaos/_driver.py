@@ -302,9 +302,9 @@ class Driver:
         _check_errno(self._call('fs_describe', fs.value, buf, byref(size)))
         return buf.raw[:size.value]
 
-    def fs_attach(self, description: bytes) -> Handle:
+    def fs_attach(self, description: bytes, writable: bool) -> Handle:
         fs = c_void_p()
-        _check_errno(self._call('fs_attach', description, len(description), byref(fs)))
+        _check_errno(self._call('fs_attach', description, len(description), writable, byref(fs)))
         return self._opened(fs, 'fs_disconnect')
 
     def fs_parts(self, fs: Handle, path: str) -> int:

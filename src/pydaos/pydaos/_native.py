@@ -76,7 +76,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'fs_connect': (_str, _str, c_int, POINTER(_ptr)),
     'fs_disconnect': (_ptr,),
     'fs_describe': (_ptr, _ptr, POINTER(_u64)),
-    'fs_attach': (_ptr, _u64, POINTER(_ptr)),
+    'fs_attach': (_ptr, _u64, c_int, POINTER(_ptr)),
     'fs_parts': (_ptr, _str, POINTER(_u32)),
     'fs_list': (_ptr, _str, _u32, POINTER(_ptr), POINTER(_u64)),
     'fs_stat': (_ptr, _str, c_int, POINTER(NativeStat)),

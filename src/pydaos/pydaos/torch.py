@@ -62,15 +62,12 @@ class _Part(NamedTuple):
 
 
 class _Dfs:
-    """
-    A mounted container. It can be pickled, and used after fork(): another process mounts it again. A reader shares the first handle.
-    A writer has a session, so it opens its own. The agent closes that when the process ends, and nobody waits for the session.
-    """
+    """A mounted container. It can be pickled, and used after fork(): another process mounts it again, without connecting."""
 
     def __init__(self, pool: str | None, cont: str | None, rd_only: bool = True, threads: int = IN_FLIGHT_OPS_MAX) -> None:
         if pool is None or cont is None:
             raise ValueError('a pool and a container are required')
-        self._pool, self._cont, self._threads, self._rd_only = Pool.named(pool), cont, threads, rd_only
+        self._pool, self._threads, self._rd_only = Pool.named(pool), threads, rd_only
         to_write = Access.WRITE if self._pool.folder is None else Access.CREATE
         fs = self._pool.driver().fs_connect(pool, cont, Access.READ if rd_only else to_write)
         self._description: bytes | None = fs.driver.fs_describe(fs)  # None after close()
@@ -81,8 +78,7 @@ class _Dfs:
         if self._description is None:
             raise ValueError('the data set or Checkpoint is closed')
         if mounted is None or not mounted[0].driver.is_live():
-            driver = self._pool.driver()
-            fs = driver.fs_attach(self._description) if self._rd_only else driver.fs_connect(self._pool.name, self._cont, Access.WRITE)
+            fs = self._pool.driver().fs_attach(self._description, not self._rd_only)
             mounted = self._mounted = fs, ThreadPoolExecutor(self._threads, 'pydaos')
         return mounted
 
