@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dfs/dfs_loss.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "platform/platform.h"
 #include "s3/s3_arrival.h"
@@ -433,6 +434,8 @@ load_successor(struct commit *m, const struct s3_object *removed)
 	else if (rc == 0)
 		rc = strcmp(newest, dfs_obj_where(removed->file, &dir_oid)) == 0 ? s3_versions_next(m->at.versions, newest, name)
 										 : ENOENT;
+	if (rc == 0) /* The true successor may be lost. */
+		rc = dfs_loss_check_names(m->at.versions);
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
 	rc = s3_versions_load_name(m->c->b, m->at.txn, m->at.versions, name, &m->at.successor);

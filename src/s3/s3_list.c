@@ -490,6 +490,13 @@ subdir_open(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t **ret_obj
 	return S_ISREG(mode) ? ENOTDIR : ENOENT;
 }
 
+/** EIO: @dir may have lost names, so a missing one proves nothing. */
+static int
+loss_check(const struct walk *w, dfs_obj_t *dir)
+{
+	return w->args->skips_lost ? 0 : dfs_loss_check_names(dir);
+}
+
 static int
 subdir_enter(struct walk *w, const struct step *step)
 {
@@ -508,7 +515,7 @@ subdir_enter(struct walk *w, const struct step *step)
 	if (rc == ENOTDIR && step->dir->tree == TREE_CURRENT) /* a file has replaced the directory since its name was read */
 		return entry_push(w, STEP_FILE, step->dir, step->name);
 	if (rc != 0)
-		return rc == ENOENT || rc == ENOTDIR ? 0 : rc;
+		return rc == ENOENT || rc == ENOTDIR ? loss_check(w, step->dir->obj) : rc;
 	dir = dir_create(step->dir, step->name, base, obj);
 	if (dir == NULL)
 		return ENOMEM;
@@ -637,8 +644,9 @@ floor_init(struct walk *w)
 
 /** ENOENT: the bucket has never had versions. */
 static int
-root_open(dfs_t *dfs, enum tree tree, dfs_obj_t **ret_obj)
+root_open(const struct walk *w, enum tree tree, dfs_obj_t **ret_obj)
 {
+	dfs_t     *dfs = w->dfs;
 	dfs_obj_t *hidden;
 	int        rc;
 
@@ -648,6 +656,8 @@ root_open(dfs_t *dfs, enum tree tree, dfs_obj_t **ret_obj)
 	if (rc != 0)
 		return rc;
 	rc = subdir_open(dfs, hidden, "versions", ret_obj);
+	if (rc == ENOENT)
+		rc = loss_check(w, hidden) ?: ENOENT;
 	(void)dfs_release(hidden);
 	return rc;
 }
@@ -657,7 +667,7 @@ tree_enter(struct walk *w, enum tree tree)
 {
 	struct dir *dir;
 	dfs_obj_t  *obj;
-	int         rc = root_open(w->dfs, tree, &obj);
+	int         rc = root_open(w, tree, &obj);
 
 	if (rc != 0)
 		return (rc == ENOENT || rc == ENOTDIR) && tree == TREE_VERSIONS ? 0 : rc;

@@ -232,7 +232,7 @@ prune_one(struct s3_bucket *b, dfs_obj_t *parent, dfs_obj_t *dir, bool hidden)
 	int            rc = dfs_readdir(b->dfs, dir, &anchor, &nr, entries);
 
 	p.only_self = rc == 0 && !hidden && nr == 1 && strcmp(entries[0].d_name, S3_NAME_SELF) == 0;
-	if (rc != 0 || (nr > 0 && !p.only_self))
+	if (rc != 0 || (nr > 0 && !p.only_self) || !daos_anchor_is_eof(&anchor)) /* A listing with lost names has no end. */
 		return false;
 	rc = dfs_txn_run(b->dfs, prune_txn, &p);
 	return rc == ENOENT || (rc == 0 && !p.only_self);

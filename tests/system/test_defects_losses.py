@@ -65,11 +65,12 @@ def test_a_gateway_refuses_to_list_a_lost_folder():
     by_loss = {outcome(os.listdir, c.roots['names'] / name) == 'EIO': name for name in c.names}
     s3.call('list_objects_v2', Bucket='names', Prefix=f'{by_loss[False]}/')
     assert code(lambda: s3.call('list_objects_v2', Bucket='names', Prefix=f'{by_loss[True]}/')) == 'InternalError'
+    assert code(lambda: s3.call('list_objects_v2', Bucket='names', Prefix=f'{by_loss[True]}/subfolder/')) == 'InternalError'
 
 
 def test_a_directory_lists_its_remaining_names_before_the_error():
-    def by_python():
-        return c.run(sys.executable, '-c', f'from pydaos.filesystem import DaosFileSystem as F; F().ls("tank/reused/{lost}")',
+    def by_python(call='ls'):
+        return c.run(sys.executable, '-c', f'from pydaos.filesystem import DaosFileSystem as F; F().{call}("tank/reused/{lost}")',
                      env={'PYTHONPATH': str(build / 'python')})
 
     c = after_a_loss()
@@ -81,7 +82,7 @@ def test_a_directory_lists_its_remaining_names_before_the_error():
     for mnt in mounts * 2:
         r = c.run('ls', mnt / lost)
         assert set(r.out.split()) == new and 'Input/output error' in r.err, r
-    assert 'Errno 5' in by_python().err
+    assert 'Errno 5' in by_python().err and 'Errno 5' in by_python('find').err
     assert set(os.listdir(c.mount('tank', 'reused', '-o', 'salvage', name='salvaged') / lost)) == new
     (root / replaced).rmdir()
     (root / replaced).mkdir()

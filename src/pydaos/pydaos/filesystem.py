@@ -16,7 +16,7 @@ import posixpath
 import re
 import shutil
 import stat
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -191,8 +191,19 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 found = [self._listed(f'{path}/{name}', st) for name, st in self._entries(path)]
             except NotADirectoryError:
                 found = [self.info(path)]
+            except OSError as error:
+                kwargs.get('_failures', []).append(error)
+                raise
         found.sort(key=lambda details: str(details['name']))
         return found if detail else [details['name'] for details in found]
+
+    def walk(self, *args: Any, **kwargs: Any) -> Iterator[Any]:
+        """fsspec's own method skips a directory that the storage cannot list, so a recursive copy would silently lack it."""
+        failures: list[OSError] = []
+        yield from super().walk(*args, **{**kwargs, '_failures': failures})
+        for error in failures:
+            if error.errno in (errno.EIO, errno.ETIMEDOUT, errno.EHOSTUNREACH) and 'on_error' not in kwargs:
+                raise error
 
     def _entries(self, path: str) -> list[tuple[str, Stat]]:
         return [entry for part in range(self._call('fs_parts', path)) for entry in self._call('fs_list', path, part)]
