@@ -22,6 +22,7 @@ struct ds_pool {
 	_Atomic uint64_t sp_reint_mode;  /**< DAOS_REINT_MODE_* */
 	_Atomic uint32_t sp_ref;
 	_Atomic bool     sp_asking;      /**< a ULT asks the service for a newer map */
+	_Atomic bool     sp_keeps_faulty; /**< the service has refused to exclude the targets of a faulty device here */
 	_Atomic bool     sp_filling;     /**< a target of the pool, here or elsewhere, is being filled, or gets data of others */
 	_Atomic bool     sp_moving;      /**< data moves between targets */
 	_Atomic uint64_t sp_copied_objs, sp_copied_recs,
@@ -111,6 +112,8 @@ MAY_YIELD int ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_
 			      uint32_t *ret_wrote) MUST_CHECK;
 /** Does the engine stop? Then a fill is given up. On any xstream. */
 bool ds_pool_is_stopping(const struct ds_pool *pool);
+/** Is a device of @child faulty, and the pool about to continue without it? */
+bool ds_pool_child_awaits_exclusion(const struct ds_pool_child *child);
 void ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops);
 /** ds_pool_obj_ops.recall, if that is loaded. */
 MAY_YIELD void ds_pool_recall(struct ds_pool_child *child, const uuid_t cont);

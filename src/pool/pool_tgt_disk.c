@@ -27,6 +27,14 @@ pool_tgt_is_usable(struct ds_pool *pool, uint32_t tgt)
 }
 
 bool
+ds_pool_child_awaits_exclusion(const struct ds_pool_child *child)
+{
+	const struct ds_pool *pool = child->spc_pool;
+
+	return !pool->sp_keeps_faulty && dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, child->spc_tgt_idx);
+}
+
+bool
 pool_tgt_lies_on(struct ds_pool *pool, uint32_t tgt, uint32_t idx)
 {
 	struct dss_dev_info info;
@@ -115,6 +123,8 @@ pool_without(struct ds_pool *pool, const struct disk *disk)
 		if (rc != 0 && rc != -DER_NONEXIST && rc != -DER_RF)
 			(void)!ult_eventual_timedwait(&pm->heal_stop, PAUSE_NS, &stopped);
 	}
+	if (rc != 0)
+		pool->sp_keeps_faulty = true;
 	if (rc == -DER_RF)
 		D_ERROR("pool " DF_UUID ": its targets on a faulty device stay in service, because it cannot work without them",
 			DP_UUID(pool->sp_uuid));

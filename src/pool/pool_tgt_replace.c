@@ -225,6 +225,15 @@ pool_shards_remake(struct ds_pool *pool, struct crt_u32_array tgts)
 	free(remake.stores);
 }
 
+static bool
+has_faulty_target(const struct ds_pool *pool)
+{
+	for (uint32_t tgt = 0; tgt < pool->sp_tgt_nr; tgt++)
+		if (dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, tgt))
+			return true;
+	return false;
+}
+
 /** With start_stop: no pool is opened or closed meanwhile. */
 MAY_YIELD static int
 replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools, bool removes)
@@ -248,9 +257,12 @@ replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools, bool
 	}
 	if (rc == 0)
 		rc = removes ? dss_dev_remove(eng, idx) : dss_dev_swap(eng, idx);
-	for (uint32_t i = 0; i < pools->nr && rc == 0; i++)
+	for (uint32_t i = 0; i < pools->nr && rc == 0; i++) {
 		if (remakes[i].size.meta_bytes != 0)
 			remake_run(&remakes[i]);
+		if (!has_faulty_target(pools->v[i]))
+			pools->v[i]->sp_keeps_faulty = false;
+	}
 	for (uint32_t i = 0; i < pools->nr && remakes != NULL; i++) {
 		free(remakes[i].lost);
 		free(remakes[i].stores);

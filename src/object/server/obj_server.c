@@ -537,6 +537,17 @@ sweep(struct obj_call *call)
 			DP_RC(rc));
 }
 
+/** Will another member of the group soon serve this request? A client cannot choose one if it needs the leader. */
+static bool
+awaits_successor(const struct obj_call *call)
+{
+	struct pl_class cls;
+
+	return call->hdl != NULL && !call->member && !(call->in->flags & (OBJ_RF_COPY | OBJ_RF_OWN | OBJ_RF_AGGREGATE)) &&
+	       pl_class_find(daos_obj_id2class(call->in->oid.id_pub), &cls) == 0 && cls.grp_size > 1 &&
+	       ds_pool_child_awaits_exclusion(call->hdl->sch_pool);
+}
+
 /** What is answered for @rc, once that may be told. */
 static MAY_YIELD int
 result_of(struct obj_call *call, int rc)
@@ -551,6 +562,8 @@ result_of(struct obj_call *call, int rc)
 
 	if (wait_rc != 0)
 		rc = wait_rc;
+	if (UNLIKELY(rc == -DER_NVME_IO || rc == -DER_IO) && awaits_successor(call))
+		rc = -DER_AGAIN;
 	if (rc == -DER_STALE && call->hdl != NULL)
 		call->out->map_version = call->hdl->sch_pool->spc_pool->sp_map_version;
 	if (rc == 0 && call->member)
