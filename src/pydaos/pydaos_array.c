@@ -135,7 +135,7 @@ end_move_run(struct end_move *move)
 		(void)daos_tx_close(th, NULL);
 		if (rc != -DER_TX_RESTART)
 			break;
-		(void)usleep(plat_random() % us);
+		(void)usleep(plat_random() % us); /* Rivals that restart at once would conflict again. */
 	}
 	client_array_put(array);
 	return rc;

@@ -51,7 +51,7 @@ struct readlease {
 	size_t              listing_bytes;
 	uint32_t            change_nr;     /**< the sum of that member of all inodes */
 	uint64_t            change_ticket; /**< the latest of that member of all inodes */
-	uint64_t            lends_from_ns; /**< no name is lent before then */
+	uint64_t            lends_from_ns; /**< no loan begins before then */
 
 	d_list_t page_drops, watched; /**< open files */
 	uint32_t dropper_nr;          /**< tasks */

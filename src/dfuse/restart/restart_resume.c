@@ -199,7 +199,7 @@ read_leases_begin(struct dfuse *d, struct restart_record *record)
 	return 0;
 }
 
-/** This daemon does not know which names the last one has lent to the kernel. */
+/** This daemon does not know which names the last one has let the kernel cache. */
 static MAY_YIELD int
 loans_await(struct dfuse *d, struct restart_record *session)
 {
