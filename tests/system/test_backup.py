@@ -65,6 +65,7 @@ def backed_up_twice(c, place, env=None):
     r = c.daos('-j', 'cont', 'backup', 'tank', 'home', '--to', place, check=True, env=env).json['response']
     assert r['number'] == 2 and r['since'] == 1 and r['bytes'] < 1_000_000, r
     c.umount(m)
+    c.wait_closed('tank', 'home')
     return first, second
 
 

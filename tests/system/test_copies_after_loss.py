@@ -16,7 +16,7 @@ def test_more_failed_ranks_than_rd_fac():
             (files / str(i)).write_text(str(i))
         c.daos('fs', 'copy', '--src', files, '--dst', 'daos://tank/home', check=True)
         c.daos('cont', 'create-snap', 'tank', 'home', '--snap', 'good', check=True)
-        c.daos('cont', 'set-prop', 'tank', 'home', 'max_iops:100', check=True)  # the commands take some seconds
+        c.daos('cont', 'set-prop', 'tank', 'home', 'max_iops:25', check=True)  # the commands take some seconds
         backup = ('cont', 'backup', 'tank', 'home', '--to', place)
 
         def clone(label):

@@ -22,6 +22,11 @@ def leased(c, name='mnt'):
     return c.mount(name=name)
 
 
+def without_timer(c):
+    """A call would wait for a batch that the timer has sent to a stopped engine."""
+    return c.mount(env={'DFS_TEST_NO_FLUSH_TIMER': '1'})
+
+
 def plain(c, name='plain'):
     """Each call asks the engines."""
     return c.mount('tank', 'home', '--disable-caching', name=name)
@@ -110,7 +115,7 @@ def test_who_looks_sees_what_the_holder_has_done():
 def test_a_new_directory_is_listed_without_its_engine():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
-        one = leased(c)
+        one = without_timer(c)
         (one / 'd').mkdir()
         os.stat(one / 'd')
         with cluster.stopped(c.engine_pid()):
@@ -165,7 +170,7 @@ def test_attributes_of_what_was_sent_change_without_the_engine():
     """As tar sets those of a directory when it has left it; cp -p sets the mode by an access control list."""
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
-        one, other = leased(c), plain(c)
+        one, other = without_timer(c), plain(c)
         timed, marked = ('top/file1', 'top/dir1'), ('top/file2', 'top/dir2')  # a second call might find its name in a batch
         for file, dir in (timed, marked):
             (one / dir / 'inner').mkdir(parents=True)
@@ -187,7 +192,7 @@ def test_attributes_of_what_was_sent_change_without_the_engine():
 def test_directories_whose_times_are_sent_at_once_stay_in_memory():
     with Cluster() as c, concurrent.futures.ThreadPoolExecutor(8) as threads:
         start(c, cached=('attr', 'dentry'))
-        one = leased(c)
+        one = without_timer(c)
         dirs = [one / 'top' / str(i) for i in range(16)]
         for dir in dirs:
             (dir / 'inner').mkdir(parents=True)
@@ -387,6 +392,7 @@ def stalled(c, one, change, meanwhile, may_wait=False):
         with cluster.stopped(engine, may_wait):
             change()
             os.kill(pid, signal.SIGSTOP)
+            wait_until('the holder has stopped', lambda: cluster.has_stopped(pid), first_pause=0.0005)
         meanwhile()
     finally:
         os.kill(pid, signal.SIGCONT)

@@ -158,7 +158,8 @@ def test_a_write_survives_a_kill_while_the_daemon_reads_it(c, there):
 
 
 @needs_resend
-def test_a_supervised_mount_with_a_quota_unpacks_with_few_requests(c):
+def test_a_supervised_mount_with_a_quota_unpacks_with_few_requests(c, monkeypatch):
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')  # test_quota.py counts the batches that follow the clock
     c.cont('tank', 'limited')
     c.daos('fs', 'set-quota', 'tank', 'limited', '--bytes', '1TB', check=True)
     names = [f'top/{i // 100}/{i}' for i in range(400)]

@@ -6,6 +6,7 @@ import pytest
 import cluster
 from cluster import wait_until
 from configurations import System
+from defects import attempts
 
 PAGE = mmap.PAGESIZE
 SEED, STEP_NR = int(os.environ.get('SEED', '1')), int(os.environ.get('WAYS_STEPS', '250'))
@@ -331,9 +332,10 @@ def test_sendfile_alone_sees_that_another_client_has_appended(name):
     theirs.write_bytes(b'o' * 5000)
     with opened(mount_of('default') / name, os.O_RDONLY) as fd:
         os.pread(fd, 1 << 20, 0)
-        with open(theirs, 'ab') as f:
-            f.write(b'new')
-        cluster.expect_right(len(by_copy_file_range(fd)) == len(by_sendfile(fd)) == 5003, 'the copy ends at the old size')
+        for nr in attempts():  # dfuse checks the file once a second, which can be just after an append
+            with open(theirs, 'ab') as f:
+                f.write(b'new')
+            cluster.expect_right(len(by_copy_file_range(fd)) == len(by_sendfile(fd)) == 5003 + 3 * nr, 'the copy ends at the old size')
 
 
 def test_sendfile_alone_follows_a_growing_file(name):
