@@ -22,7 +22,6 @@
 #include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 
-#define XML_HEAD     "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS        " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
 #define STEP_BYTES   (64ull << 20)       /* are copied between two blanks */
 #define SILENT_NS    (20 * NSEC_PER_SEC) /* clients wait a minute for the first byte */
@@ -52,10 +51,7 @@ struct joining {
 	uint64_t             off;    /**< in part @at */
 	const struct s3_xml *listed; /**< the element of part @at */
 	struct s3_join_sum   sums;
-
-	/* The answer. */
-	bool   is_decided, has_begun;
-	size_t sent_bytes;
+	bool                 is_decided;
 };
 
 static void
@@ -419,7 +415,6 @@ write_late_outcome(struct joining *j, enum s3_code code)
 {
 	struct s3_text *out = &j->r->out;
 
-	j->is_decided = true;
 	if (code == S3_OK || was_completed_before(j, code)) {
 		write_result(j);
 		return;
@@ -431,36 +426,16 @@ write_late_outcome(struct joining *j, enum s3_code code)
 	s3_text_str(out, "</Error>\n");
 }
 
-static ssize_t
-joining_read(void *cls, uint64_t pos, char *buf, size_t max)
+static bool
+joining_step(void *arg)
 {
-	struct joining *j = cls;
-	struct s3_text *out = &j->r->out;
-	size_t          nr;
+	struct joining *j = arg;
+	enum s3_code    code = advance_joining(j);
 
-	if (!j->has_begun) {
-		j->has_begun = true;
-		nr = MIN_OF(max, strlen(XML_HEAD));
-		memcpy(buf, XML_HEAD, nr);
-		return (ssize_t)nr;
-	}
-	if (!j->is_decided) {
-		enum s3_code code = advance_joining(j);
-
-		if (code == S3_OK && !j->is_decided) {
-			buf[0] = ' ';
-			return 1;
-		}
-		write_late_outcome(j, code);
-	}
-	nr = MIN_OF(max, out->len - j->sent_bytes);
-	if (out->failed)
-		return MHD_CONTENT_READER_END_WITH_ERROR;
-	if (nr == 0)
-		return MHD_CONTENT_READER_END_OF_STREAM;
-	memcpy(buf, out->data + j->sent_bytes, nr);
-	j->sent_bytes += nr;
-	return (ssize_t)nr;
+	if (code == S3_OK && !j->is_decided)
+		return false;
+	write_late_outcome(j, code);
+	return true;
 }
 
 /** Some clients repeat the headers with which they began the upload. The completion cannot add what the upload lacks. */
@@ -535,16 +510,11 @@ s3_complete_upload(struct s3_req *r)
 	code = start_joining(j);
 	if (code == S3_OK)
 		code = join_before_answer(j);
-	if (code == S3_OK && !j->is_decided) {
-		r->response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 4096, joining_read, j, joining_free);
-		s3_set_header(r, "Content-Type", "application/xml");
-		if (r->response != NULL)
-			return S3_OK;
-		code = S3_INTERNAL;
-	}
+	s3_text_str(&r->out, S3_XML_HEAD);
+	if (code == S3_OK && !j->is_decided)
+		return s3_reply_in_steps(r, &(struct s3_steps){joining_step, joining_free, j});
 	if (code == S3_OK || was_completed_before(j, code)) {
 		code = S3_OK;
-		s3_text_str(&r->out, XML_HEAD);
 		write_result(j);
 	}
 	code = name_failure(j, code);

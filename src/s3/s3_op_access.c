@@ -5,7 +5,6 @@
 #include "s3/s3_acl.h"
 #include "s3/s3_store.h"
 
-#define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS    " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 
 /* ---- ACLs ---- */
@@ -17,7 +16,7 @@ write_acl(struct s3_req *r, const json_t *holder)
 	const char *owner = json_string_value(json_object_get(r->config, "owner"));
 	bool        in_effect = !s3_acl_is_disabled(r->config) && !s3_acl_blocks(r->config, "IgnorePublicAcls");
 
-	s3_text_str(&r->out, XML_HEAD);
+	s3_text_str(&r->out, S3_XML_HEAD);
 	s3_acl_write(&r->out, in_effect ? json_string_value(json_object_get(holder, "acl")) : NULL,
 		     owner == NULL ? r->user.name : owner);
 	return S3_OK;
@@ -93,7 +92,7 @@ get_access_block(struct s3_req *r)
 {
 	if (json_object_get(r->config, "public_access_block") == NULL)
 		return S3_NO_SUCH_ACCESS_BLOCK;
-	s3_text_str(&r->out, XML_HEAD "<PublicAccessBlockConfiguration" XMLNS ">");
+	s3_text_str(&r->out, S3_XML_HEAD "<PublicAccessBlockConfiguration" XMLNS ">");
 	for (size_t i = 0; i < ARRAY_NR(block_settings); i++)
 		s3_text_tag(&r->out, block_settings[i], s3_acl_blocks(r->config, block_settings[i]) ? "true" : "false");
 	s3_text_str(&r->out, "</PublicAccessBlockConfiguration>\n");
@@ -140,7 +139,7 @@ get_ownership(struct s3_req *r)
 
 	if (ownership == NULL)
 		return S3_NO_SUCH_OWNERSHIP;
-	s3_text_str(&r->out, XML_HEAD "<OwnershipControls" XMLNS "><Rule>");
+	s3_text_str(&r->out, S3_XML_HEAD "<OwnershipControls" XMLNS "><Rule>");
 	s3_text_tag(&r->out, "ObjectOwnership", ownership);
 	s3_text_str(&r->out, "</Rule></OwnershipControls>\n");
 	return S3_OK;

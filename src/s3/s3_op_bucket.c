@@ -14,7 +14,6 @@
 #include "s3/s3_upload_page.h"
 
 #define KEYS_MAX 1000u
-#define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS    " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
 
 static const char *
@@ -68,7 +67,7 @@ list_buckets(struct s3_req *r)
 		s3_text_fini(&page.rows);
 		return code;
 	}
-	s3_text_str(&r->out, XML_HEAD "<ListAllMyBucketsResult" XMLNS "<Owner>");
+	s3_text_str(&r->out, S3_XML_HEAD "<ListAllMyBucketsResult" XMLNS "<Owner>");
 	s3_text_tag(&r->out, "ID", r->user.name);
 	s3_text_tag(&r->out, "DisplayName", r->user.name);
 	s3_text_fmt(&r->out, "</Owner><Buckets>%s</Buckets>", page.rows.data == NULL ? "" : page.rows.data);
@@ -256,7 +255,7 @@ listing_head(struct listing *l, const char *root, const char *max_name, bool mor
 {
 	struct s3_text *t = &l->r->out;
 
-	s3_text_fmt(t, XML_HEAD "<%s" XMLNS, root);
+	s3_text_fmt(t, S3_XML_HEAD "<%s" XMLNS, root);
 	s3_text_tag(t, strcmp(root, "ListMultipartUploadsResult") == 0 ? "Bucket" : "Name", l->r->bucket);
 	add_key(l, t, "Prefix", l->args.prefix);
 	if (l->args.delimiter[0] != '\0')

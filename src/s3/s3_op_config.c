@@ -13,7 +13,6 @@
 #include "s3/s3_rule.h"
 #include "s3/s3_store.h"
 
-#define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS    " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 
 /** Give back a document as it came. */
@@ -50,7 +49,7 @@ get_versioning(struct s3_req *r)
 {
 	const char *status = json_string_value(json_object_get(r->config, "versioning"));
 
-	s3_text_str(&r->out, XML_HEAD "<VersioningConfiguration" XMLNS ">");
+	s3_text_str(&r->out, S3_XML_HEAD "<VersioningConfiguration" XMLNS ">");
 	if (status != NULL)
 		s3_text_tag(&r->out, "Status", status);
 	s3_text_str(&r->out, "</VersioningConfiguration>\n");
@@ -130,7 +129,7 @@ get_policy_status(struct s3_req *r)
 
 	if (policy == NULL)
 		return S3_NO_SUCH_POLICY;
-	s3_text_fmt(&r->out, XML_HEAD "<PolicyStatus" XMLNS "><IsPublic>%s</IsPublic></PolicyStatus>\n",
+	s3_text_fmt(&r->out, S3_XML_HEAD "<PolicyStatus" XMLNS "><IsPublic>%s</IsPublic></PolicyStatus>\n",
 		    s3_policy_is_public(policy) ? "true" : "false");
 	return S3_OK;
 }
@@ -234,7 +233,7 @@ delete_tagging(struct s3_req *r)
 static enum s3_code
 get_location(struct s3_req *r)
 {
-	s3_text_str(&r->out, XML_HEAD "<LocationConstraint" XMLNS "/>\n");
+	s3_text_str(&r->out, S3_XML_HEAD "<LocationConstraint" XMLNS "/>\n");
 	return S3_OK;
 }
 
@@ -247,7 +246,7 @@ get_empty(struct s3_req *r)
 
 	for (size_t i = 0; i < ARRAY_NR(docs); i++)
 		if (s3_arg(r, docs[i].arg) != NULL)
-			s3_text_fmt(&r->out, XML_HEAD "<%s" XMLNS "/>\n", docs[i].root);
+			s3_text_fmt(&r->out, S3_XML_HEAD "<%s" XMLNS "/>\n", docs[i].root);
 	return S3_OK;
 }
 
@@ -255,7 +254,7 @@ static enum s3_code
 get_payer(struct s3_req *r)
 {
 	s3_text_str(&r->out,
-		    XML_HEAD "<RequestPaymentConfiguration" XMLNS "><Payer>BucketOwner</Payer></RequestPaymentConfiguration>\n");
+		    S3_XML_HEAD "<RequestPaymentConfiguration" XMLNS "><Payer>BucketOwner</Payer></RequestPaymentConfiguration>\n");
 	return S3_OK;
 }
 

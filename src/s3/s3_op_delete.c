@@ -2,13 +2,16 @@
 /** Operations that delete objects and versions: one, or up to 1,000 at once. */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "platform/platform.h"
 #include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
 #include "s3/s3_store.h"
 
 #define DELETE_MAX 1000u
+#define SILENT_NS  (2 * NSEC_PER_SEC) /* after this time, the reply to a list begins before its end */
 
 /** One object or version to delete. */
 struct deletion {
@@ -114,6 +117,53 @@ delete_listed(struct s3_req *r, const struct s3_xml *x, bool quiet)
 	r->detail[0] = '\0';
 }
 
+struct delete_list {
+	struct s3_req       *r;
+	struct s3_xml       *doc;
+	const struct s3_xml *next;
+};
+
+static bool
+delete_next(void *arg)
+{
+	struct delete_list *list = arg;
+
+	delete_listed(list->r, list->next, strcmp(s3_xml_text(list->doc, "Quiet"), "true") == 0);
+	list->next = s3_xml_next(list->next);
+	if (list->next == NULL)
+		s3_text_str(&list->r->out, "</DeleteResult>\n");
+	return list->next == NULL;
+}
+
+static void
+delete_list_free(void *arg)
+{
+	struct delete_list *list = arg;
+
+	s3_xml_free(list->doc);
+	free(list);
+}
+
+/** Takes over @doc, which lists at least one object. */
+static enum s3_code
+delete_all(struct s3_req *r, struct s3_xml *doc)
+{
+	struct delete_list *list = malloc(sizeof(*list));
+	uint64_t            until_ns = plat_now_ns() + SILENT_NS;
+
+	if (list == NULL) {
+		s3_xml_free(doc);
+		return S3_INTERNAL;
+	}
+	*list = (struct delete_list){.r = r, .doc = doc, .next = s3_xml_child(doc, "Object")};
+	s3_text_str(&r->out, S3_XML_HEAD "<DeleteResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
+	while (!delete_next(list))
+		if (plat_now_ns() >= until_ns)
+			return s3_reply_in_steps(r, &(struct s3_steps){delete_next, delete_list_free, list});
+	delete_list_free(list);
+	return S3_OK;
+}
+
 static enum s3_code
 delete_many(struct s3_req *r)
 {
@@ -136,13 +186,7 @@ delete_many(struct s3_req *r)
 		s3_xml_free(doc);
 		return s3_fail(r, S3_MALFORMED_XML, "The document must list 1 to 1000 objects");
 	}
-	s3_text_str(&r->out,
-		    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<DeleteResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
-	for (const struct s3_xml *x = s3_xml_child(doc, "Object"); x != NULL; x = s3_xml_next(x))
-		delete_listed(r, x, strcmp(s3_xml_text(doc, "Quiet"), "true") == 0);
-	s3_text_str(&r->out, "</DeleteResult>\n");
-	s3_xml_free(doc);
-	return S3_OK;
+	return delete_all(r, doc);
 }
 
 const struct s3_op s3_delete_ops[] = {

@@ -8,7 +8,6 @@
 #include "s3/s3_lock.h"
 #include "s3/s3_store.h"
 
-#define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS    " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
 
 /* ---- buckets ---- */
@@ -23,7 +22,7 @@ get_lock_settings(struct s3_req *r)
 
 	if (!s3_lock_is_enabled(r->b))
 		return S3_NO_SUCH_LOCK;
-	s3_text_str(&r->out, XML_HEAD "<ObjectLockConfiguration" XMLNS "<ObjectLockEnabled>Enabled</ObjectLockEnabled>");
+	s3_text_str(&r->out, S3_XML_HEAD "<ObjectLockConfiguration" XMLNS "<ObjectLockEnabled>Enabled</ObjectLockEnabled>");
 	if (mode != NULL) {
 		s3_text_str(&r->out, "<Rule><DefaultRetention>");
 		s3_text_tag(&r->out, "Mode", mode);
@@ -144,7 +143,7 @@ get_retention(struct s3_req *r)
 	s3_object_close(&obj);
 	if (retention.mode == S3_RETAIN_NONE)
 		return s3_fail(r, S3_NO_SUCH_OBJECT_LOCK, "The object has no retention");
-	s3_text_str(&r->out, XML_HEAD "<Retention" XMLNS);
+	s3_text_str(&r->out, S3_XML_HEAD "<Retention" XMLNS);
 	s3_text_tag(&r->out, "Mode", s3_retention_mode_name(retention.mode));
 	s3_text_tag(&r->out, "RetainUntilDate", s3_retention_format_date(retention.until_ms, date));
 	s3_text_str(&r->out, "</Retention>\n");
@@ -164,7 +163,7 @@ get_legal_hold(struct s3_req *r)
 	if (status == NULL) {
 		code = s3_fail(r, S3_NO_SUCH_OBJECT_LOCK, "The object has never had a legal hold");
 	} else {
-		s3_text_str(&r->out, XML_HEAD "<LegalHold" XMLNS);
+		s3_text_str(&r->out, S3_XML_HEAD "<LegalHold" XMLNS);
 		s3_text_tag(&r->out, "Status", status);
 		s3_text_str(&r->out, "</LegalHold>\n");
 	}

@@ -13,7 +13,6 @@
 #include "s3/s3_store.h"
 #include "s3/s3_upload.h"
 
-#define XML_HEAD       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS          " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
 
 static const char *
@@ -70,7 +69,7 @@ begin_upload(struct s3_req *r)
 	rc = s3_upload_create(r->b, r->key, r->user.name, meta, id);
 	if (rc != 0)
 		return s3_fail_errno(r, rc);
-	s3_text_str(&r->out, XML_HEAD "<InitiateMultipartUploadResult" XMLNS);
+	s3_text_str(&r->out, S3_XML_HEAD "<InitiateMultipartUploadResult" XMLNS);
 	s3_text_tag(&r->out, "Bucket", r->bucket);
 	s3_text_tag(&r->out, "Key", r->key);
 	s3_text_tag(&r->out, "UploadId", id);
@@ -162,7 +161,7 @@ answer_part(struct s3_req *r, const char *etag)
 		return;
 	}
 	clock_gettime(CLOCK_REALTIME, &now);
-	s3_text_str(&r->out, XML_HEAD "<CopyPartResult" XMLNS);
+	s3_text_str(&r->out, S3_XML_HEAD "<CopyPartResult" XMLNS);
 	s3_text_tag(&r->out, "LastModified", s3_time_iso(now, date));
 	s3_text_tag(&r->out, "ETag", quoted);
 	s3_checksum_write_part(&r->out, &r->checksum);
@@ -221,7 +220,7 @@ write_parts_head(struct s3_req *r, const struct s3_upload *u)
 
 	if (created != NULL && s3_time_parse(created, &began))
 		s3_expiry_report_abort(r, began);
-	s3_text_str(&r->out, XML_HEAD "<ListPartsResult" XMLNS);
+	s3_text_str(&r->out, S3_XML_HEAD "<ListPartsResult" XMLNS);
 	s3_text_tag(&r->out, "Bucket", r->bucket);
 	s3_text_tag(&r->out, "Key", r->key);
 	s3_text_tag(&r->out, "UploadId", u->id);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "control/common/ctl_admission.h"
 #include "s3/s3_policy.h"
 #include "s3/s3_request.h"
 #include "s3/s3_xml.h"
@@ -42,7 +43,7 @@ write_error(struct s3_req *r)
 	r->status = e->status;
 	if (r->code == S3_NOT_MODIFIED)
 		return;
-	s3_text_str(&r->out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+	s3_text_str(&r->out, S3_XML_HEAD);
 	if (r->op == &s3_sts_op)
 		s3_text_str(&r->out, "<ErrorResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\">");
 	s3_text_str(&r->out, "<Error>");
@@ -119,6 +120,70 @@ s3_reply(struct s3_req *r)
 	rc = MHD_queue_response(r->conn, r->status, response);
 	MHD_destroy_response(response);
 	return rc;
+}
+
+/* ---- replies that begin before their work ends ---- */
+
+struct early_reply {
+	struct s3_req  *r;
+	struct s3_steps steps;
+	bool            is_complete;
+	size_t          sent_bytes; /**< of r->out */
+};
+
+/** XML allows no blank before its declaration, so that goes first. */
+static ssize_t
+early_reply_read(void *arg, uint64_t pos, char *buf, size_t max)
+{
+	struct early_reply   *reply = arg;
+	const struct s3_text *out = &reply->r->out;
+	size_t                bytes;
+
+	reply->r->response_bytes = pos;
+	if (out->failed)
+		return MHD_CONTENT_READER_END_WITH_ERROR;
+	if (!reply->is_complete && reply->sent_bytes == strlen(S3_XML_HEAD)) {
+		ctl_admission_work_begin(reply->r->conn);
+		reply->is_complete = reply->steps.advance(reply->steps.arg);
+		ctl_admission_work_end(reply->r->conn);
+		buf[0] = ' ';
+		return 1;
+	}
+	bytes = MIN_OF(max, (reply->is_complete ? out->len : strlen(S3_XML_HEAD)) - reply->sent_bytes);
+	if (bytes == 0)
+		return MHD_CONTENT_READER_END_OF_STREAM;
+	memcpy(buf, out->data + reply->sent_bytes, bytes);
+	reply->sent_bytes += bytes;
+	return (ssize_t)bytes;
+}
+
+static void
+early_reply_free(void *arg)
+{
+	struct early_reply *reply = arg;
+
+	reply->steps.release(reply->steps.arg);
+	free(reply);
+}
+
+enum s3_code
+s3_reply_in_steps(struct s3_req *r, const struct s3_steps *steps)
+{
+	struct early_reply *reply = malloc(sizeof(*reply));
+
+	D_ASSERT(r->response == NULL && (r->out.failed || r->out.len >= strlen(S3_XML_HEAD)));
+	if (reply == NULL) {
+		steps->release(steps->arg);
+		return S3_INTERNAL;
+	}
+	*reply = (struct early_reply){.r = r, .steps = *steps};
+	r->response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 4096, early_reply_read, reply, early_reply_free);
+	if (r->response == NULL) {
+		early_reply_free(reply);
+		return S3_INTERNAL;
+	}
+	s3_set_header(r, "Content-Type", "application/xml");
+	return S3_OK;
 }
 
 /* ---- CORS ---- */

@@ -20,6 +20,7 @@
 #include "s3/s3_xml.h"
 
 #define S3_BODY_MAX (4u << 20) /**< of requests that are documents */
+#define S3_XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
 struct s3_gateway {
 	struct s3_pool        pool;
@@ -228,6 +229,19 @@ enum s3_code s3_body_document(struct s3_req *r, const struct s3_xml_shape *shape
 /* ---- s3_reply.c ---- */
 
 enum MHD_Result s3_reply(struct s3_req *r);
+
+/** Work that can take longer than a client waits for the next byte. */
+struct s3_steps {
+	bool (*advance)(void *arg); /**< returns true once r->out has the whole document */
+	void (*release)(void *arg); /**< can run after the request has ended */
+	void *arg;
+};
+
+/**
+ * Replies with 200 at once, and sends a blank after each step. r->out must begin with S3_XML_HEAD.
+ * The steps end if the client leaves. They are released after an error too.
+ */
+enum s3_code s3_reply_in_steps(struct s3_req *r, const struct s3_steps *steps) MUST_CHECK;
 /** What rules for other origins (CORS) allow, as headers. */
 void s3_cors_headers(struct s3_req *r);
 /** Answer a question of a browser before its request. */

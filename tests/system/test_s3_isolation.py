@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A stalled bucket stops no other bucket, and a gateway opens its handles again after an eviction."""
 import concurrent.futures, contextlib, re, sys
+from xml.etree import ElementTree
 
 import pytest
 from cluster import build, wait_until
@@ -133,3 +134,20 @@ def test_a_bucket_that_is_evicted_while_it_is_being_opened_is_not_missing(site, 
         site.c.daos('cont', 'evict', 'tank', b, '--all', check=True)
         gate.open()
         assert request.result().status == 200
+
+
+@pytest.mark.parametrize('quiet', ['true', 'false'])
+def test_a_slow_deletion_of_many_keys_does_not_leave_its_client_in_silence(site, quiet):
+    keys = [f'k{i}' for i in range(40)]
+    bucket = site.bucket('kept', *keys)
+    objects = ''.join(f'<Object><Key>{key}</Key></Object>' for key in keys) + '<Object><Key>kept</Key><ETag>"other"</ETag></Object>'
+    site.c.daos('cont', 'set-prop', 'tank', bucket, 'max_iops:10', check=True)
+    with contextlib.closing(Connection(site.gateway.url, site.keys)) as s3:
+        s3.begin('POST', f'/{bucket}', f'<Delete><Quiet>{quiet}</Quiet>{objects}</Delete>'.encode(), delete='')
+        reply = s3.http.getresponse()
+        head = reply.readline() + reply.read(1)
+        assert reply.status == 200 and head.endswith(b'?>\n ')
+        site.c.daos('cont', 'set-prop', 'tank', bucket, 'max_iops:none', check=True)
+        result = ElementTree.fromstring(head + reply.read())
+    assert [key.text for key in result.iterfind('{*}Deleted/{*}Key')] == ([] if quiet == 'true' else keys)
+    assert [key.text for key in result.iterfind('{*}Error/{*}Key')] == site.keys_of(bucket) == ['kept']
