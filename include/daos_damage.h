@@ -49,6 +49,13 @@ int daos_cont_list_unreadable(daos_handle_t coh, daos_obj_id_cb_t cb, void *arg)
 int daos_cont_salvage(daos_handle_t coh);
 
 /**
+ * From now on, a list of keys or a pipeline through @oh leaves out the lost keys of a replica, where it would otherwise fail.
+ * Call this before the handle's first use. After daos_cont_salvage(), libdfs does so for each directory that it only reads.
+ * Errors: NO_HDL | UNINIT
+ */
+int daos_obj_salvage(daos_handle_t oh);
+
+/**
  * Find the worst state that any object of the container can be in. Unlike DAOS_PROP_CO_STATUS, this covers objects with less
  * redundancy than rd_fac. Errors: NO_HDL | INVAL | NOMEM | UNINIT
  */

@@ -365,6 +365,8 @@ enum {
 	DFS_CHECK_RELINK = (1 << 2),    /**< give them names below /lost+found; not with DFS_CHECK_REMOVE */
 	DFS_CHECK_VERIFY = (1 << 3),    /**< compare the copies of each object, and print how many have others that differ */
 	DFS_CHECK_EVICT_ALL = (1 << 4), /**< close the handles of all others first */
+	/** With DFS_CHECK_RELINK: give up the names and attributes that no replica can read. */
+	DFS_CHECK_DROP_LOST = (1 << 8),
 };
 
 /**
@@ -374,7 +376,8 @@ enum {
  * @param name   of the directory below /lost+found; NULL: the time
  * Returns 0 or a positive errno: EBUSY a client of an earlier release, or another check, has it open |
  * EAGAIN a client does not respond | EEXIST there is such a directory | EINVAL, ENOENT |
- * ELOOP DFS_CHECK_REMOVE found directories that form a loop, and kept them
+ * ELOOP DFS_CHECK_REMOVE found directories that form a loop, and kept them |
+ * with DFS_CHECK_DROP_LOST, EBUSY any other client has it open, and EHOSTDOWN a replica of a damaged object is absent
  */
 int
 dfs_cont_check(daos_handle_t poh, const char *cont, uint64_t flags, const char *name);

@@ -446,7 +446,7 @@ destroy_tail(void *arg, int rc)
 {
 	struct array_destroy *destroy = arg;
 
-	if (rc == 0 && destroy->is_spread)
+	if ((rc == 0 && destroy->is_spread) || rc == -DER_IO) /* A head that has lost keys may have a tail. */
 		destroy_object(destroy, ARRAY_DKEY_MARK, destroy_head);
 	else if (rc == 0 && !destroy_needs_punch(destroy))
 		destroy_end(destroy, 0);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "container/cont_client.h"
+#include "object/client/obj_client.h"
 #include "placement/pl_class.h"
 #include "placement/pool_history.h"
 #include "dc/dc_call.h"
@@ -127,6 +128,14 @@ daos_cont_salvage(daos_handle_t coh)
 	cont->dc_salvages = true;
 	dc_cont_put(cont);
 	return 0;
+}
+
+int
+daos_obj_salvage(daos_handle_t oh)
+{
+	struct client *cl = client_current();
+
+	return cl == NULL ? -DER_UNINIT : dc_obj_allow_gaps(cl, oh);
 }
 
 struct client_losses

@@ -12,7 +12,8 @@ foreach part : client_parts
 endforeach
 
 client_lib = static_library('daos_client', 'client_abi.c', 'client_api.c', 'client_array.c', 'client_array_append.c',
-  'client_array_io.c', 'client_array_map.c', 'client_array_plan.c', 'client_array_size.c', 'client_changes.c', 'client_unreadable.c', 'client_cont.c', 'client_filter.c', 'client_init.c',
+  'client_array_io.c', 'client_array_map.c', 'client_array_plan.c', 'client_array_size.c', 'client_changes.c', 'client_unreadable.c',
+  'client_reader.c', 'client_cont.c', 'client_filter.c', 'client_init.c',
   'client_creation.c', 'client_history.c', 'client_time.c',
   'client_kv.c', 'client_layout.c', 'client_mgmt.c', 'client_oit.c', 'client_oit_make.c', 'client_perms.c', 'client_pipe.c', 'client_pipe_local.c', 'client_task.c', 'client_verify.c',
   'client_array_tail.c', 'client_walk.c', include_directories: inc, pic: true, dependencies: client_deps)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Features of a file system that the S3 gateway or an upgrade turns on. Each is a bit in the superblock's layout version, so a
- * release that does not know the feature refuses to mount the file system. No feature can be turned off.
+ * release that does not know the feature refuses to mount the file system. Only DFS_FEATURE_IN_REPAIR is ever turned off.
  */
 #pragma once
 
@@ -23,11 +23,14 @@ enum dfs_feature {
 	DFS_FEATURE_SPLIT = 0x800,
 	/** So can new sorted directories (dfs_sorted.h). A client of release 3 would not take them for heads. */
 	DFS_FEATURE_SORTED_SPLIT = 0x1000,
+	/** A directory may lack its names (dfs_drop.h), so only a salvage may mount the file system. */
+	DFS_FEATURE_IN_REPAIR = 0x2000,
 };
 /** What a new file system gets by default, and an older one by an upgrade. */
 #define DFS_FEATURES_OF_LAYOUT ((unsigned)(DFS_FEATURE_PROGRESSIVE | DFS_FEATURE_SPLIT))
 #define DFS_FEATURES_KNOWN \
-	((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS | DFS_FEATURE_SORTED_SPLIT) | DFS_FEATURES_OF_LAYOUT)
+	((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS | DFS_FEATURE_SORTED_SPLIT | DFS_FEATURE_IN_REPAIR) | \
+	 DFS_FEATURES_OF_LAYOUT)
 
 /** Is the file system a bucket that gains from DFS_FEATURE_SORTED_SPLIT? Others go without, so that release 3 can mount them. */
 bool dfs_wants_sorted_split(daos_handle_t coh, enum daos_otype_t root_type);

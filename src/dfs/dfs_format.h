@@ -30,6 +30,7 @@
 
 #define DFS_OID_HI_ORPHANS 576 /* the first part of the list of orphans */
 #define DFS_ORPHAN_PART_NR 64u
+#define DFS_OID_HI_SHELTER 640 /* holds the keys of an object that a repair rewrites */
 
 /** X(field, bytes) in the order they lie in the inode. */
 #define DFS_INODE_FIELDS(X)                                                                        \

@@ -171,6 +171,10 @@ sb_fetch(dfs_t *dfs)
 	if (le64toh(sb.num[SB_VERSION]) == DFS_SB_VERSION)
 		dfs_ledger_hint(dfs);
 	dfs->features = le64toh(sb.num[SB_LAYOUT]) & DFS_FEATURES_KNOWN;
+	if (dfs_has_feature(dfs, DFS_FEATURE_IN_REPAIR) && (dfs->writable || !client_cont_losses(dfs->coh).salvages)) {
+		D_ERROR("a repair of the file system has not ended: run `daos filesystem check --flags drop-lost`\n");
+		return EUCLEAN;
+	}
 	sb.hints[sizeof(sb.hints) - 1] = '\0';
 	attr->da_chunk_size = le64toh(sb.num[SB_CHUNK]);
 	attr->da_oclass_id = (daos_oclass_id_t)le64toh(sb.num[SB_OCLASS]);

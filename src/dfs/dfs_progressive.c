@@ -87,7 +87,9 @@ dfs_small_head_destroy(dfs_t *dfs, daos_obj_id_t head, daos_epoch_t decided_at)
 		(void)daos_tx_close(th, NULL);
 	}
 	(void)daos_obj_close(oh, NULL);
-	return rc == -DER_EXIST || rc == -DER_NOSPACE ? dfs_head_destroy(dfs, head, decided_at) : daos_der2errno(rc);
+	if (rc == -DER_EXIST || rc == -DER_NOSPACE || rc == -DER_IO)
+		return dfs_head_destroy(dfs, head, decided_at);
+	return daos_der2errno(rc);
 }
 
 int

@@ -112,6 +112,8 @@ enum obj_req_flags {
 
 /** What a reader accepts from a group that was lost. It travels in obj_hdr.settled, which earlier releases leave 0 in a read. */
 enum obj_trust { OBJ_TRUSTS_NOTHING, OBJ_TRUSTS_HOLES, OBJ_TRUSTS_ALL };
+/** Added to that value: a list of keys leaves out those that the target cannot read. */
+#define OBJ_TAKES_GAPS (1ull << 8)
 
 struct obj_tx_ops {
 	uint32_t          nr;

@@ -243,6 +243,7 @@ struct vos_iter_param {
 	daos_epoch_t     epoch_lo;     /**< OBJ, DKEY, AKEY: leave out where nothing changed since, as far as known; 0: none */
 	bool             reverse;      /**< RECX: descending. RECX_ALL: what is overwritten meanwhile is not missed */
 	bool             all;          /**< OBJ, DKEY, AKEY: whatever is recorded, seen or not */
+	bool             takes_gaps;   /**< DKEY, AKEY: lost ranges are no error */
 	bool             lends;        /**< the callback may run on another thread, while other ULTs do */
 };
 struct seal_note;

@@ -293,6 +293,8 @@ vos_lost_check_list(const struct vos_iter_param *param, enum vos_iter_type type)
 		return cont_check(&q, 0, NULL);
 	if (type != VOS_ITER_DKEY && type != VOS_ITER_AKEY)
 		return vos_lost_check_all(param->cont, param->oid, param->epoch, &param->dkey, &param->akey);
+	if (param->takes_gaps)
+		return 0;
 	q.level = type == VOS_ITER_DKEY ? LEVEL_DKEY : LEVEL_AKEY;
 	q.dkey = type == VOS_ITER_DKEY ? NULL : &param->dkey;
 	return span_check(&q, param->oid, NULL);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/errno_map.h"
-#include "control/daos/daos_grow.h"
+#include "base/grow.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_workers.h"
 #include "dfs/dfs_format.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "control/daos/daos_grow.h"
+#include "base/grow.h"
 
 static int
 number_compare(uint64_t a, uint64_t b)

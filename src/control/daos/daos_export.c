@@ -5,6 +5,7 @@
  */
 #include "control/daos/daos_export.h"
 
+#include <daos_damage.h>
 #include <daos_history.h>
 #include <daos/dfs_lib_int.h>
 #include <daos/dfs_mtime.h>
@@ -275,6 +276,19 @@ emit_object(struct job *job)
 }
 
 static int
+emit_dkey(struct job *job)
+{
+	const struct oid_list *omitted = job->ex->args->omitted;
+	int                    rc = obj_read_dkey(&job->reader, &job->dkey);
+
+	if (omitted == NULL || !salvage_drops_key(omitted, job->oid, job->dkey_bytes, rc))
+		return rc;
+	job->is_omitted = true;
+	job->has_inode = false;
+	return 0;
+}
+
+static int
 job_run(void *arg, struct worker *worker, void *queued)
 {
 	struct exporter *ex = arg;
@@ -284,7 +298,7 @@ job_run(void *arg, struct worker *worker, void *queued)
 	job->reader = (struct obj_reader){.th = ex->th, .put = emit_value, .arg = job};
 	rc = worker_open(worker, ex->args->coh, job->oid, DAOS_OO_RO, &job->reader.oh);
 	if (rc == 0 && job->kind == JOB_DKEY)
-		rc = obj_read_dkey(&job->reader, &job->dkey);
+		rc = emit_dkey(job);
 	else if (rc == 0 && job->kind == JOB_CHANGES)
 		rc = emit_dkey_changes(job);
 	else if (rc == 0)
@@ -336,7 +350,10 @@ submit_object(struct exporter *ex)
 		rc = daos_obj_open(ex->args->coh, ex->oid, DAOS_OO_RO, &oh, NULL);
 	if (rc != 0)
 		return rc;
-	rc = obj_each_key(oh, ex->th, NULL, submit_dkey, ex);
+	if (ex->args->omitted != NULL && salvage_omits_keys(ex->args->omitted, ex->oid))
+		rc = daos_obj_salvage(oh);
+	if (rc == 0)
+		rc = obj_each_key(oh, ex->th, NULL, submit_dkey, ex);
 	(void)daos_obj_close(oh, NULL);
 	return rc;
 }

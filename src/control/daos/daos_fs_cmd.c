@@ -381,8 +381,17 @@ fs_run_fix_root(struct cli *cli)
 	return rc;
 }
 
+/** EALREADY: the file can be looked up, so it is left to the usual tools and their rules */
 static int
-fix_type(struct target *t)
+remove_sizeless(dfs_t *dfs, dfs_obj_t *dir, const char *name)
+{
+	int err = dfs_stat(dfs, dir, name, &(struct stat){0});
+
+	return err == EIO ? dfs_remove(dfs, dir, name, false, NULL) : err ?: EALREADY;
+}
+
+static int
+fix_name(struct target *t, int (*fix)(dfs_t *dfs, dfs_obj_t *dir, const char *name))
 {
 	dfs_obj_t *dir;
 	int        err;
@@ -393,7 +402,7 @@ fix_type(struct target *t)
 		err = dfs_lookup(t->dfs, t->dir, O_RDWR, &dir, NULL, NULL);
 	if (err != 0)
 		return err;
-	err = dfs_obj_fix_type(t->dfs, dir, t->name);
+	err = fix(t->dfs, dir, t->name);
 	(void)dfs_release(dir);
 	return err;
 }
@@ -420,16 +429,21 @@ fs_run_fix_entry(struct cli *cli)
 	daos_size_t   chunk_size = 0;
 	int           err = 0, rc = daos_cli_chunk_size(cli, &chunk_size);
 
-	if (rc == CLI_OK && chunk_size == 0 && !cli_has(cli, "type"))
-		rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "specify --type, --chunk-size or both");
+	if (rc == CLI_OK && (chunk_size != 0 || cli_has(cli, "type")) == cli_has(cli, "remove"))
+		rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "specify --type, --chunk-size or both, or else --remove");
 	if (rc == CLI_OK)
 		rc = target_open(cli, DAOS_COO_EX, &t);
 	if (rc == CLI_OK) {
 		if (cli_has(cli, "type"))
-			err = fix_type(&t);
+			err = fix_name(&t, dfs_obj_fix_type);
+		if (cli_has(cli, "remove"))
+			err = fix_name(&t, remove_sizeless);
 		if (err == 0 && chunk_size != 0)
 			err = fix_chunk_size(&t, chunk_size);
-		rc = err != 0 ? daos_cli_errno(cli, "entry", t.path, err) : daos_cli_done(cli);
+		if (err == EALREADY)
+			rc = cli_fail(cli, CLI_FAILED, -DER_INVAL, "%s has not lost its size: delete it on a mount", t.path);
+		else
+			rc = err != 0 ? daos_cli_errno(cli, "entry", t.path, err) : daos_cli_done(cli);
 	}
 	target_close(cli, &t);
 	return rc;
@@ -466,6 +480,11 @@ report(struct cli *cli, const char *what, int (*fn)(struct cli *cli, const char 
 					"container %s has directories that were moved into each other. Nobody deleted them, so "
 					"they were kept: recover them with --flags relink",
 					s->cont);
+		if (err == EHOSTDOWN && fn != scan)
+			return cli_fail(cli, CLI_FAILED, -DER_AGAIN,
+					"container %s: an absent replica may have what the others have lost. Start all hosts, and "
+					"repeat the command when `dmg pool query` shows full redundancy",
+					s->cont);
 		return daos_cli_errno(cli, what, s->cont, err);
 	}
 	return daos_cli_verdict(cli, doc, damage);
@@ -489,11 +508,9 @@ check_flags(struct cli *cli, uint64_t *ret_flags)
 	static const struct {
 		const char *name;
 		uint64_t    flag;
-	} known[] = {{"print", DFS_CHECK_PRINT},
-		     {"remove", DFS_CHECK_REMOVE},
-		     {"relink", DFS_CHECK_RELINK},
-		     {"verify", DFS_CHECK_VERIFY},
-		     {"evict", DFS_CHECK_EVICT_ALL}};
+	} known[] = {{"print", DFS_CHECK_PRINT},   {"remove", DFS_CHECK_REMOVE},
+		     {"relink", DFS_CHECK_RELINK}, {"drop-lost", DFS_CHECK_DROP_LOST | DFS_CHECK_RELINK},
+		     {"verify", DFS_CHECK_VERIFY}, {"evict", DFS_CHECK_EVICT_ALL}};
 	size_t i;
 
 	*ret_flags = 0;
@@ -502,11 +519,12 @@ check_flags(struct cli *cli, uint64_t *ret_flags)
 			;
 		if (i == ARRAY_NR(known))
 			return cli_fail(cli, CLI_USAGE, -DER_INVAL,
-					"--flags: '%.*s' is not one of print, remove, relink, verify, evict", (int)l.len, l.item);
+					"--flags: '%.*s' is not one of print, remove, relink, drop-lost, verify, evict", (int)l.len,
+					l.item);
 		*ret_flags |= known[i].flag;
 	}
 	if ((*ret_flags & DFS_CHECK_REMOVE) && (*ret_flags & DFS_CHECK_RELINK))
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--flags: remove and relink cannot be combined");
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--flags: remove cannot be combined with relink or drop-lost");
 	return CLI_OK;
 }
 

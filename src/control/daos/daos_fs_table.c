@@ -31,6 +31,7 @@ static const struct cli_opt chmod_opts[] = {
 static const struct cli_opt entry_opts[] = {
 	CHUNK_OPT("chunk size with which the file was written"),
 	{"type", 't', CLI_FLAG, NULL, "correct the entry's type to match its object"},
+	{"remove", 0, CLI_FLAG, NULL, "delete a file whose size is lost, which a mount cannot do", .whole = true},
 	FILE_OPTS,
 	{0},
 };
@@ -48,8 +49,8 @@ static const struct cli_opt sb_opts[] = {
 static const struct cli_opt undo_opts[] = {UNDO_OPTS, {0}};
 static const struct cli_opt cont_opts[] = {POOL_CONT_OPTS, {0}};
 static const struct cli_opt check_opts[] = {
-	{"flags", 'f', CLI_VALUE, "FLAGS", "actions: print, remove, relink (into /lost+found), evict (close other handles first)",
-	 .adds = true},
+	{"flags", 'f', CLI_VALUE, "FLAGS",
+	 "actions: print, remove, relink (into /lost+found), drop-lost (unreadable names), evict (other handles)", .adds = true},
 	{"dir-name", 'n', CLI_VALUE, "NAME", "directory to create in /lost+found (default: the current time)"},
 	POOL_CONT_OPTS,
 	{0},

@@ -5,6 +5,7 @@
 #include <daos/dfs_mtime.h>
 #include <daos_damage.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,10 +49,11 @@ named_add(const struct dfs_damage *damage, void *arg)
 	return daos_der2errno(oid_list_add(key_of(damage->dd_oid), s->omitted));
 }
 
+/** A file is left out as a whole. Any other object is listed under its own ID, and loses only some keys. */
 static int
 unreadable_add(daos_obj_id_t oid, void *arg)
 {
-	return daos_is_array(oid) ? oid_list_add(key_of(oid), ((struct salvage *)arg)->omitted) : 0;
+	return oid_list_add(daos_is_array(oid) ? key_of(oid) : oid, ((struct salvage *)arg)->omitted);
 }
 
 /** An affected file without a name would be restored with holes. */
@@ -62,7 +64,9 @@ affected_add(daos_obj_id_t oid, void *arg)
 	enum daos_damage damage;
 	int              rc = daos_obj_query_damage(s->coh, oid, &damage);
 
-	return rc != 0 || damage == DAOS_DAMAGE_NONE || oid_list_has(&s->kept, key_of(oid)) ? rc : unreadable_add(oid, s);
+	if (rc != 0 || damage == DAOS_DAMAGE_NONE || !daos_is_array(oid) || oid_list_has(&s->kept, key_of(oid)))
+		return rc;
+	return unreadable_add(oid, s);
 }
 
 int
@@ -84,6 +88,27 @@ bool
 salvage_omits_object(const struct oid_list *omitted, daos_obj_id_t oid)
 {
 	return daos_is_array(oid) && oid_list_has(omitted, key_of(oid));
+}
+
+bool
+salvage_omits_keys(const struct oid_list *omitted, daos_obj_id_t oid)
+{
+	return oid_list_has(omitted, oid);
+}
+
+bool
+salvage_drops_key(const struct oid_list *omitted, daos_obj_id_t oid, const char *dkey, int rc)
+{
+	char *name;
+
+	if (!daos_rc_is_damage(rc) || !salvage_omits_keys(omitted, oid) || strcmp(dkey, DFS_ROOT_NAME) == 0)
+		return false;
+	name = path_escape(dkey, false);
+	if (name == NULL)
+		return false;
+	fprintf(stderr, "Left out: the name %s in object %" PRIu64 ".%" PRIu64 "\n", name, oid.hi, oid.lo);
+	free(name);
+	return true;
 }
 
 static bool

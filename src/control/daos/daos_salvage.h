@@ -7,6 +7,10 @@
 /** Calls daos_cont_salvage(), finds the files that cannot be read, and prints their paths. The caller frees @omitted->v. */
 int  salvage_begin(daos_handle_t poh, daos_handle_t coh, struct oid_list *omitted) MUST_CHECK;
 bool salvage_omits_object(const struct oid_list *omitted, daos_obj_id_t oid);
+/** Is @oid a directory or a table that has lost keys? */
+bool salvage_omits_keys(const struct oid_list *omitted, daos_obj_id_t oid);
+/** The read of @dkey has ended with @rc. Returns true, and prints the key, if the backup continues without it. */
+bool salvage_drops_key(const struct oid_list *omitted, daos_obj_id_t oid, const char *dkey, int rc);
 /** Is this value the part of a directory entry that names an omitted file? */
 bool salvage_omits_entry(const struct oid_list *omitted, const daos_iod_t *iod, const void *data, size_t bytes);
 

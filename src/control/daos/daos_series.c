@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "control/daos/daos_grow.h"
+#include "base/grow.h"
 
 #define SNAPS_AT_ONCE 64
 

@@ -4,7 +4,7 @@
 #include <daos_changes.h>
 #include <daos_damage.h>
 
-#include "control/daos/daos_grow.h"
+#include "base/grow.h"
 
 static int
 oid_compare(const void *a, const void *b)

@@ -7,7 +7,7 @@
 #include <fcntl.h>
 
 #include "base/errno_map.h"
-#include "control/daos/daos_grow.h"
+#include "base/grow.h"
 
 #define ENTRIES_AT_ONCE 64
 

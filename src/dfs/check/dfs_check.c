@@ -20,6 +20,7 @@
 
 #include "client/client_array.h"
 #include "dfs/check/dfs_chunks.h"
+#include "dfs/check/dfs_drop.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/quota/quota_charge.h"
@@ -80,6 +81,8 @@ check_spread_mark(struct check *c, daos_obj_id_t head)
 	bool stores = (c->flags & DFS_CHECK_RELINK) != 0, was_missing = false;
 	int  rc = spread_mark_restore(c->view, head, false, &was_missing);
 
+	if (daos_rc_is_damage(rc)) /* Readers get that error too, so nothing is hidden from them. */
+		return 0;
 	if (rc == 0 && was_missing && stores)
 		rc = spread_mark_restore(c->dfs, head, true, &was_missing);
 	c->left.df_hidden_nr += was_missing && !stores;
@@ -658,22 +661,25 @@ with_table(struct check *c, const char *name)
 int
 dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, const char *name, struct dfs_findings *findings)
 {
-	const uint64_t known = DFS_CHECK_PRINT | DFS_CHECK_REMOVE | DFS_CHECK_RELINK | DFS_CHECK_VERIFY | DFS_CHECK_EVICT_ALL;
+	const uint64_t known = DFS_CHECK_PRINT | DFS_CHECK_REMOVE | DFS_CHECK_RELINK | DFS_CHECK_VERIFY | DFS_CHECK_EVICT_ALL |
+			       DFS_CHECK_DROP_LOST;
 	struct check   c = {.flags = flags};
 	daos_handle_t  coh;
 	int            rc;
 
 	if (cont == NULL || findings == NULL || (flags & ~known) != 0 || ((flags & DFS_CHECK_REMOVE) && (flags & DFS_CHECK_RELINK)))
 		return EINVAL;
+	if ((flags & DFS_CHECK_DROP_LOST) && !(flags & DFS_CHECK_RELINK))
+		return EINVAL;
 	if (name != NULL && (rc = dfs_name_check(name)) != 0)
 		return rc;
 	rc = daos_cont_open(poh, cont, DAOS_COO_EX | (flags & DFS_CHECK_EVICT_ALL ? DAOS_COO_EVICT_ALL : 0), &coh, NULL, NULL);
-	c.is_shared = rc == -DER_BUSY;
+	c.is_shared = rc == -DER_BUSY && !(flags & DFS_CHECK_DROP_LOST);
 	if (c.is_shared)
 		rc = daos_cont_open(poh, cont, DAOS_COO_RW, &coh, NULL, NULL);
 	if (rc != 0)
 		return daos_der2errno(rc);
-	rc = dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
+	rc = (flags & DFS_CHECK_DROP_LOST ? dfs_drop_resume(coh) : 0) ?: dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
 	if (rc == 0) {
 		c.view = c.dfs;
 		rc = dfs_begin_maintenance(c.dfs);
@@ -681,6 +687,8 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 			rc = sharing_begin(&c);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
 			rc = orphans_free(&c);
+		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))
+			rc = dfs_drop_lost(c.dfs);
 		if (rc == 0)
 			rc = with_table(&c, name);
 		if (rc == EAGAIN)

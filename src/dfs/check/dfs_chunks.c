@@ -3,13 +3,14 @@
 #include "dfs/check/dfs_chunks.h"
 
 #include <daos/dfs_lib_int.h>
+#include <daos_damage.h>
 #include "client/client_array.h"
 #include "dfs/check/dfs_tree.h"
 
 #define CHUNKS_LOOKED  64
 #define CHUNK_MULTIPLE 4096
 
-/** Where the last byte of a chunk ends. */
+/** Where the last byte of a chunk ends. ENODATA: that is lost */
 static int
 chunk_end(daos_handle_t oh, uint64_t dkey_nr, uint64_t *ret_end)
 {
@@ -21,6 +22,8 @@ chunk_end(daos_handle_t oh, uint64_t dkey_nr, uint64_t *ret_end)
 	d_iov_set(&akey, "0", 1);
 	rc = daos_obj_query_key(oh, DAOS_TX_NONE, DAOS_GET_RECX | DAOS_GET_MAX, &dkey, &akey, &recx, NULL);
 	*ret_end = rc == 0 ? recx.rx_idx + recx.rx_nr : 0;
+	if (rc == -DER_IO)
+		return ENODATA;
 	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
 }
 
@@ -46,12 +49,14 @@ chunk_sample_add(const dfs_t *dfs, daos_obj_id_t oid, struct chunk_sample *sampl
 	if (rc != 0)
 		return rc;
 	d_iov_set(&iov, keys, sizeof(keys));
-	rc = daos_der2errno(daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL));
+	rc = daos_der2errno(daos_obj_salvage(oh) ?: daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL));
 	for (uint32_t i = 0; i < nr && rc == 0; i++) {
 		if (keys[i] == ARRAY_DKEY_ATTR || (client_array_is_head(oid) && keys[i] == ARRAY_DKEY_MARK))
 			continue;
 		sample->keys[sample->nr] = keys[i];
-		rc = chunk_end(oh, keys[i], &sample->ends[sample->nr++]);
+		rc = chunk_end(oh, keys[i], &sample->ends[sample->nr]);
+		sample->nr += rc == 0;
+		rc = rc == ENODATA ? 0 : rc;
 	}
 	daos_obj_close(oh, NULL);
 	return rc;

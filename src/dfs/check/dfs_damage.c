@@ -452,6 +452,10 @@ list_intact_names(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t vi
 	bool              is_intact = false;
 	int               rc = path_set(arg, dir, depth);
 
+	/* Such a directory is reported in any case, so its list need not fail. */
+	if (rc == 0 &&
+	    (has_lost_blocks(arg, dir->oid) || (obj_split_is_head(dir->oid) && has_lost_blocks(arg, obj_split_tail_of(dir->oid)))))
+		rc = daos_der2errno(daos_obj_salvage(dir->oh));
 	if (rc == 0)
 		rc = list_object(arg, dir, dir->oid, &relay, &is_intact);
 	if (rc == 0 && is_intact && dc_obj_is_split(client_current(), dir->oh))

@@ -5,6 +5,7 @@
 #include <endian.h>
 #include <stdio.h>
 
+#include "client/client_layout.h"
 #include "dfs/dfs_feature.h"
 #include "dfs/names/dfs_record.h"
 #include "object/client/obj_client.h"
@@ -20,6 +21,8 @@ dfs_holder_open(daos_handle_t coh, daos_obj_id_t oid, unsigned int mode, daos_ha
 
 	if (rc == 0 && obj_split_is_head(oid))
 		dc_obj_follow_split(client_current(), *ret_oh);
+	if (rc == 0 && mode == DAOS_OO_RO && client_cont_losses(coh).salvages)
+		(void)daos_obj_salvage(*ret_oh);
 	return rc;
 }
 

@@ -223,9 +223,25 @@ int
 dc_obj_open_beside(const struct dc_obj *obj, daos_obj_id_t oid, struct dc_obj **ret_obj)
 {
 	const daos_obj_open_t args = {.oid = oid, .mode = obj->read_only ? DAOS_OO_RO : DAOS_OO_RW};
+	int                   rc;
 
 	dc_cont_addref(obj->cont);
-	return obj_create(obj->cl, obj->cont, &args, ret_obj);
+	rc = obj_create(obj->cl, obj->cont, &args, ret_obj);
+	if (rc == 0)
+		(*ret_obj)->allows_gaps = obj->allows_gaps;
+	return rc;
+}
+
+int
+dc_obj_allow_gaps(struct client *cl, daos_handle_t oh)
+{
+	struct dc_obj *obj = dc_hdl2obj(cl, oh);
+
+	if (obj == NULL)
+		return -DER_NO_HDL;
+	obj->allows_gaps = true;
+	dc_obj_put(obj);
+	return 0;
 }
 
 int

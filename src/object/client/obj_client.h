@@ -155,6 +155,8 @@ int dc_obj_members(struct client *cl, daos_handle_t oh, uint32_t grp, uint32_t *
 		   uint32_t *ret_version) MUST_CHECK;
 /** From here on all looks through @oh, which nobody else may use, are answered by member @member alone, as of @epoch. NO_HDL */
 int dc_obj_look_at(struct client *cl, daos_handle_t oh, uint32_t member, daos_epoch_t epoch) MUST_CHECK;
+/** See daos_obj_salvage(). NO_HDL */
+int dc_obj_allow_gaps(struct client *cl, daos_handle_t oh) MUST_CHECK;
 /** Let all changes of a group up to *epoch end, so that its members are alike. */
 typedef struct {
 	daos_handle_t oh;

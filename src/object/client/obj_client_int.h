@@ -49,6 +49,7 @@ struct dc_obj {
 	_Atomic uint64_t     busy_ns;    /**< when an answer depended on a change that not all members knew to be committed */
 	daos_epoch_t         decided_at; /**< see dc_obj_set_decided_at() */
 	bool                 is_unleased; /**< see dc_obj_read_unleased() */
+	bool                 allows_gaps; /**< see daos_obj_salvage() */
 
 	bool                     follows_split; /**< dc_obj_follow_split() */
 	struct obj_split_map    *split_map;     /**< a reference, or NULL */
@@ -104,6 +105,7 @@ struct obj_part {
 	bool           sent;  /**< once at least: further copies say so */
 	bool           unheard;     /**< a copy got no answer: a server may be at it still */
 	bool           asks_leader; /**< a look: other members could not tell */
+	bool           takes_gaps;  /**< a list: no member has all keys */
 	uint32_t       damaged_nr;  /**< members that could not read what they store */
 	uint32_t       turn;        /**< of a look: which member is asked, as in obj_grp_where() */
 	int            rc;

@@ -232,6 +232,8 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, uint64_t epoch, s
 		settled = OBJ_TRUSTS_ALL;
 	else if (cont->dc_props.layout_type == DAOS_PROP_CO_LAYOUT_POSIX && (cont->dc_checks_files || !daos_is_array(op->obj->oid)))
 		settled = OBJ_TRUSTS_HOLES;
+	if (part->takes_gaps)
+		settled |= OBJ_TAKES_GAPS;
 	*hdr = (struct obj_hdr){
 		.oid = {.id_pub = op->obj->oid, .id_shard = part->grp},
 		.map_version = where->map_version,
@@ -407,6 +409,24 @@ part_excuse(struct obj_part *part, int rc)
 	return part->damaged_nr++ < 2 * obj_grp_size(op->obj) ? -DER_AGAIN : rc;
 }
 
+/** A list with gaps is the last resort, and only for one reply: the next group may have an intact member. */
+static int
+part_accept_gaps(struct obj_part *part, int rc)
+{
+	uint32_t opc = part->op->kind->opc;
+
+	if (rc == 0 && part->takes_gaps) {
+		part->takes_gaps = false;
+		part->damaged_nr = 0;
+	}
+	if (!daos_rc_is_damage(rc) || part->takes_gaps ||
+	    (opc != OBJ_OPC_ENUM_DKEY && opc != OBJ_OPC_ENUM_AKEY && opc != OBJ_OPC_PIPE))
+		return rc;
+	part->takes_gaps = true;
+	part->damaged_nr = 0;
+	return -DER_AGAIN;
+}
+
 /** Returns false if the request will be repeated. */
 static bool
 is_result(int rc)
@@ -441,6 +461,8 @@ part_answered(const struct crt_cb_info *info)
 		return;
 	}
 	rc = part_excuse(part, rc);
+	if (UNLIKELY(op->obj->allows_gaps))
+		rc = part_accept_gaps(part, rc);
 	if (rc == -DER_NO_PERM && info->cci_rc == 0 && op->renewal != OBJ_RENEWAL_DONE &&
 	    dc_svc_may_renew(&op->obj->cont->dc_pool->dp_svc, op->task)) {
 		op->renewal = OBJ_RENEWAL_DUE;

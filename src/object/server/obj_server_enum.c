@@ -221,6 +221,7 @@ do_enum(struct obj_call *call, const void *vin)
 					   .epoch_lo = call->copies ? in->since : 0,
 					   .reverse = (in->hdr.flags & OBJ_RF_REVERSE) != 0,
 					   .all = call->copies,
+					   .takes_gaps = !call->copies && (in->hdr.settled & OBJ_TAKES_GAPS) != 0,
 					   .lends = st.type != VOS_ITER_RECX_ALL};
 	int                   rc;
 

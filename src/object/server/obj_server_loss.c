@@ -93,12 +93,13 @@ read_check(struct obj_call *call, struct ds_cont_doubt doubt)
 MAY_YIELD int
 obj_loss_check(struct obj_call *call)
 {
-	bool                 of_holes = call->in->settled != OBJ_TRUSTS_HOLES && !d_compat_d558e95();
+	uint64_t             trust = call->in->settled & ~OBJ_TAKES_GAPS;
+	bool                 of_holes = trust != OBJ_TRUSTS_HOLES && !d_compat_d558e95();
 	struct ds_cont_doubt doubt, confirmed;
 	int                  rc;
 
-	if (call->copies || call->in->settled == OBJ_TRUSTS_ALL || (call->in->flags & OBJ_RF_OWN) ||
-	    daos_obj_id_is_nil(call->in->oid.id_pub) || CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_TX)
+	if (call->copies || trust == OBJ_TRUSTS_ALL || (call->in->flags & OBJ_RF_OWN) || daos_obj_id_is_nil(call->in->oid.id_pub) ||
+	    CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_TX)
 		return 0;
 	rc = ds_cont_doubt(call->hdl, call->in->oid, call->epoch, of_holes, &doubt);
 	if (rc == 0 && (doubt.holes || doubt.old_before != 0))

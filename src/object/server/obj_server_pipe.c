@@ -272,6 +272,12 @@ key_is_less(const daos_key_t *a, const daos_key_t *b)
 	return order < 0 || (order == 0 && a->iov_len < b->iov_len);
 }
 
+static bool
+run_takes_gaps(const struct pipe_run *run)
+{
+	return (run->in->hdr.settled & OBJ_TAKES_GAPS) != 0;
+}
+
 /** As row_take(), but a dkey outside the bounds is not fetched. The upper bound ends a lexical list. */
 MAY_YIELD static int
 row_take_in_bounds(struct pipe_run *run, daos_anchor_t *anchor)
@@ -279,8 +285,12 @@ row_take_in_bounds(struct pipe_run *run, daos_anchor_t *anchor)
 	bool is_below = run->from.iov_len > 0 && key_is_less(&run->row.dkey, &run->from);
 	bool is_above = run->until.iov_len > 0 && !key_is_less(&run->row.dkey, &run->until);
 
-	if (!is_below && !is_above)
-		return row_take(run);
+	if (!is_below && !is_above) {
+		int rc = row_take(run);
+
+		if (!run_takes_gaps(run) || (rc != -DER_IO && rc != -DER_CSUM))
+			return rc;
+	}
 	run->scanned++;
 	if (is_above && daos_is_dkey_lexical(run->in->hdr.oid.id_pub))
 		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
@@ -294,7 +304,8 @@ row_take_in_bounds(struct pipe_run *run, daos_anchor_t *anchor)
 MAY_YIELD static int
 row_next(struct pipe_run *run, daos_anchor_t *anchor)
 {
-	struct vos_iter_param param = {.cont = run->vos, .oid = run->in->hdr.oid, .epoch = run->epoch};
+	struct vos_iter_param param = {
+		.cont = run->vos, .oid = run->in->hdr.oid, .epoch = run->epoch, .takes_gaps = run_takes_gaps(run)};
 	daos_key_t            from = run->from;
 	size_t                len = run->row.dkey.iov_len;
 	char                  previous[OBJ_PIPE_SEEK_BYTES];

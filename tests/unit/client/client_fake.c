@@ -787,6 +787,12 @@ dc_obj_set_decided_at(struct client *cl, daos_handle_t oh, daos_epoch_t epoch)
 }
 
 int
+dc_obj_allow_gaps(struct client *cl, daos_handle_t oh)
+{
+	return 0;
+}
+
+int
 dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch)
 {
 	(void)cl;

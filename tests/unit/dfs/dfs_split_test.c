@@ -10,6 +10,7 @@
 #include <daos_undo.h>
 #include <stdio.h>
 
+#include "dfs/check/dfs_drop.h"
 #include "dfs/dfs_feature.h"
 #include "dfs/dir/dfs_sorted.h"
 #include "dfs/names/dfs_txn.h"
@@ -747,6 +748,37 @@ the_check_keeps_the_tail_even_if_the_head_is_lost(void **state)
 	file_verify("/dir", "new0");
 }
 
+/** The file system is whole after each failure, or cannot be mounted until the rewrite is resumed. */
+static void
+a_rewrite_can_fail_in_any_step(void **state)
+{
+	uint32_t resumed_nr = 0;
+
+	OK(dfs_dir_split(splitter.fs, world.head));
+	files_create("new", 2);
+	for (int of_tail = 0; of_tail <= 1; of_tail++) {
+		for (int rc = ENOMEM, nr = 1; rc != 0; nr++) {
+			dfs_t *fs = NULL;
+
+			requests.fail_at = requests.nr + nr;
+			rc = dfs_drop_lost_of(splitter.fs, of_tail ? obj_split_tail_of(world.head) : world.head);
+			assert_int_equal(rc, requests.nr >= requests.fail_at ? ENOMEM : 0);
+			requests.fail_at = 0;
+			if (dfs_mount(world.poh, splitter.coh, O_RDONLY, &fs) == EUCLEAN) {
+				OK(dfs_drop_resume(splitter.coh));
+				resumed_nr++;
+			} else {
+				OK(dfs_umount(fs));
+			}
+			dir_verify(OLD_NR + 2, "new1", NULL);
+		}
+	}
+	assert_true(resumed_nr > 0);
+	check_run(DFS_CHECK_REMOVE, NULL);
+	file_verify("/dir", "old0");
+	file_verify("/dir", "new0");
+}
+
 static void
 the_check_recovers_or_frees_a_directory_without_a_name(void **state)
 {
@@ -1119,6 +1151,8 @@ main(void)
 		TEST_IN(replicated, the_check_keeps_the_tail_even_if_the_head_is_lost),
 		TEST_IN(replicated, the_check_recovers_or_frees_a_directory_without_a_name),
 		TEST_IN(replicated, a_repair_keeps_files_whose_names_collide),
+		TEST_IN(replicated, a_rewrite_can_fail_in_any_step),
+		TEST_IN(encrypted_bucket, a_rewrite_can_fail_in_any_step),
 		TEST_IN(replicated, a_damaged_map_is_an_error),
 		TEST_IN(replicated, snapshots_diffs_and_undo_see_both_objects),
 		TEST_IN(replicated, a_rollback_undoes_the_split_for_open_directories),

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Nobody knows the keys in a lost range, so only a punch of the whole object ends that range. The readable keys wait meanwhile in
+ * another object, the *shelter*:
+ *
+ *  1. Each key that any replica can read is copied to the shelter, and is read back.
+ *  2. The superblock gets a mark that names the object, and that makes mounts fail.
+ *  3. The object is punched. The keys are copied back, and are read back.
+ *  4. The mark is removed, and then the shelter.
+ *
+ * A run that finds the mark continues with step 3. The result is a file system that lacks some keys, as after an accepted loss.
+ * The rest of the check repairs that. The static functions return a DER, because EIO would not tell lost keys from other errors.
+ */
+#include "dfs/check/dfs_drop.h"
+
+#include <daos_damage.h>
+#include <endian.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/grow.h"
+#include "client/client_layout.h"
+#include "client/client_reader.h"
+#include "dfs/dfs_feature.h"
+#include "object/client/obj_client.h"
+
+#define MARK_AKEY "DFS_REWRITE"
+
+struct rewrite {
+	daos_obj_id_t     oid;
+	daos_handle_t     super, object, shelter; /**< these handles follow no split */
+	daos_handle_t     remains;                /**< the object, for lists with gaps */
+	daos_handle_t     listed;                 /**< the same, on one replica */
+	struct obj_reader reader;
+	daos_handle_t     to;       /**< gets the values that are read */
+	uint64_t          value_nr; /**< that were written */
+	uint64_t          dkey_nr;  /**< in the shelter */
+};
+
+static daos_key_t
+key_of(const char *text)
+{
+	return (daos_key_t){(char *)text, strlen(text), strlen(text)};
+}
+
+static bool
+is_lost(int rc)
+{
+	return rc == -DER_IO || rc == -DER_CSUM;
+}
+
+/* ---- the mark ---- */
+
+struct mark {
+	uint16_t layout; /**< little endian */
+	uint8_t  oid[DFS_OID_BYTES];
+};
+
+enum mark_access { MARK_FETCH, MARK_UPDATE };
+
+static int
+mark_transfer(daos_handle_t super, enum mark_access access, struct mark *mark)
+{
+	daos_key_t  dkey = key_of(DFS_SB_DKEY);
+	d_iov_t     iovs[2];
+	d_sg_list_t sgls[2];
+	daos_iod_t  iods[2] = {{.iod_name = key_of(DFS_LAYOUT_AKEY)}, {.iod_name = key_of(MARK_AKEY)}};
+
+	d_iov_set(&iovs[0], &mark->layout, sizeof(mark->layout));
+	d_iov_set(&iovs[1], mark->oid, sizeof(mark->oid));
+	for (unsigned i = 0; i < ARRAY_NR(iods); i++) {
+		iods[i].iod_type = DAOS_IOD_SINGLE;
+		iods[i].iod_size = iovs[i].iov_len;
+		iods[i].iod_nr = 1;
+		sgls[i] = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &iovs[i]};
+	}
+	if (access == MARK_UPDATE)
+		return daos_obj_update(super, DAOS_TX_NONE, 0, &dkey, ARRAY_NR(iods), iods, sgls, NULL);
+	return daos_obj_fetch(super, DAOS_TX_NONE, 0, &dkey, ARRAY_NR(iods), iods, sgls, NULL, NULL);
+}
+
+/** A nil @oid removes the mark. */
+static int
+mark_set(daos_handle_t super, daos_obj_id_t oid)
+{
+	struct mark mark = {0};
+	int         rc = mark_transfer(super, MARK_FETCH, &mark);
+	unsigned    layout = le16toh(mark.layout) & ~(unsigned)DFS_FEATURE_IN_REPAIR;
+
+	mark.layout = htole16((uint16_t)(daos_obj_id_is_nil(oid) ? layout : layout | DFS_FEATURE_IN_REPAIR));
+	dfs_oid_encode(oid, mark.oid);
+	return rc != 0 ? rc : mark_transfer(super, MARK_UPDATE, &mark);
+}
+
+/* ---- copying ---- */
+
+static int
+value_put(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t bytes)
+{
+	struct rewrite *r = arg;
+	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){data, bytes, bytes}};
+
+	r->value_nr++;
+	return daos_obj_update(r->to, DAOS_TX_NONE, 0, dkey, 1, iod, &sgl, NULL);
+}
+
+static int
+value_ignore(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t bytes)
+{
+	return 0;
+}
+
+static int
+key_count(void *nr, daos_key_t *key, const daos_key_desc_t *kd)
+{
+	++*(uint64_t *)nr;
+	return 0;
+}
+
+/** MISMATCH: the object does not have @dkey_nr dkeys */
+static int
+copy_verify(daos_handle_t oh, uint64_t dkey_nr)
+{
+	struct obj_reader reader = {.oh = oh, .put = value_ignore};
+	uint64_t          nr = 0;
+	int               rc = obj_read_all(&reader) ?: obj_each_key(oh, DAOS_TX_NONE, NULL, key_count, &nr);
+
+	free(reader.buf);
+	return rc == 0 && nr != dkey_nr ? -DER_MISMATCH : rc;
+}
+
+static int
+akey_save(void *arg, daos_key_t *akey, const daos_key_desc_t *kd)
+{
+	struct rewrite *r = arg;
+	int             rc = obj_read_akey(&r->reader, r->reader.dkey, akey);
+
+	return is_lost(rc) ? 0 : rc;
+}
+
+/** A lost ACL may have denied what the mode allows. */
+static int
+mode_restrict(daos_handle_t oh, const char *name)
+{
+	struct dfs_entry entry;
+	int              rc = dfs_entry_fetch(oh, name, false, &entry);
+
+	if (rc != 0 || !dfs_entry_has_acl(&entry))
+		return daos_errno2der(rc);
+	printf("DFS checker: \"%s\" had an ACL; only its owner has access now\n", name);
+	entry.mode &= ~(mode_t)(S_IRWXG | S_IRWXO);
+	return daos_errno2der(dfs_entry_change(oh, name, DFS_FIELD(MODE), &entry));
+}
+
+/** An entry that has lost only extended attributes stays. Returns NONEXIST for any other dkey. */
+static int
+damaged_dkey_save(struct rewrite *r, daos_key_t *dkey)
+{
+	daos_key_t needed[] = {key_of(DFS_INODE_AKEY), key_of(DFS_POINTER_AKEY), key_of(DFS_SLINK_AKEY)};
+	char       name[DFS_MAX_NAME + 1];
+	int        rc = 0;
+
+	snprintf(name, sizeof(name), "%.*s", (int)dkey->iov_len, (const char *)dkey->iov_buf);
+	r->value_nr = 0;
+	for (unsigned i = 0; rc == 0 && i < ARRAY_NR(needed); i++)
+		rc = obj_read_akey(&r->reader, dkey, &needed[i]);
+	if (is_lost(rc) || (rc == 0 && r->value_nr == 0)) {
+		if (dkey->iov_len <= DFS_MAX_NAME)
+			printf("DFS checker: dropping the lost entry \"%s\"\n", name);
+		return daos_obj_punch_dkeys(r->shelter, DAOS_TX_NONE, 0, 1, dkey, NULL) ?: -DER_NONEXIST;
+	}
+	if (rc != 0)
+		return rc;
+	printf("DFS checker: \"%s\" has lost extended attributes\n", name);
+	return obj_each_key(r->remains, DAOS_TX_NONE, dkey, akey_save, r) ?: mode_restrict(r->shelter, name);
+}
+
+/** The values come from whichever replica has them. */
+static int
+dkey_save(void *arg, daos_key_t *dkey, const daos_key_desc_t *kd)
+{
+	struct rewrite *r = arg;
+	uint64_t        saved_nr = 0;
+	int             rc = obj_each_key(r->shelter, DAOS_TX_NONE, dkey, key_count, &saved_nr);
+
+	if (rc != 0 || saved_nr > 0)
+		return rc;
+	r->value_nr = 0;
+	rc = obj_read_dkey(&r->reader, dkey);
+	if (is_lost(rc))
+		rc = damaged_dkey_save(r, dkey);
+	r->dkey_nr += rc == 0 && r->value_nr > 0;
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+/** Replicas can lack different keys until they have filled each other's ranges. So each is listed, which needs a fixed epoch. */
+static int
+shelter_fill(struct rewrite *r, daos_handle_t coh, uint32_t replica_nr)
+{
+	daos_epoch_t epoch = 0;
+	int          rc = daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL) ?: daos_cont_create_snap(coh, &epoch, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	r->reader.oh = r->object;
+	r->to = r->shelter;
+	for (uint32_t i = 0; rc == 0 && i < MIN_OF(replica_nr, DC_OBJ_MEMBER_MAX); i++)
+		rc = dc_obj_look_at(client_current(), r->listed, i, epoch)
+			     ?: obj_each_key(r->listed, DAOS_TX_NONE, NULL, dkey_save, r);
+	(void)daos_cont_destroy_snap(coh, (daos_epoch_range_t){epoch, epoch}, NULL);
+	return rc != 0 ? rc : copy_verify(r->shelter, r->dkey_nr);
+}
+
+/** Steps 3 and 4. The shelter has been read whole. */
+static int
+object_refill(struct rewrite *r)
+{
+	int rc = daos_obj_punch(r->object, DAOS_TX_NONE, 0, NULL);
+
+	r->reader.oh = r->shelter;
+	r->to = r->object;
+	if (rc == 0)
+		rc = obj_read_all(&r->reader) ?: copy_verify(r->object, r->dkey_nr);
+	if (rc == 0)
+		rc = mark_set(r->super, DAOS_OBJ_NIL);
+	if (rc != 0)
+		printf("DFS checker: the container cannot be mounted until a check with the flag drop-lost completes this "
+		       "repair\n");
+	return rc != 0 ? rc : daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL);
+}
+
+/* ---- one object ---- */
+
+/** The shelter has a type that no check takes for a directory without a name. Call rewrite_close() after an error too. */
+static int
+rewrite_open(struct rewrite *r, daos_handle_t coh)
+{
+	daos_obj_id_t shelter = {.hi = DFS_OID_HI_SHELTER};
+	int           rc = daos_obj_generate_oid(coh, &shelter, DAOS_OT_AKEY_LEXICAL, daos_obj_id2class(r->oid), 0, 0);
+
+	r->reader = (struct obj_reader){.put = value_put, .arg = r};
+	if (rc == 0)
+		rc = daos_obj_open(coh, shelter, DAOS_OO_RW, &r->shelter, NULL);
+	if (rc == 0)
+		rc = daos_obj_open(coh, r->oid, DAOS_OO_RW, &r->object, NULL);
+	if (rc == 0)
+		rc = daos_obj_open(coh, r->oid, DAOS_OO_RO, &r->remains, NULL) ?: daos_obj_salvage(r->remains);
+	if (rc == 0)
+		rc = daos_obj_open(coh, r->oid, DAOS_OO_RO, &r->listed, NULL) ?: daos_obj_salvage(r->listed);
+	return rc;
+}
+
+static void
+rewrite_close(struct rewrite *r)
+{
+	const daos_handle_t handles[] = {r->shelter, r->object, r->remains, r->listed};
+
+	for (unsigned i = 0; i < ARRAY_NR(handles); i++)
+		if (daos_handle_is_valid(handles[i]))
+			(void)daos_obj_close(handles[i], NULL);
+	free(r->reader.buf);
+}
+
+/** Uses the newest pool map. RF: a replica is out of service, or is still being filled */
+static int
+replicas_count(const dfs_t *dfs, daos_obj_id_t oid, uint32_t *ret_nr, uint32_t *ret_version)
+{
+	struct pl_layout *layout;
+	int rc = daos_pool_query(dfs->poh, NULL, &(daos_pool_info_t){0}, NULL, NULL) ?: client_obj_layout(dfs->coh, oid, &layout);
+
+	if (rc != 0)
+		return rc;
+	for (uint32_t i = 0; i < layout->shard_nr; i++)
+		if (layout->shards[i].keeps && !pl_shard_is_full(layout, &layout->shards[i]))
+			rc = -DER_RF;
+	*ret_nr = layout->copy_nr;
+	*ret_version = layout->map_version;
+	free(layout);
+	return rc;
+}
+
+static int
+rewrite_run(struct rewrite *r, const dfs_t *dfs)
+{
+	uint32_t replica_nr = 0, version = 0, version_after = 0;
+	int      rc = replicas_count(dfs, r->oid, &replica_nr, &version);
+
+	if (rc != 0)
+		return rc;
+	D_ASSERT(replica_nr > 0);
+	rc = shelter_fill(r, dfs->coh, replica_nr) ?: replicas_count(dfs, r->oid, &replica_nr, &version_after);
+	if (rc == 0 && version_after != version) /* A read may have failed only because its replica was absent. */
+		rc = -DER_RF;
+	if (rc == 0)
+		return mark_set(r->super, r->oid) ?: object_refill(r);
+	(void)daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL);
+	return rc;
+}
+
+int
+dfs_drop_lost_of(dfs_t *dfs, daos_obj_id_t oid)
+{
+	struct rewrite r = {.oid = oid, .super = dfs->super_oh};
+	int            rc = rewrite_open(&r, dfs->coh) ?: rewrite_run(&r, dfs);
+
+	rewrite_close(&r);
+	dc_cont_forget_splits(client_current(), dfs->coh); /* A split map may have been dropped. */
+	return rc == -DER_RF ? EHOSTDOWN : daos_der2errno(rc);
+}
+
+static int
+rewrite_resume(struct rewrite *r, daos_handle_t coh)
+{
+	struct mark mark = {0};
+	int         rc = mark_transfer(r->super, MARK_FETCH, &mark);
+
+	if (rc != 0 || !(le16toh(mark.layout) & DFS_FEATURE_IN_REPAIR))
+		return rc;
+	r->oid = dfs_oid_decode(mark.oid);
+	rc = rewrite_open(r, coh) ?: obj_each_key(r->shelter, DAOS_TX_NONE, NULL, key_count, &r->dkey_nr);
+	if (rc == 0)
+		rc = copy_verify(r->shelter, r->dkey_nr) ?: object_refill(r);
+	rewrite_close(r);
+	return rc;
+}
+
+int
+dfs_drop_resume(daos_handle_t coh)
+{
+	struct daos_prop_co_roots roots;
+	struct rewrite            r = {0};
+	int                       rc = dfs_roots_query(coh, &roots);
+
+	if (rc == 0)
+		rc = daos_der2errno(daos_obj_open(coh, roots.cr_oids[0], DAOS_OO_RW, &r.super, NULL));
+	if (rc != 0)
+		return rc;
+	rc = rewrite_resume(&r, coh);
+	(void)daos_obj_close(r.super, NULL);
+	return daos_der2errno(rc);
+}
+
+/* ---- all objects ---- */
+
+struct damaged_objects {
+	daos_obj_id_t *v;
+	size_t         nr, capacity;
+};
+
+static int
+damaged_add(daos_obj_id_t oid, void *arg)
+{
+	struct damaged_objects *list = arg;
+
+	if (daos_obj_id2type(oid) != DAOS_OT_MULTI_HASHED && daos_obj_id2type(oid) != DAOS_OT_DKEY_LEXICAL)
+		return 0;
+	for (size_t i = 0; i < list->nr; i++)
+		if (dfs_same_oid(list->v[i], oid))
+			return 0;
+	if (LIST_MAKE_ROOM(list) != 0)
+		return -DER_NOMEM;
+	list->v[list->nr++] = oid;
+	return 0;
+}
+
+/** Only damage that the engines have recorded counts, because any other I/O error may pass. */
+int
+dfs_drop_lost(dfs_t *dfs)
+{
+	struct damaged_objects list = {0};
+	int                    rc = daos_cont_list_unreadable(dfs->coh, damaged_add, &list);
+
+	rc = rc == -DER_TRUNC ? 0 : daos_der2errno(rc);
+	for (size_t i = 0; rc == 0 && i < list.nr; i++) {
+		if (dfs_same_oid(list.v[i], dfs->super_oid)) /* It holds the mark. */
+			continue;
+		printf("DFS checker: rewriting object %" PRIu64 ".%" PRIu64 " without its lost keys\n", list.v[i].hi, list.v[i].lo);
+		rc = dfs_drop_lost_of(dfs, list.v[i]);
+	}
+	free(list.v);
+	return rc;
+}
