@@ -135,6 +135,13 @@ batch_add(struct object_listing *l, const struct s3_list_item *item, struct s3_o
 	return rc == 0 && file->key == NULL ? ENOMEM : rc;
 }
 
+/** A file whose size is lost must not hide the others from a salvage. */
+static bool
+is_left_out(const struct object_listing *l, int open_rc)
+{
+	return open_rc == EIO && l->b->pool->salvages;
+}
+
 /** For a folder, a hard link, a file with much metadata, or a directory that each read of names scans whole. */
 static int
 give_opened(const struct object_listing *l, const struct s3_list_item *item)
@@ -143,7 +150,7 @@ give_opened(const struct object_listing *l, const struct s3_list_item *item)
 	int              rc = s3_version_open_listed(l->b, item, &obj);
 
 	if (rc != 0)
-		return rc == ENOENT ? S3_LIST_SKIP : rc;
+		return rc == ENOENT || is_left_out(l, rc) ? S3_LIST_SKIP : rc;
 	l->cb(l->arg, S3_LISTED_OBJECT, item->key, &obj);
 	s3_object_close(&obj);
 	return 0;
@@ -166,7 +173,7 @@ take_item(void *arg, const struct s3_list_item *item)
 	if (!has_entry)
 		return give_opened(l, item);
 	rc = s3_object_open_entry(l->b, item->dir, item->entry, &obj);
-	if (rc != ESTALE)
+	if (rc != ESTALE && !is_left_out(l, rc))
 		return rc != 0 ? rc : batch_add(l, item, &obj);
 	rc = batch_give(l);
 	return rc != 0 ? rc : give_opened(l, item);

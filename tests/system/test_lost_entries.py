@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A page of a directory that all replicas have lost costs only its own names: the rest can be listed, backed up and repaired."""
-import contextlib, os
+import contextlib, os, re
 import pytest
 from cluster import wait_until
 from defects import outcome
 from installed import Installed
+from s3_http import Connection
 from test_damaged_shards import SHARD_MB, events
 from test_lost_pages import attributes, value_in_its_own_page
+from test_s3 import Gateway
 from test_scrub import all_serve, turn_bits_of_small_values
 
 NAMES = [f'name-of-file-{nr:03}' for nr in range(120)]
@@ -54,6 +56,15 @@ def lose_page(c, mark):
     turn_bits_of_small_values(c.disks_of(0)[0], mark)
     c.dmg('system', 'start', check=True)
     wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c) and all_serve(c, 1))
+
+
+def salvaged_keys(c):
+    user = c.run('daos_s3', '-j', 'user', 'add', 'tank', 'ann', check=True).json['response']
+    gateway = Gateway(c, '--salvage')
+    with contextlib.closing(Connection(gateway.url, (user['access_key'], user['secret_key']))) as s3:
+        body = s3.must('GET', '/home').body.decode()
+    c.stop(gateway.name)
+    return set(re.findall('(name-of-file-...)</Key>', body))
 
 
 def check(c, flags, *options):
@@ -121,13 +132,15 @@ def test_a_file_that_has_lost_an_attribute_keeps_its_name_and_the_others():
             assert left[14] == 'EIO' and attributes(mnt / 'marked') == ['ENODATA' if got == 'EIO' else got for got in left]
 
 
-def test_a_file_whose_size_is_lost_can_be_removed():
+def test_a_file_whose_size_is_lost_hides_no_others_and_can_be_removed():
     with Installed(hosts=1, targets=1, disk='512MiB') as c:
         before = fill(c, 'dir')
         lose_page(c, b'<data of 60>')
+        keys = salvaged_keys(c)
         with mounted(c) as mnt:
             sizeless = [name for name in NAMES if outcome(os.unlink, mnt / 'dir' / name) == 'EIO']
             (mnt / 'intact').touch()
+        assert keys == set(NAMES) - set(sizeless)
         remove = ('fs', 'fix-entry', 'tank', 'home', '--remove', '--dfs-path')
         assert 0 < len(sizeless) < len(before) and 'has not lost its size' in c.daos(*remove, '/intact').err
         for name in sizeless:

@@ -444,7 +444,9 @@ backup_write(const struct backup_args *args, struct backup_stats *stats, char wh
 	if (rc == 0)
 		rc = write_snapshot(&w);
 	if ((rc == -DER_CSUM || rc == -DER_DATA_LOSS || rc == -DER_RF || rc == -DER_IO) && why[0] == '\0' && w.has_files)
-		snprintf(why, BACKUP_WHY, DF_RC ". If `daos container list-damaged` names files, --salvage backs up the others",
+		snprintf(why, BACKUP_WHY,
+			 DF_RC ". If `daos container list-damaged` names files, --salvage backs up the others. "
+			       "After a repair, use --full",
 			 DP_RC(rc));
 	if (rc == 0)
 		keep_base(&w);
