@@ -31,6 +31,9 @@ dfs_relink_root(daos_handle_t coh);
 int
 dfs_obj_fix_type(dfs_t *dfs, dfs_obj_t *parent, const char *name);
 
+/** Remove a file whose size no replica has. EALREADY: it is no such file | EHOSTDOWN: a replica is absent, and may be intact */
+int dfs_remove_sizeless(dfs_t *dfs, dfs_obj_t *parent, const char *name);
+
 /** Set the chunk size that a file's data was written with. dfs_obj_set_chunk_size() is for files without data. */
 int
 dfs_file_update_chunk_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t csize);

@@ -149,3 +149,22 @@ def test_a_file_whose_size_is_lost_hides_no_others_and_can_be_removed():
             assert os.listdir(mnt / 'dir') == [] and (mnt / 'intact').exists()
         assert check(c, 'remove').rc == 0
         assert 'unreadable ' not in c.daos('cont', 'list-damaged', 'tank', 'home', check=True).out
+
+
+def test_hard_links_whose_entries_are_lost_stop_no_restore_and_are_relinked():
+    with Installed(hosts=1, targets=1, disk='512MiB') as c:
+        before = fill(c, 'dir')
+        with mounted(c) as mnt:
+            for nr, name in enumerate(NAMES + NAMES[50:70]):  # The last links lie far from their entries.
+                os.link(mnt / 'dir' / name, mnt / str(nr))
+            row = f'e{(mnt / "60").stat().st_ino:x}'
+        lose_page(c, row.encode())
+        c.daos('cont', 'backup', 'tank', 'home', '--no-base', '--salvage', '--to', c.dir / 'salvaged')
+        c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'salvaged')
+        with mounted(c, cont='restored') as mnt:
+            restored = listed(mnt / 'dir')
+        r = check(c, 'drop-lost', '--dir-name', 'found')
+        assert r.rc == 0 and 'dropping the hard link' in r.out, r
+        with mounted(c) as mnt:
+            assert listed(mnt / 'dir') == restored
+            assert {path.read_text() for path in mnt.rglob('*') if path.is_file()} == {got[0] for got in before.values()}

@@ -381,13 +381,12 @@ fs_run_fix_root(struct cli *cli)
 	return rc;
 }
 
-/** EALREADY: the file can be looked up, so it is left to the usual tools and their rules */
 static int
-remove_sizeless(dfs_t *dfs, dfs_obj_t *dir, const char *name)
+fail_for_replica(struct cli *cli)
 {
-	int err = dfs_stat(dfs, dir, name, &(struct stat){0});
-
-	return err == EIO ? dfs_remove(dfs, dir, name, false, NULL) : err ?: EALREADY;
+	return cli_fail(cli, CLI_FAILED, -DER_AGAIN,
+			"an absent replica may have what the others have lost. Start all hosts, and repeat the command when "
+			"`dmg pool query` shows full redundancy");
 }
 
 static int
@@ -437,10 +436,12 @@ fs_run_fix_entry(struct cli *cli)
 		if (cli_has(cli, "type"))
 			err = fix_name(&t, dfs_obj_fix_type);
 		if (cli_has(cli, "remove"))
-			err = fix_name(&t, remove_sizeless);
+			err = fix_name(&t, dfs_remove_sizeless);
 		if (err == 0 && chunk_size != 0)
 			err = fix_chunk_size(&t, chunk_size);
-		if (err == EALREADY)
+		if (err == EHOSTDOWN)
+			rc = fail_for_replica(cli);
+		else if (err == EALREADY)
 			rc = cli_fail(cli, CLI_FAILED, -DER_INVAL, "%s has not lost its size: delete it on a mount", t.path);
 		else
 			rc = err != 0 ? daos_cli_errno(cli, "entry", t.path, err) : daos_cli_done(cli);
@@ -481,10 +482,7 @@ report(struct cli *cli, const char *what, int (*fn)(struct cli *cli, const char 
 					"they were kept: recover them with --flags relink",
 					s->cont);
 		if (err == EHOSTDOWN && fn != scan)
-			return cli_fail(cli, CLI_FAILED, -DER_AGAIN,
-					"container %s: an absent replica may have what the others have lost. Start all hosts, and "
-					"repeat the command when `dmg pool query` shows full redundancy",
-					s->cont);
+			return fail_for_replica(cli);
 		return daos_cli_errno(cli, what, s->cont, err);
 	}
 	return daos_cli_verdict(cli, doc, damage);

@@ -65,10 +65,11 @@ is_locked_at(const struct daos_cli *s, daos_epoch_t epoch, bool if_unknown)
 {
 	dfs_t *dfs;
 	bool   is_locked;
+	int    rc = epoch == 0 ? dfs_mount(s->poh, s->coh, O_RDONLY, &dfs)
+			       : dfs_mount_snap(s->poh, s->coh, O_RDONLY, epoch, NULL, &dfs);
 
-	if ((epoch == 0 ? dfs_mount(s->poh, s->coh, O_RDONLY, &dfs)
-			: dfs_mount_snap(s->poh, s->coh, O_RDONLY, epoch, NULL, &dfs)) != 0)
-		return if_unknown;
+	if (rc != 0) /* An interrupted repair must not be a way around the lock. */
+		return if_unknown || rc == EUCLEAN;
 	is_locked = dfs_has_object_lock(dfs);
 	(void)dfs_umount(dfs);
 	return is_locked;

@@ -5,6 +5,7 @@
 #include <daos_fs.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 
 #include "base/errno_map.h"
 #include "base/grow.h"
@@ -156,6 +157,11 @@ write_below(dfs_t *dfs, dfs_obj_t *dir, const struct file_times *times)
 			dfs_obj_t  *obj;
 
 			rc = dfs_lookup_rel(dfs, dir, entries[i].d_name, O_RDWR | O_NOFOLLOW, &obj, NULL, &st);
+			if (rc == EIO) { /* The source has lost the entry of this hard link, which must not cost the other files. */
+				fprintf(stderr, "WARNING: a name of the copy is damaged; `daos container list-damaged` shows it\n");
+				rc = 0;
+				continue;
+			}
 			if (rc != 0)
 				break;
 			rc = S_ISDIR(st.st_mode) ? write_below(dfs, obj, times) : 0;

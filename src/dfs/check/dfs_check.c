@@ -157,6 +157,33 @@ add_damaged(struct check *c, daos_obj_id_t oid)
 	return 0;
 }
 
+static int
+name_remove(struct check *c, daos_obj_id_t dir, const char *name)
+{
+	daos_handle_t oh;
+	int           rc = daos_der2errno(dfs_holder_open(c->dfs->coh, dir, DAOS_OO_RW, &oh));
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_remove(oh, DAOS_TX_NONE, name);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+static bool
+points_to_nothing(dfs_t *dfs, const struct dfs_tree_item *item)
+{
+	struct dfs_entry entry;
+	struct dfs_row   row;
+	int              rc = dfs_entry_fetch(item->dir->oh, item->name, false, &entry);
+
+	if (rc != 0 || !entry.is_pointer || dfs_row_open(dfs, DFS_ROW_ENTRY, dfs_oid2ino(entry.oid), &row) != 0)
+		return false;
+	rc = dfs_entry_fetch(row.oh, row.key, false, &entry);
+	dfs_row_close(&row);
+	return rc == ENOENT;
+}
+
 /** Also of an entry that is damaged: its object may be fine, and what is in it, too. */
 static int
 mark_entry(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
@@ -170,6 +197,10 @@ mark_entry(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	c->marked_nr++;
 	if (item->entry != NULL)
 		return mark(c, item->entry->oid);
+	if ((c->flags & DFS_CHECK_DROP_LOST) && points_to_nothing(dfs, item)) { /* Without a mark, its file gets a new name. */
+		printf("DFS checker: dropping the hard link \"%s\", whose entry is lost\n", item->name);
+		return name_remove(c, item->dir->oid, item->name);
+	}
 	c->left.df_entry_nr++;
 	printf("DFS checker: entry \"%s\" is damaged\n", item->name);
 	rc = dfs_entry_fetch_raw(item->dir->oh, item->name, bytes, &is_link);
@@ -396,20 +427,6 @@ find_way_back(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	return ELOOP;
 }
 
-/** Afterwards the top of the loop is an ordinary lost directory. */
-static int
-loop_cut(struct check *c, const struct loop_search *search)
-{
-	daos_handle_t oh;
-	int           rc = daos_der2errno(dfs_holder_open(c->dfs->coh, search->dir, DAOS_OO_RW, &oh));
-
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_remove(oh, DAOS_TX_NONE, search->name);
-	(void)daos_obj_close(oh, NULL);
-	return rc;
-}
-
 /** If lost directory @oid is part of a loop, reports that. A relink cuts the loop; a removal marks all of it, so that it stays. */
 static int
 handle_loop(struct check *c, daos_obj_id_t oid)
@@ -422,8 +439,8 @@ handle_loop(struct check *c, daos_obj_id_t oid)
 	c->loop_nr++;
 	printf("DFS checker: directory \"%s\" (%" PRIu64 ".%" PRIu64 ") was moved below itself; %s\n", search.name, oid.hi, oid.lo,
 	       c->flags & DFS_CHECK_RELINK ? "it moves to /" LOST_FOUND : "its files are kept, and flag relink recovers them");
-	if (c->flags & DFS_CHECK_RELINK)
-		return loop_cut(c, &search);
+	if (c->flags & DFS_CHECK_RELINK) /* Afterwards the top of the loop is an ordinary lost directory. */
+		return name_remove(c, search.dir, search.name);
 	return c->flags & DFS_CHECK_REMOVE ? mark_below(c, oid) : 0;
 }
 
@@ -628,6 +645,8 @@ run(struct check *c, const char *name)
 		rc = each_lost(c, mark_tail);
 	if (rc == 0)
 		rc = each_lost(c, handle_lost);
+	if (rc == 0 && (c->flags & DFS_CHECK_DROP_LOST))
+		rc = dfs_drop_note_relinked(c->dfs);
 	if (c->lost != NULL)
 		(void)dfs_release(c->lost);
 	if (rc == 0)
@@ -686,7 +705,7 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		if (rc == 0 && c.is_shared)
 			rc = sharing_begin(&c);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
-			rc = orphans_free(&c);
+			rc = dfs_drop_check_relinked(c.dfs) ?: orphans_free(&c);
 		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))
 			rc = dfs_drop_lost(c.dfs);
 		if (rc == 0)

@@ -8,6 +8,7 @@
 #include <endian.h>
 #include "client/client_array.h"
 #include "client/client_layout.h"
+#include "dfs/dfs_feature.h"
 #include "dfs/dfs_loss.h"
 #include "dfs/check/dfs_tree.h"
 #include "object/client/obj_client.h"
@@ -497,7 +498,8 @@ walk_run(daos_handle_t poh, daos_handle_t coh, struct damage_walk *walk)
 
 	if (rc != 0)
 		return rc;
-	rc = dfs_tree_read(dfs, &dfs->root, &reader, examine_item, walk);
+	/* A salvage can mount such a file system, but the walk would not notice the missing names. */
+	rc = dfs_has_feature(dfs, DFS_FEATURE_IN_REPAIR) ? EUCLEAN : dfs_tree_read(dfs, &dfs->root, &reader, examine_item, walk);
 	(void)dfs_umount(dfs);
 	free(walk->path);
 	free(walk->path_len);

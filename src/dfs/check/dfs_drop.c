@@ -6,19 +6,21 @@
  *  1. Each key that any replica can read is copied to the shelter, and is read back.
  *  2. The superblock gets a mark that names the object, and that makes mounts fail.
  *  3. The object is punched. The keys are copied back, and are read back.
- *  4. The mark is removed, and then the shelter.
+ *  4. The mark allows mounts again, and the shelter is removed. Until a relink has ended, no check deletes files without a name.
  *
- * A run that finds the mark continues with step 3. The result is a file system that lacks some keys, as after an accepted loss.
+ * A run that finds the mark of step 2 continues with step 3. The result is a file system that lacks some keys, as after an accepted loss.
  * The rest of the check repairs that. The static functions return a DER, because EIO would not tell lost keys from other errors.
  */
 #include "dfs/check/dfs_drop.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos_damage.h>
 #include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/grow.h"
+#include "client/client_array.h"
 #include "client/client_layout.h"
 #include "client/client_reader.h"
 #include "dfs/dfs_feature.h"
@@ -32,9 +34,10 @@ struct rewrite {
 	daos_handle_t     remains;                /**< the object, for lists with gaps */
 	daos_handle_t     listed;                 /**< the same, on one replica */
 	struct obj_reader reader;
-	daos_handle_t     to;       /**< gets the values that are read */
-	uint64_t          value_nr; /**< that were written */
-	uint64_t          dkey_nr;  /**< in the shelter */
+	daos_handle_t     to;                    /**< gets the values that are read */
+	uint64_t          value_nr;              /**< that were written */
+	uint64_t          dkey_nr;               /**< in the shelter */
+	bool              has_protected_objects; /**< of S3, with a key or a retention in an extended attribute */
 };
 
 static daos_key_t
@@ -51,9 +54,15 @@ is_lost(int rc)
 
 /* ---- the mark ---- */
 
+enum mark_state { MARK_NONE, MARK_REWRITING, MARK_RELINK_DUE };
+
+/** As it is stored, in little endian. MARK_REWRITING is a bit of the layout, so that earlier releases refuse to mount too. */
 struct mark {
-	uint16_t layout; /**< little endian */
-	uint8_t  oid[DFS_OID_BYTES];
+	uint16_t layout;
+	struct {
+		uint8_t  oid[DFS_OID_BYTES]; /**< nil: MARK_NONE */
+		uint64_t dkey_nr;
+	} object;
 };
 
 enum mark_access { MARK_FETCH, MARK_UPDATE };
@@ -67,7 +76,7 @@ mark_transfer(daos_handle_t super, enum mark_access access, struct mark *mark)
 	daos_iod_t  iods[2] = {{.iod_name = key_of(DFS_LAYOUT_AKEY)}, {.iod_name = key_of(MARK_AKEY)}};
 
 	d_iov_set(&iovs[0], &mark->layout, sizeof(mark->layout));
-	d_iov_set(&iovs[1], mark->oid, sizeof(mark->oid));
+	d_iov_set(&iovs[1], &mark->object, sizeof(mark->object));
 	for (unsigned i = 0; i < ARRAY_NR(iods); i++) {
 		iods[i].iod_type = DAOS_IOD_SINGLE;
 		iods[i].iod_size = iovs[i].iov_len;
@@ -79,17 +88,55 @@ mark_transfer(daos_handle_t super, enum mark_access access, struct mark *mark)
 	return daos_obj_fetch(super, DAOS_TX_NONE, 0, &dkey, ARRAY_NR(iods), iods, sgls, NULL, NULL);
 }
 
-/** A nil @oid removes the mark. */
+/** Sets the object and the number of dkeys of @r. */
 static int
-mark_set(daos_handle_t super, daos_obj_id_t oid)
+mark_get(struct rewrite *r, enum mark_state *ret_state)
 {
 	struct mark mark = {0};
-	int         rc = mark_transfer(super, MARK_FETCH, &mark);
+	int         rc = mark_transfer(r->super, MARK_FETCH, &mark);
+
+	r->oid = dfs_oid_decode(mark.object.oid);
+	r->dkey_nr = le64toh(mark.object.dkey_nr);
+	if (le16toh(mark.layout) & DFS_FEATURE_IN_REPAIR)
+		*ret_state = MARK_REWRITING;
+	else
+		*ret_state = daos_obj_id_is_nil(r->oid) ? MARK_NONE : MARK_RELINK_DUE;
+	return rc;
+}
+
+static int
+mark_set(const struct rewrite *r, enum mark_state state)
+{
+	struct mark mark = {0};
+	int         rc = mark_transfer(r->super, MARK_FETCH, &mark);
 	unsigned    layout = le16toh(mark.layout) & ~(unsigned)DFS_FEATURE_IN_REPAIR;
 
-	mark.layout = htole16((uint16_t)(daos_obj_id_is_nil(oid) ? layout : layout | DFS_FEATURE_IN_REPAIR));
-	dfs_oid_encode(oid, mark.oid);
-	return rc != 0 ? rc : mark_transfer(super, MARK_UPDATE, &mark);
+	mark.layout = htole16((uint16_t)(state == MARK_REWRITING ? layout | DFS_FEATURE_IN_REPAIR : layout));
+	dfs_oid_encode(state == MARK_NONE ? DAOS_OBJ_NIL : r->oid, mark.object.oid);
+	mark.object.dkey_nr = htole64(r->dkey_nr);
+	return rc != 0 ? rc : mark_transfer(r->super, MARK_UPDATE, &mark);
+}
+
+int
+dfs_drop_check_relinked(dfs_t *dfs)
+{
+	enum mark_state state;
+	int             rc = mark_get(&(struct rewrite){.super = dfs->super_oh}, &state);
+
+	if (rc != 0 || state == MARK_NONE)
+		return daos_der2errno(rc);
+	printf("DFS checker: a repair has not ended, so files may still lack their names; run the check with the flag drop-lost\n");
+	return EUCLEAN;
+}
+
+int
+dfs_drop_note_relinked(dfs_t *dfs)
+{
+	struct rewrite  r = {.super = dfs->super_oh};
+	enum mark_state state;
+	int             rc = mark_get(&r, &state);
+
+	return daos_der2errno(rc == 0 && state == MARK_RELINK_DUE ? mark_set(&r, MARK_NONE) : rc);
 }
 
 /* ---- copying ---- */
@@ -157,6 +204,7 @@ static int
 damaged_dkey_save(struct rewrite *r, daos_key_t *dkey)
 {
 	daos_key_t needed[] = {key_of(DFS_INODE_AKEY), key_of(DFS_POINTER_AKEY), key_of(DFS_SLINK_AKEY)};
+	daos_key_t of_s3 = key_of(DFS_XATTR_PREFIX "user.s3");
 	char       name[DFS_MAX_NAME + 1];
 	int        rc = 0;
 
@@ -164,6 +212,8 @@ damaged_dkey_save(struct rewrite *r, daos_key_t *dkey)
 	r->value_nr = 0;
 	for (unsigned i = 0; rc == 0 && i < ARRAY_NR(needed); i++)
 		rc = obj_read_akey(&r->reader, dkey, &needed[i]);
+	if (rc == 0 && r->value_nr > 0 && r->has_protected_objects) /* Without this, a gateway would serve ciphertext. */
+		rc = obj_read_akey(&r->reader, dkey, &of_s3);
 	if (is_lost(rc) || (rc == 0 && r->value_nr == 0)) {
 		if (dkey->iov_len <= DFS_MAX_NAME)
 			printf("DFS checker: dropping the lost entry \"%s\"\n", name);
@@ -211,6 +261,17 @@ shelter_fill(struct rewrite *r, daos_handle_t coh, uint32_t replica_nr)
 	return rc != 0 ? rc : copy_verify(r->shelter, r->dkey_nr);
 }
 
+/** Step 4, unless step 3 has failed with @rc. */
+static int
+refill_end(const struct rewrite *r, int rc)
+{
+	if (rc == 0)
+		rc = mark_set(r, MARK_RELINK_DUE);
+	if (rc != 0)
+		printf("DFS checker: the container cannot be mounted until the flag drop-lost completes this repair\n");
+	return rc != 0 ? rc : daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL);
+}
+
 /** Steps 3 and 4. The shelter has been read whole. */
 static int
 object_refill(struct rewrite *r)
@@ -221,12 +282,7 @@ object_refill(struct rewrite *r)
 	r->to = r->object;
 	if (rc == 0)
 		rc = obj_read_all(&r->reader) ?: copy_verify(r->object, r->dkey_nr);
-	if (rc == 0)
-		rc = mark_set(r->super, DAOS_OBJ_NIL);
-	if (rc != 0)
-		printf("DFS checker: the container cannot be mounted until a check with the flag drop-lost completes this "
-		       "repair\n");
-	return rc != 0 ? rc : daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL);
+	return refill_end(r, rc);
 }
 
 /* ---- one object ---- */
@@ -288,11 +344,13 @@ rewrite_run(struct rewrite *r, const dfs_t *dfs)
 	if (rc != 0)
 		return rc;
 	D_ASSERT(replica_nr > 0);
+	r->has_protected_objects =
+		dfs_has_feature(dfs, DFS_FEATURE_OBJECT_LOCK) || dfs_has_feature(dfs, DFS_FEATURE_ENCRYPTED_OBJECTS);
 	rc = shelter_fill(r, dfs->coh, replica_nr) ?: replicas_count(dfs, r->oid, &replica_nr, &version_after);
 	if (rc == 0 && version_after != version) /* A read may have failed only because its replica was absent. */
 		rc = -DER_RF;
 	if (rc == 0)
-		return mark_set(r->super, r->oid) ?: object_refill(r);
+		return mark_set(r, MARK_REWRITING) ?: object_refill(r);
 	(void)daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL);
 	return rc;
 }
@@ -309,17 +367,40 @@ dfs_drop_lost_of(dfs_t *dfs, daos_obj_id_t oid)
 }
 
 static int
+dkey_return(void *arg, daos_key_t *dkey, const daos_key_desc_t *kd)
+{
+	struct rewrite *r = arg;
+	int             rc = obj_read_dkey(&r->reader, dkey);
+
+	return is_lost(rc) ? 0 : rc;
+}
+
+/** The shelter has lost keys since the interruption. The object may still have them, so it is not punched. */
+static int
+object_complete(struct rewrite *r)
+{
+	int rc = daos_obj_salvage(r->shelter);
+
+	printf("DFS checker: the copy of object %" PRIu64 ".%" PRIu64 " is damaged; its remaining keys return\n", r->oid.hi,
+	       r->oid.lo);
+	r->reader.oh = r->shelter;
+	r->to = r->object;
+	return rc ?: refill_end(r, obj_each_key(r->shelter, DAOS_TX_NONE, NULL, dkey_return, r));
+}
+
+static int
 rewrite_resume(struct rewrite *r, daos_handle_t coh)
 {
-	struct mark mark = {0};
-	int         rc = mark_transfer(r->super, MARK_FETCH, &mark);
+	enum mark_state state;
+	int             rc = mark_get(r, &state);
 
-	if (rc != 0 || !(le16toh(mark.layout) & DFS_FEATURE_IN_REPAIR))
+	if (rc != 0 || state != MARK_REWRITING)
 		return rc;
-	r->oid = dfs_oid_decode(mark.oid);
-	rc = rewrite_open(r, coh) ?: obj_each_key(r->shelter, DAOS_TX_NONE, NULL, key_count, &r->dkey_nr);
+	rc = rewrite_open(r, coh) ?: copy_verify(r->shelter, r->dkey_nr);
 	if (rc == 0)
-		rc = copy_verify(r->shelter, r->dkey_nr) ?: object_refill(r);
+		rc = object_refill(r);
+	else if (rc == -DER_MISMATCH || is_lost(rc))
+		rc = object_complete(r);
 	rewrite_close(r);
 	return rc;
 }
@@ -379,4 +460,48 @@ dfs_drop_lost(dfs_t *dfs)
 	}
 	free(list.v);
 	return rc;
+}
+
+/* ---- files ---- */
+
+/** The head and the tail of a file have one inode number. EXIST: @oid belongs to the file */
+static int
+file_match(daos_obj_id_t oid, void *entry)
+{
+	return dfs_oid2ino(oid) == dfs_oid2ino(((const struct dfs_entry *)entry)->oid) ? -DER_EXIST : 0;
+}
+
+/** ALREADY: the engines have recorded no damage of the file | RF: a replica is absent */
+static int
+file_loss_confirm(const dfs_t *dfs, struct dfs_entry *entry)
+{
+	uint32_t nr, version;
+	int      rc = replicas_count(dfs, entry->oid, &nr, &version);
+
+	if (rc == 0 && client_array_is_head(entry->oid))
+		rc = replicas_count(dfs, client_array_tail_of(entry->oid), &nr, &version);
+	if (rc == 0)
+		rc = daos_cont_list_unreadable(dfs->coh, file_match, entry) ?: -DER_ALREADY;
+	return rc == -DER_EXIST ? 0 : rc;
+}
+
+int
+dfs_remove_sizeless(dfs_t *dfs, dfs_obj_t *parent, const char *name)
+{
+	struct dfs_entry entry;
+	int              rc = dfs_parent_check(dfs, &parent) ?: dfs_name_check(name);
+
+	if (rc == 0)
+		rc = dfs_name_find(parent, name, false, &entry);
+	if (rc != 0)
+		return rc;
+	rc = S_ISREG(entry.mode) ? dfs_entry_stat(dfs, &entry, DAOS_HDL_INVAL, &(struct stat){0}) : 0;
+	if (rc != EIO)
+		return rc ?: EALREADY;
+	rc = file_loss_confirm(dfs, &entry);
+	if (rc == 0)
+		return dfs_remove(dfs, parent, name, false, NULL);
+	if (rc == -DER_ALREADY)
+		return EIO;
+	return rc == -DER_RF ? EHOSTDOWN : daos_der2errno(rc);
 }

@@ -774,9 +774,30 @@ a_rewrite_can_fail_in_any_step(void **state)
 		}
 	}
 	assert_true(resumed_nr > 0);
+	container_stop(NULL);
+	assert_int_equal(dfs_cont_check(world.poh, world.label, DFS_CHECK_REMOVE, NULL), EUCLEAN);
+	check_run(DFS_CHECK_DROP_LOST | DFS_CHECK_RELINK, "found");
 	check_run(DFS_CHECK_REMOVE, NULL);
 	file_verify("/dir", "old0");
 	file_verify("/dir", "new0");
+}
+
+static void
+a_shelter_that_has_lost_keys_replaces_nothing(void **state)
+{
+	daos_obj_id_t shelter = {.hi = DFS_OID_HI_SHELTER};
+	dfs_t        *fs;
+
+	for (uint32_t nr = 1; dfs_mount(world.poh, splitter.coh, O_RDONLY, &fs) == 0; nr++) { /* until the punch fails */
+		OK(dfs_umount(fs));
+		requests.fail_at = requests.nr + nr;
+		assert_int_equal(dfs_drop_lost_of(splitter.fs, world.head), ENOMEM);
+	}
+	OK(daos_obj_generate_oid(splitter.coh, &shelter, DAOS_OT_AKEY_LEXICAL, daos_obj_id2class(world.head), 0, 0));
+	assert_int_equal(dkey_nr_of(shelter), dkey_nr_of(world.head));
+	object_punch(shelter);
+	check_run(DFS_CHECK_DROP_LOST | DFS_CHECK_RELINK, "found");
+	dir_verify(OLD_NR, "old0", NULL);
 }
 
 static void
@@ -1153,6 +1174,7 @@ main(void)
 		TEST_IN(replicated, a_repair_keeps_files_whose_names_collide),
 		TEST_IN(replicated, a_rewrite_can_fail_in_any_step),
 		TEST_IN(encrypted_bucket, a_rewrite_can_fail_in_any_step),
+		TEST_IN(replicated, a_shelter_that_has_lost_keys_replaces_nothing),
 		TEST_IN(replicated, a_damaged_map_is_an_error),
 		TEST_IN(replicated, snapshots_diffs_and_undo_see_both_objects),
 		TEST_IN(replicated, a_rollback_undoes_the_split_for_open_directories),
