@@ -49,6 +49,9 @@ def test_a_silent_host_does_not_change_the_status_of_a_redundant_container():
             says(c.daos('cont', 'get-prop', 'tank', 'home', '--properties=status'), 'HEALTHY')
         c.stop(f'server{host}')
         assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['health'] == 'HEALTHY'
+        c.stop('agent')
+        c.start_agent()  # It now gives clients no address for that rank.
+        assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['health'] == 'HEALTHY'
 
 
 def test_lost_redundancy_is_shown():

@@ -81,7 +81,8 @@ silent_nr_with_target(const struct change_list *list)
 static int
 retry_check(const struct change_list *list, const struct obj_op *op, int last_rc)
 {
-	bool is_unreachable = last_rc == -DER_UNREACH && op->retry_nr >= UNREACH_TRY_NR;
+	/* OOG: the rank has stopped, so the system gives no address for it. */
+	bool is_unreachable = (last_rc == -DER_UNREACH || last_rc == -DER_OOG) && op->retry_nr >= UNREACH_TRY_NR;
 
 	if ((is_unreachable || last_rc == -DER_TIMEDOUT) && silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)
 		return -DER_NOTAPPLICABLE;
