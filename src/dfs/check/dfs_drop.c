@@ -8,7 +8,7 @@
  *  3. The object is punched. The keys are copied back, and are read back.
  *  4. The mark allows mounts again, and the shelter is removed. Until a relink has ended, no check deletes files without a name.
  *
- * A run that finds the mark of step 2 continues with step 3. The result is a file system that lacks some keys, as after an accepted loss.
+ * A run that finds the mark of step 2 continues with step 3. The file system then lacks some keys, as after an accepted loss.
  * The rest of the check repairs that. The static functions return a DER, because EIO would not tell lost keys from other errors.
  */
 #include "dfs/check/dfs_drop.h"
