@@ -7,7 +7,7 @@
 
 #include "console/console_assets.h"
 #include "control/pki/ctl_password.h"
-#include "control/common/ctl_peer.h"
+#include "control/common/ctl_admission.h"
 
 static int
 run_page(struct con_req *r)
@@ -48,13 +48,11 @@ session_json(const struct con_req *r, const struct con_session *s)
 static int
 login_by_certificate(struct con_req *r, struct con_session **ret_session)
 {
-	const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	struct ctl_peer                 peer;
-	const char                     *user;
-	char                            error[CON_ERROR_BYTES];
-	int                             rc;
+	struct ctl_peer peer = ctl_admission_peer(r->conn);
+	const char     *user;
+	char            error[CON_ERROR_BYTES];
+	int             rc;
 
-	ctl_peer_read(info != NULL ? info->tls_session : NULL, &peer);
 	if (peer.why[0] != '\0')
 		return con_fail(r, -DER_NO_PERM, "%s", peer.why);
 	user = strncmp(peer.cn, "admin.", 6) == 0 ? peer.cn + 6 : peer.cn;

@@ -42,6 +42,7 @@ struct slot {
 	uint64_t              order;     /**< of arrival */
 	uint64_t              active_ns; /**< its latest known activity; NEVER_NS while the server works on its request */
 	unsigned              idle_s;    /**< its timeout */
+	struct ctl_peer       peer;      /**< only for the handler of its requests */
 };
 
 struct ctl_admission {
@@ -248,6 +249,18 @@ static struct slot *
 slot_of(struct MHD_Connection *conn)
 {
 	return MHD_get_connection_info(conn, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+struct ctl_peer
+ctl_admission_peer(struct MHD_Connection *conn)
+{
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	struct slot                    *slot = slot_of(conn);
+
+	if (slot == NULL)
+		return (struct ctl_peer){.cn = "nobody", .why = "the server is out of memory"};
+	ctl_peer_check(info != NULL ? info->tls_session : NULL, &slot->peer);
+	return slot->peer;
 }
 
 void

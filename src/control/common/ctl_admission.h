@@ -12,6 +12,7 @@
 #include <microhttpd.h>
 
 #include "base/util.h"
+#include "control/common/ctl_peer.h"
 
 #define CTL_ANONYMOUS_IDLE_S    10u
 #define CTL_ADMISSION_OPTION_NR 4
@@ -27,6 +28,8 @@ int  ctl_admission_create(unsigned connection_max, struct MHD_OptionItem ret_opt
 			  struct ctl_admission **ret_admission) MUST_CHECK;
 /** Call it after MHD_stop_daemon(). NULL is allowed. */
 void ctl_admission_destroy(struct ctl_admission *admission);
+/** Who is at the other end, by its certificate? Call it from the request's handler. */
+struct ctl_peer ctl_admission_peer(struct MHD_Connection *conn);
 /** The client has proved who it is. Its connection may now be idle for @idle_s seconds. Call it from the request's handler. */
 void ctl_admission_authenticated(struct MHD_Connection *conn, unsigned idle_s);
 /** Between these two calls the server works on a request, so the silence of the connection does not count as idle time. */

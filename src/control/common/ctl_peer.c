@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "control/pki/ctl_cert.h"
+#include "platform/platform_time.h"
 
 static void
 explain_bad(gnutls_x509_crt_t cert, unsigned status, struct ctl_peer *peer)
@@ -39,24 +40,27 @@ read_key_id(const gnutls_datum_t *der, struct ctl_peer *peer)
 }
 
 void
-ctl_peer_read(struct gnutls_session_int *session, struct ctl_peer *ret_peer)
+ctl_peer_check(struct gnutls_session_int *session, struct ctl_peer *peer)
 {
 	const gnutls_datum_t *certs;
 	gnutls_x509_crt_t     cert;
-	size_t                bytes = sizeof(ret_peer->cn);
+	size_t                bytes = sizeof(peer->cn);
 	unsigned              nr = 0, status = GNUTLS_CERT_INVALID;
+	uint64_t              now_s = plat_system_ns() / NSEC_PER_SEC;
 
-	*ret_peer = (struct ctl_peer){.cn = "nobody", .why = "no certificate was presented"};
+	if (peer->key_id[0] != '\0' && peer->checked_s == now_s)
+		return;
+	*peer = (struct ctl_peer){.cn = "nobody", .why = "no certificate was presented", .checked_s = now_s};
 	certs = session != NULL ? gnutls_certificate_get_peers(session, &nr) : NULL;
 	if (certs == NULL || nr == 0 || gnutls_x509_crt_init(&cert) != 0)
 		return;
 	if (gnutls_x509_crt_import(cert, &certs[0], GNUTLS_X509_FMT_DER) == 0 &&
-	    gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, ret_peer->cn, &bytes) == 0) {
-		ret_peer->why[0] = '\0';
+	    gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, peer->cn, &bytes) == 0) {
+		peer->why[0] = '\0';
 		if (gnutls_certificate_verify_peers2(session, &status) != 0 || status != 0)
-			explain_bad(cert, status, ret_peer);
+			explain_bad(cert, status, peer);
 		else
-			read_key_id(&certs[0], ret_peer);
+			read_key_id(&certs[0], peer);
 	}
 	gnutls_x509_crt_deinit(cert);
 }

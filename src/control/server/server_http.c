@@ -76,12 +76,9 @@ reply_error(struct MHD_Connection *conn, unsigned http, int status, const char *
 static unsigned
 caller_of(const struct server *srv, struct MHD_Connection *conn, struct ctl_peer *peer)
 {
-	const union MHD_ConnectionInfo *info;
-
 	if (srv->cfg->transport_config.allow_insecure)
 		return CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER;
-	info = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	ctl_peer_read(info != NULL ? info->tls_session : NULL, peer);
+	*peer = ctl_admission_peer(conn);
 	if (peer->why[0] != '\0')
 		return 0;
 	if (strcmp(peer->cn, "server") == 0)

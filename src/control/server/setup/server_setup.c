@@ -62,6 +62,7 @@ struct setup {
 	uint32_t              replaced_rank;
 	struct server_config *cfg;    /**< daos_server.yml, once it exists */
 	json_t               *result; /**< the response of --json */
+	struct ctl_http      *http;   /**< the connections of the last call, if it succeeded */
 	char                  why[CTL_WHY_BYTES];
 };
 
@@ -103,15 +104,17 @@ call_server(struct setup *s, const char *method, json_t *request, json_t **ret_r
 	char                    ip[INET6_ADDRSTRLEN];
 	const char             *host = "localhost";
 	struct sockaddr_storage at;
-	struct ctl_http        *http;
-	int                     rc = ctl_http_open(&admin, CALL_TIMEOUT_S, &http, s->why, sizeof(s->why));
+	int                     rc = s->http != NULL ? 0 : ctl_http_open(&admin, CALL_TIMEOUT_S, &s->http, s->why, sizeof(s->why));
 
 	if (s->cfg->control_iface != NULL && ctl_iface_addr(s->cfg->control_iface, AF_INET, &at) == 0)
 		host = ctl_ip_text(&at, ip, sizeof(ip));
 	if (rc == 0) {
-		ctl_http_set_patience(http, PATIENCE_MS);
-		rc = ctl_ms_call(http, &host, 1, s->cfg->port, method, request, ret_response, s->why, sizeof(s->why));
-		ctl_http_close(http);
+		ctl_http_set_patience(s->http, PATIENCE_MS);
+		rc = ctl_ms_call(s->http, &host, 1, s->cfg->port, method, request, ret_response, s->why, sizeof(s->why));
+	}
+	if (rc != 0) {
+		ctl_http_close(s->http);
+		s->http = NULL;
 	}
 	json_decref(request);
 	return rc;
@@ -225,6 +228,7 @@ run_setup(struct cli *cli, int (*steps)(struct setup *s))
 	else if (cli->json)
 		code = cli_json_out(cli, json_incref(s.result), NULL, 0);
 	json_decref(s.result);
+	ctl_http_close(s.http);
 	server_scan_free(&s.scan);
 	server_config_free(s.cfg);
 	return code;
