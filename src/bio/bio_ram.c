@@ -21,7 +21,7 @@ struct bio_ram {
 	pthread_mutex_t     lock; /**< of all below; and of copies while tracking */
 	struct bio_ram_stat stat;
 	bool                async;
-	uint8_t            *durable;    /**< NULL: not tracking */
+	uint8_t            *durable;    /**< what the dirty sectors held at the last flush; NULL: not tracking */
 	uint8_t            *dirty;      /**< a byte a sector: written since the last flush */
 	bool                will_fail;
 	uint64_t            ops_left;
@@ -34,6 +34,14 @@ map_bytes(const struct bio_ram *ram)
 }
 
 /** Mapped, not allocated: pages that are never written cost nothing. */
+static uint8_t *
+map_zeros(const struct bio_ram *ram)
+{
+	void *zeros = mmap(NULL, map_bytes(ram), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+	return zeros != MAP_FAILED ? zeros : NULL;
+}
+
 int
 bio_ram_create(uint64_t bytes, struct bio_ram **ret_ram)
 {
@@ -43,8 +51,8 @@ bio_ram_create(uint64_t bytes, struct bio_ram **ret_ram)
 		return -DER_NOMEM;
 	ram->fd    = -1;
 	ram->bytes = align_down(bytes, BIO_BLOCK_BYTES);
-	ram->data = mmap(NULL, map_bytes(ram), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-	if (ram->data == MAP_FAILED) {
+	ram->data = map_zeros(ram);
+	if (ram->data == NULL) {
 		free(ram);
 		return -DER_NOMEM;
 	}
@@ -105,7 +113,8 @@ bio_ram_destroy(struct bio_ram *ram)
 		(void)munmap(ram->data, map_bytes(ram));
 	if (ram->fd >= 0)
 		(void)close(ram->fd);
-	free(ram->durable);
+	if (ram->durable != NULL)
+		(void)munmap(ram->durable, map_bytes(ram));
 	free(ram->dirty);
 	free(ram);
 }
@@ -152,12 +161,11 @@ int
 bio_ram_track(struct bio_ram *ram)
 {
 	if (ram->durable == NULL) {
-		ram->durable = malloc(ram->bytes);
+		ram->durable = map_zeros(ram);
 		ram->dirty   = calloc(1, ram->bytes / SECTOR_BYTES);
 	}
 	if (ram->durable == NULL || ram->dirty == NULL)
 		return -DER_NOMEM;
-	memcpy(ram->durable, ram->data, ram->bytes);
 	memset(ram->dirty, 0, ram->bytes / SECTOR_BYTES);
 	return 0;
 }
@@ -195,11 +203,9 @@ bio_ram_power_loss(struct bio_ram *ram, uint64_t seed)
 		rng ^= rng >> 7;
 		rng ^= rng << 17;
 		/* Some losses take nearly all, some nearly nothing. */
-		if (rng % 8 < seed % 9)
-			memcpy(ram->durable + i * SECTOR_BYTES, ram->data + i * SECTOR_BYTES,
-			       SECTOR_BYTES);
+		if (rng % 8 >= seed % 9)
+			memcpy(ram->data + i * SECTOR_BYTES, ram->durable + i * SECTOR_BYTES, SECTOR_BYTES);
 	}
-	memcpy(ram->data, ram->durable, ram->bytes);
 	memset(ram->dirty, 0, ram->bytes / SECTOR_BYTES);
 	ram->will_fail = false;
 }
@@ -242,15 +248,25 @@ op_admit(struct bio_ram *ram, uint64_t *counter)
 	return ok;
 }
 
+static void
+make_dirty(struct bio_ram *ram, uint64_t off, uint64_t bytes)
+{
+	for (uint64_t i = off / SECTOR_BYTES; i * SECTOR_BYTES < off + bytes; i++) {
+		if (ram->dirty[i] == 0)
+			memcpy(ram->durable + i * SECTOR_BYTES, ram->data + i * SECTOR_BYTES, SECTOR_BYTES);
+		ram->dirty[i] = 1;
+	}
+}
+
 static int
 copy_in(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)
 {
 	for (int i = 0; i < nr; i++) {
 		if (!in_range(ram, off, iov[i].iov_len))
 			return -DER_IO;
+		if (ram->durable != NULL)
+			make_dirty(ram, off, iov[i].iov_len);
 		memcpy(ram->data + off, iov[i].iov_base, iov[i].iov_len);
-		if (ram->dirty != NULL)
-			memset(ram->dirty + off / SECTOR_BYTES, 1, iov[i].iov_len / SECTOR_BYTES);
 		off += iov[i].iov_len;
 	}
 	return 0;
@@ -265,7 +281,7 @@ bio_ram_writev(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int n
 		return -DER_IO;
 	if (ram->dirty == NULL)
 		return copy_in(ram, off, iov, nr);
-	pthread_mutex_lock(&ram->lock); /* a flush of another xstream copies whole sectors */
+	pthread_mutex_lock(&ram->lock); /* another xstream may flush */
 	rc = copy_in(ram, off, iov, nr);
 	pthread_mutex_unlock(&ram->lock);
 	return rc;
@@ -274,7 +290,7 @@ bio_ram_writev(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int n
 int
 bio_ram_flush(struct bio_ram *ram)
 {
-	const uint8_t *end, *at;
+	uint8_t *end, *at;
 
 	if (!op_admit(ram, &ram->stat.flush_nr))
 		return -DER_IO;
@@ -282,12 +298,8 @@ bio_ram_flush(struct bio_ram *ram)
 		return 0;
 	end = ram->dirty + ram->bytes / SECTOR_BYTES;
 	pthread_mutex_lock(&ram->lock);
-	for (at = ram->dirty; (at = memchr(at, 1, end - at)) != NULL;) {
-		uint64_t i = at - ram->dirty;
-
-		memcpy(ram->durable + i * SECTOR_BYTES, ram->data + i * SECTOR_BYTES, SECTOR_BYTES);
-		ram->dirty[i] = 0;
-	}
+	for (at = ram->dirty; (at = memchr(at, 1, end - at)) != NULL;)
+		*at = 0;
 	pthread_mutex_unlock(&ram->lock);
 	return 0;
 }

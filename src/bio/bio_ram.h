@@ -3,8 +3,8 @@
  * The memory behind a RAM device, kept apart from the device so that a test can close the device,
  * lose power, damage bytes, and open it again.
  *
- * With power-loss tracking on, a second image holds what is durable: a flush copies the writes before
- * it, and bio_ram_power_loss() keeps or loses each 512-byte sector written since, by seed.
+ * With power-loss tracking on, a second image holds the old content of each 512-byte sector that was written since the last flush.
+ * bio_ram_power_loss() keeps or loses each of those writes, by seed.
  */
 #pragma once
 
