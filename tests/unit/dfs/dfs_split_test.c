@@ -42,8 +42,19 @@ static struct mount splitter, stale;
 /* ---- counting requests, and making one fail ---- */
 
 static struct {
-	uint32_t nr, fail_at;
+	uint32_t    nr, fail_at;
+	tse_task_t *victim; /**< Its repeated requests fail too. Otherwise it would survive a failed redirection to the leader. */
 } requests;
+
+static void
+victim_set(tse_task_t *task)
+{
+	if (task != NULL)
+		tse_task_addref(task);
+	if (requests.victim != NULL)
+		tse_task_decref(requests.victim);
+	requests.victim = task;
+}
 
 int __wrap_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc, crt_rpc_t **ret_rpc);
 int __real_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc, crt_rpc_t **ret_rpc);
@@ -52,6 +63,8 @@ int
 __wrap_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc, crt_rpc_t **ret_rpc)
 {
 	if (CRT_OPC_MOD(opc) == CRT_MOD_OBJ && ++requests.nr == requests.fail_at)
+		victim_set(task);
+	if (task == requests.victim)
 		return -DER_NOMEM;
 	return __real_dc_req_create(task, rank, tag, opc, ret_rpc);
 }
@@ -225,6 +238,7 @@ encrypted_bucket_start(void **state)
 static int
 container_stop(void **state)
 {
+	victim_set(NULL);
 	is_crowded = false;
 	mount_close(&splitter);
 	mount_close(&stale);
