@@ -26,6 +26,9 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   add_project_arguments('-D__SANITIZE_ADDRESS__=1', language: 'c')
 endif
 
+# A build with a sanitizer and without optimization compiles fast. Its tests spend half of their time in the libraries that get these.
+hot_args = get_option('b_sanitize') != 'none' and get_option('optimization') == '0' ? ['-O1'] : []
+
 if get_option('sim')
   add_project_arguments('-DPLATFORM_SIM', language: 'c')
   if get_option('planted_bugs')

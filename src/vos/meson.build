@@ -10,7 +10,7 @@ vos_sources = files('vos_agg.c', 'vos_btree.c', 'vos_check.c', 'vos_cond.c', 'vo
   'vos_change_index.c', 'vos_change_trim.c', 'vos_changes.c',
   'vos_gather.c', 'vos_headroom.c', 'vos_heat.c', 'vos_lend.c', 'vos_move.c', 'vos_pack.c', 'vos_peers.c', 'vos_return.c', 'vos_shelf.c',
   'vos_damage.c', 'vos_mend.c', 'vos_salvage.c', 'vos_parcel.c', 'vos_sealed.c', 'vos_untidy.c', 'vos_update.c', 'vos_upgrade.c', 'vos_value.c', 'vos_visible.c')
-vos_lib = static_library('daos_vos', vos_sources, include_directories: inc, pic: true,
+vos_lib = static_library('daos_vos', vos_sources, include_directories: inc, c_args: hot_args, pic: true,
   dependencies: [xxhash_dep, uuid_dep])
 vos_dep = declare_dependency(link_with: vos_lib,
   dependencies: [umem_dep, bio_dep, ult_dep, base_dep, seal_dep, xxhash_dep, uuid_dep])
