@@ -62,16 +62,18 @@ def expect_right(condition: object, symptom: str) -> None:
 
 
 def wait_until(what, condition, limit=60, first_pause=0.02):
-    """Poll a condition of the outside world; the limit only ends a hang. Asking takes CPU time from what is waited for, so pauses grow."""
+    """Poll a condition of the outside world; the limit only ends a hang. Asking takes CPU time from what is waited for, so pauses grow,
+    and more so after a costly question."""
     begin = time.monotonic()
     while True:
+        asked = time.monotonic() - begin
         value = condition()
         if value:
             return value
         waited = time.monotonic() - begin
         if waited > limit:
             raise AssertionError(f'{what}: not within {limit} s')
-        time.sleep(min(first_pause + waited / 20, 0.5))
+        time.sleep(min(first_pause + waited / 20, 0.5) + min(waited - asked, asked / 10, 1))
 
 
 @contextlib.contextmanager

@@ -20,6 +20,9 @@ def pytest_cmdline_main():
     # libfabric reads all kernel symbols twice in each process, to look for GPU drivers. That takes a quarter of these tests' CPU time.
     # The mount is private to the namespace. If it fails, the tests only take longer.
     subprocess.run(['mount', '--bind', '/dev/null', '/proc/kallsyms'], stderr=subprocess.DEVNULL)
+    # The test hosts talk only to each other, and have OpenSSL's defaults, as a new Debian has. A build host may prefer a curve that
+    # doubles the cost of each handshake.
+    os.environ['OPENSSL_CONF'] = os.devnull
 
 
 def pytest_collection_modifyitems(items):

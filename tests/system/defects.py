@@ -8,7 +8,8 @@ TREE_DEFECTS = ('library-loses-removed-file', 'late-lookup-keeps-old-mode', 'mov
 
 
 def attempts():
-    """Numbers the attempts at a race. The first wrong result ends the test, so only a right product uses all the time."""
+    """Numbers the attempts at a race. The first wrong result ends the test, so only a right product uses all the time.
+    Whoever fixes the defect gives its test a number of rounds instead."""
     end = time.monotonic() + ATTEMPTS_S
     return itertools.takewhile(lambda _: time.monotonic() < end, itertools.count())
 

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of disks and hosts (docs/reference/known-defects.md)."""
-import mmap, shutil
+import shutil
 import cluster
 from cluster import Cluster, wait_until
 from defects import outcome
+from disk_images import blocks_with
 from test_loss import power_off, wait_for_pool
 
 
@@ -14,8 +15,7 @@ def content(name):
 
 
 def names_on(disk, names):
-    with open(disk, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
-        starts = {data[at:at + 32] for at in range(0, len(data), 4096)}
+    starts = {block[:32] for _, block in blocks_with(disk, b'the file ')}
     return [name for name in names if content(name)[:32] in starts]
 
 

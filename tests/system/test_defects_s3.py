@@ -4,7 +4,7 @@ import base64, concurrent.futures, contextlib, hashlib, json, os, signal
 import pytest
 import cluster
 from cluster import Cluster, expect_right, store
-from defects import attempts, outcome, write_synced
+from defects import outcome, write_synced
 from s3_http import Connection
 from test_full_metadata import fill
 from test_s3 import Gateway
@@ -205,7 +205,7 @@ def test_two_gateways_change_different_settings_in_a_full_pool():
         clients[0].make_bucket('full')
         mnt = c.mount('tank', 'full', '--disable-caching')
         fill(mnt / 'large')
-        for nr in attempts():
+        for nr in range(int(os.environ.get('ROUNDS', 50))):
             for i in range(20):  # takes the space that the engine has freed meanwhile
                 outcome((mnt / f'{nr}.{i}').touch)
             for client in clients:  # filling the pool can take longer than the gateway keeps an idle connection

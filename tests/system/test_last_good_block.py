@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A rank returns with the only readable copy of some blocks. The other replica has merged its extents meanwhile."""
-import errno, mmap, os, random
+import errno, os, random
 from concurrent.futures import ThreadPoolExecutor
 import pytest
 from cluster import Cluster, expect_right, wait_until
 from defects import outcome
+from disk_images import blocks_with
 from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
 
@@ -191,7 +192,6 @@ def test_replicas_that_have_merged_differently_are_not_copied():
         wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}').rc == 0)
         wait_until('it has caught up', lambda: query()['state'] == 'Ready')
         # A copy leaves the old blocks behind in free space. Only the overwritten file may have two sets.
-        with open(disk, 'rb') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as image:
-            assert sum(image[at:at + len(MARK)] == MARK for at in range(0, len(image), BLOCK)) <= 9 * FILE_BLOCKS
+        assert len(list(blocks_with(disk, MARK))) <= 9 * FILE_BLOCKS
         c.dmg('pool', 'exclude', 'tank', f'--ranks={1 - away}', check=True)
         assert all(path.read_bytes() == data for path, data in files.items())

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
-import mmap, os
+import os
 import pytest
 from cluster import Cluster, wait_until
 from defects import outcome
+from disk_images import places_of
 from file_trees import write_at
 from installed import Installed
 from test_damaged_shards import ERASED, SHARD_MB, events
@@ -26,8 +27,7 @@ def attributes(path):
 
 
 def holds(disk, mark):
-    with open(disk, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
-        return data.find(mark) >= 0
+    return bool(places_of(disk, mark))
 
 
 def start(c, hosts, *options):
@@ -129,8 +129,7 @@ def write_small_files(mnt):
 
 
 def file_in_two_pages(disk, marks):
-    with open(disk, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
-        return next(n for n in range(8, 16) if data.find(marks[n]) % BLOCK > BLOCK - 2900)  # The heap lies before the log.
+    return next(n for n in range(8, 16) if places_of(disk, marks[n])[0] % BLOCK > BLOCK - 2900)  # The heap lies before the log.
 
 
 def start_and_end(path):

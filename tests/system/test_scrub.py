@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Bits turn on the disk of an engine that runs: nobody reads a wrong byte, and the blocks get their bytes back from other copies."""
-import errno, mmap, os, random, re
+import errno, os, random, re
 import pytest
 import cluster
 from cluster import store, wait_until
+from disk_images import blocks_with, flip_bits, places_of, spans_of
 
 BLOCK, MARK = 4096, b'a block of a file'
 STRIPE_MAGIC = b'daStripe'
@@ -21,13 +22,7 @@ def write_file(path, block_nr, first=0):
 
 def copies_on(disk):
     """The number and the place of each block of the file. A write that was repeated leaves a second copy in free space."""
-    found = []
-    with open(disk, 'rb') as f:
-        for start in range(0, disk.stat().st_size, 1 << 20):
-            part = f.read(1 << 20)
-            found += [(int.from_bytes(part[at + len(MARK):at + len(MARK) + 4], 'big'), start + at)
-                      for at in range(0, len(part), BLOCK) if part.startswith(MARK, at)]
-    return found
+    return [(int.from_bytes(block[len(MARK):len(MARK) + 4], 'big'), at) for at, block in blocks_with(disk, MARK)]
 
 
 def blocks_on(disk):
@@ -164,24 +159,18 @@ def small_files(mnt):
 
 def turn_bits_of_small_values(disk, only):
     """In heap and log, of the values that contain these bytes. All parity is destroyed too, so those pages are lost."""
-    with open(disk, 'r+b', buffering=0) as f, mmap.mmap(f.fileno(), 0) as m:
-        places = [found.start() for found in re.finditer(re.escape(only), m)]
-        assert places
-        for at in places + [found.start() for found in re.finditer(STRIPE_MAGIC, m)]:
-            m[at] ^= 1
-        m.flush()
+    places = places_of(disk, only)
+    assert places
+    flip_bits(disk, places + places_of(disk, STRIPE_MAGIC))
 
 
 def flip_in_shards(disk, pattern, shard_nr=None):
     """Flips a bit behind each match in the first shards of the disk, and destroys all parity. A second call undoes the flips."""
-    with open(disk, 'r+b', buffering=0) as f, mmap.mmap(f.fileno(), 0) as m:
-        heaps = [at for at in range(0, len(m), 1 << 20) if m[at:at + 8] == b'ddaometa']
-        shards = [[found.end() for found in re.compile(pattern, re.S).finditer(m, *span)] for span in zip(heaps, heaps[1:] + [len(m)])]
-        places = sum([shard for shard in shards if shard][:shard_nr], [])
-        assert places
-        for at in places + [found.start() for found in re.finditer(STRIPE_MAGIC, m)]:
-            m[at] ^= 1
-        m.flush()
+    heaps, spans = [at for at, _ in blocks_with(disk, b'ddaometa') if at % (1 << 20) == 0], spans_of(disk, pattern)
+    shards = [[end for start, end in spans if heap <= start < after] for heap, after in zip(heaps, heaps[1:] + [disk.stat().st_size])]
+    places = sum([shard for shard in shards if shard][:shard_nr], [])
+    assert places
+    flip_bits(disk, places + places_of(disk, STRIPE_MAGIC))
 
 
 def lose_roots(disk, shard_nr=None):

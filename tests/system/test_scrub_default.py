@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A system with its default settings finds and reports corruption."""
-import mmap, os, re, threading
+import os, threading
 from concurrent.futures import ThreadPoolExecutor
 from cluster import Cluster, wait_until
 from defects import outcome
+from disk_images import places_of
 from installed import Installed
 from test_scrub import BLOCK, blocks_at, blocks_on, corrupt_blocks, damage, small_files, turn_bits, write_file
 from test_status import wait_healthy, wait_named
@@ -65,8 +66,7 @@ def test_a_page_that_parity_repairs_is_reported_and_starts_a_scrub():
         files = small_files(mnt)
         c.umount(mnt)
         c.stop('server0')
-        with open(disk, 'rb') as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as image:
-            pages = {found.start() // BLOCK * BLOCK for found in re.finditer(re.escape(files['file0'][:24]), image)}
+        pages = {at // BLOCK * BLOCK for at in places_of(disk, files['file0'][:24])}
         turn_bits(disk, [*pages, blocks_on(disk)[255]])
         c.start_server(0)
         wait_until('an event names the page', lambda: 'corrupt pages of metadata on target 0' in c.dmg('system', 'events').out)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Corruption in the replicas of a pool service is repaired."""
-import mmap, os, re
+import os
 from cluster import wait_until
+from disk_images import places_of
 from test_scrub import BLOCK
 from test_service_recovery import System
 
@@ -17,10 +18,8 @@ def fill_service(c):
 
 
 def corrupt_values(disk):
+    blocks = {at // BLOCK for at in places_of(disk, VALUE[:44].encode())}
     with open(disk, 'r+b', buffering=0) as file:
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        with mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
-            blocks = {found.start() // BLOCK for found in re.finditer(VALUE[:44].encode(), data)}
         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # Only the changed blocks are written back.
         for block in blocks:
             os.pwrite(file.fileno(), b'x' * BLOCK, block * BLOCK)

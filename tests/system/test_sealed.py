@@ -3,6 +3,7 @@
 import os, pathlib, random
 import pytest
 from cluster import Cluster, store
+from disk_images import flip_bits, places_of
 
 rnd = random.Random(int(os.environ.get('SEED', '1')))
 MIB = 1 << 20
@@ -81,15 +82,7 @@ def test_a_secret_is_changed_and_a_clone_is_encrypted_too():
 
 def spoil(disk: pathlib.Path, found_by: bytes) -> None:
     """Turn a bit of the block that has these bytes, if one has."""
-    with open(disk, 'r+b', buffering=0) as f:
-        for start in range(0, disk.stat().st_size, MIB):
-            at = f.read(MIB).find(found_by)
-            if at >= 0:
-                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # that block is written back, and no others
-                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
-                os.pwrite(f.fileno(), bytes([found_by[0] ^ 1]), start + at)
-                os.fsync(f.fileno())
-                return
+    flip_bits(disk, places_of(disk, found_by)[:1])
 
 
 def test_parcels_move_to_another_rank_as_they_are():

@@ -3,6 +3,7 @@
 import mmap, os, random, struct, time
 from cluster import Cluster, store, wait_until
 from defects import outcome
+from disk_images import blocks_with
 from installed import Installed
 from test_check import crc32c
 from test_loss import damaged, power_off, wait_for_pool
@@ -232,10 +233,9 @@ def test_an_old_copy_restores_no_deleted_data():
 def shift_heap_formats(disk, by):
     """Changes the version in the header of each heap, as if another release had written it."""
     with open(disk, 'r+b') as file, mmap.mmap(file.fileno(), 0) as data:
-        for at in range(0, len(data), 4096):
-            if data[at:at + 8] == b'ddaometa':
-                struct.pack_into('<II', data, at + 8, struct.unpack_from('<I', data, at + 8)[0] + by, 0)
-                struct.pack_into('<I', data, at + 12, crc32c(data[at:at + 4096]))
+        for at, _ in list(blocks_with(disk, b'ddaometa')):
+            struct.pack_into('<II', data, at + 8, struct.unpack_from('<I', data, at + 8)[0] + by, 0)
+            struct.pack_into('<I', data, at + 12, crc32c(data[at:at + 4096]))
 
 
 def test_shards_that_do_not_open_are_absent():

@@ -1,20 +1,30 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """With write-back the kernel has sizes and times of its own. What programs have seen of them is what is stored, and stays."""
-import concurrent.futures, contextlib, mmap, os, pathlib, subprocess, time
-from cluster import wait_until
+import concurrent.futures, contextlib, itertools, mmap, os, pathlib, subprocess, time
+from cluster import shared, wait_until
 from configurations import System
 
 LARGE = 3 << 20
 CLOCK_REALTIME_COARSE = 5
+LABEL_NRS = itertools.count()
+
+
+@shared
+def system():
+    c = System().up()
+    c.pool()
+    return c
 
 
 @contextlib.contextmanager
 def mounts(*options):
     """One with write-back, and one that asks the engines at each call."""
-    with System() as c:
-        c.up().pool()
-        c.cont()
-        yield c.mount('tank', 'home', *options), c.mount('tank', 'home', '--disable-caching', name='plain')
+    c, label = system(), f'home{next(LABEL_NRS)}'
+    c.cont('tank', label)
+    both = c.mount('tank', label, *options, name=label), c.mount('tank', label, '--disable-caching', name=f'{label}-plain')
+    yield both
+    for mnt in both:
+        c.umount(mnt)
 
 
 def write(path, size=100, flags=0, before_close=lambda fd: None):
