@@ -7,10 +7,10 @@
 #include "base/errno_map.h"
 #include "client/client_layout.h"
 #include "client/client_oit.h"
+#include "client/client_reader.h"
 #include "object/obj_changes.h"
 
 #define EXTENT_NR  64u
-#define KEY_NR     64u
 #define READ_BYTES (1ull << 20)
 
 struct listing {
@@ -70,29 +70,25 @@ akey_try(daos_handle_t oh, daos_key_t dkey, daos_key_t akey)
 	return rc;
 }
 
-/** Tries all akeys of @dkey, or of all dkeys if that is NULL. */
+struct open_dkey {
+	daos_handle_t oh;
+	daos_key_t   *key;
+};
+
 static int
-keys_try(daos_handle_t oh, daos_key_t *dkey)
+listed_akey_try(void *arg, daos_key_t *akey, const daos_key_desc_t *kd)
 {
-	daos_anchor_t anchor = {0};
-	char         *buf = malloc(READ_BYTES);
-	int           rc = buf == NULL ? -DER_NOMEM : 0;
+	const struct open_dkey *dkey = arg;
 
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		daos_key_desc_t kds[KEY_NR];
-		d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){.iov_buf = buf, .iov_buf_len = READ_BYTES}};
-		daos_key_t      key = {.iov_buf = buf};
-		uint32_t        nr = KEY_NR;
+	return akey_try(dkey->oh, *dkey->key, *akey);
+}
 
-		rc = dkey == NULL ? daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL)
-				  : daos_obj_list_akey(oh, DAOS_TX_NONE, dkey, &nr, kds, &sgl, &anchor, NULL);
-		for (uint32_t i = 0; i < nr && rc == 0; i++) {
-			d_iov_set(&key, (char *)key.iov_buf + key.iov_len, kds[i].kd_key_len);
-			rc = dkey == NULL ? keys_try(oh, &key) : akey_try(oh, *dkey, key);
-		}
-	}
-	free(buf);
-	return rc;
+static int
+listed_dkey_try(void *oh, daos_key_t *key, const daos_key_desc_t *kd)
+{
+	struct open_dkey dkey = {*(daos_handle_t *)oh, key};
+
+	return obj_each_key(dkey.oh, DAOS_TX_NONE, key, listed_akey_try, &dkey);
 }
 
 /** A target has lost keys of the object. It names the object once for each range. */
@@ -108,7 +104,7 @@ object_try(struct listing *listing, daos_obj_id_t oid)
 	rc = daos_obj_open(listing->coh, oid, DAOS_OO_RO, &oh, NULL);
 	if (rc != 0)
 		return rc;
-	rc = keys_try(oh, NULL);
+	rc = obj_each_key(oh, DAOS_TX_NONE, NULL, listed_dkey_try, &oh);
 	(void)daos_obj_close(oh, NULL);
 	return daos_rc_is_damage(rc) ? listing->cb(oid, listing->arg) : rc;
 }

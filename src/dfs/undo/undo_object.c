@@ -2,8 +2,8 @@
 /** daos_obj_undo(): each dkey is compared with its past, and one transaction rewrites the akeys that differ. Errors are -DER_*. */
 #include "dfs/undo/undo.h"
 
-#define KEYS_AT_ONCE  128
-#define LIST_BYTES    16384
+#include "client/client_reader.h"
+
 #define RECXS_AT_ONCE 128
 #define TRY_NR_MAX    100
 
@@ -32,40 +32,7 @@ struct dkey_state {
 	daos_handle_t      th;
 };
 
-typedef int (*key_cb_t)(struct object_undo *o, daos_key_t *key, const daos_key_desc_t *kd, void *arg);
-
 /* ---- reading ---- */
-
-/** Calls @cb for each akey of @dkey, or for each dkey if that is NULL. */
-static int
-each_key(struct object_undo *o, daos_handle_t th, daos_key_t *dkey, key_cb_t cb, void *arg)
-{
-	daos_key_desc_t kds[KEYS_AT_ONCE];
-	daos_anchor_t   anchor = DAOS_ANCHOR_INIT;
-	size_t          bytes = LIST_BYTES;
-	int             rc = 0;
-
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		char       *buf = malloc(bytes), *at = buf;
-		d_iov_t     iov = {buf, bytes, bytes};
-		d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
-		uint32_t    nr = KEYS_AT_ONCE;
-
-		if (buf == NULL)
-			return -DER_NOMEM;
-		rc = dkey == NULL ? daos_obj_list_dkey(o->oh, th, &nr, kds, &sgl, &anchor, NULL)
-				  : daos_obj_list_akey(o->oh, th, dkey, &nr, kds, &sgl, &anchor, NULL);
-		if (rc == -DER_KEY2BIG && kds[0].kd_key_len > bytes) {
-			bytes = kds[0].kd_key_len;
-			nr = 0;
-			rc = 0;
-		}
-		for (uint32_t i = 0; rc == 0 && i < nr; at += kds[i++].kd_key_len)
-			rc = cb(o, &(daos_key_t){at, kds[i].kd_key_len, kds[i].kd_key_len}, &kds[i], arg);
-		free(buf);
-	}
-	return rc;
-}
 
 static int
 extent_add(struct akey_state *akey, daos_recx_t extent)
@@ -110,10 +77,16 @@ extents_load(struct object_undo *o, daos_handle_t th, struct akey_state *akey)
 	return rc;
 }
 
+struct loading {
+	struct object_undo *o;
+	struct dkey_state  *state;
+};
+
 static int
-akey_load(struct object_undo *o, daos_key_t *key, const daos_key_desc_t *kd, void *arg)
+akey_load(void *arg, daos_key_t *key, const daos_key_desc_t *kd)
 {
-	struct dkey_state *state = arg;
+	struct loading    *loading = arg;
+	struct dkey_state *state = loading->state;
 	struct akey_state  akey = {.key = *key, .type = kd->kd_val_type == DAOS_IOD_ARRAY ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE};
 	struct akey_state *more = reallocarray(state->akeys, state->nr + 1, sizeof(*more));
 	int                rc;
@@ -121,7 +94,7 @@ akey_load(struct object_undo *o, daos_key_t *key, const daos_key_desc_t *kd, voi
 	if (more == NULL)
 		return -DER_NOMEM;
 	state->akeys = more;
-	rc = extents_load(o, state->th, &akey);
+	rc = extents_load(loading->o, state->th, &akey);
 	if (akey.extent_nr == 0)
 		return rc;
 	akey.key.iov_buf = malloc(key->iov_len);
@@ -145,7 +118,7 @@ akey_order(const void *a, const void *b)
 static int
 state_load(struct object_undo *o, struct dkey_state *state)
 {
-	int rc = each_key(o, state->th, o->dkey, akey_load, state);
+	int rc = obj_each_key(o->oh, state->th, o->dkey, akey_load, &(struct loading){o, state});
 
 	if (rc == 0 && state->nr > 0)
 		qsort(state->akeys, state->nr, sizeof(*state->akeys), akey_order);
@@ -308,16 +281,18 @@ restore_state(struct object_undo *o, struct dkey_state *past)
 /* ---- the two passes ---- */
 
 struct dkey_pass {
-	bool     removes; /* the pass handles the dkeys that did not exist, and not those that did */
-	uint64_t dkey_nr; /* that it has handled */
+	struct object_undo *o;
+	bool                removes; /* the pass handles the dkeys that did not exist, and not those that did */
+	uint64_t            dkey_nr; /* that it has handled */
 };
 
 static int
-visit_dkey(struct object_undo *o, daos_key_t *dkey, const daos_key_desc_t *kd, void *arg)
+visit_dkey(void *arg, daos_key_t *dkey, const daos_key_desc_t *kd)
 {
-	struct dkey_pass *pass = arg;
-	struct dkey_state past = {.th = o->past};
-	int               rc;
+	struct dkey_pass   *pass = arg;
+	struct object_undo *o = pass->o;
+	struct dkey_state   past = {.th = o->past};
+	int                 rc;
 
 	o->dkey = dkey;
 	rc = undo_is_stopped(o->undo) ? -DER_CANCELED : state_load(o, &past);
@@ -332,15 +307,15 @@ visit_dkey(struct object_undo *o, daos_key_t *dkey, const daos_key_desc_t *kd, v
 static int
 run_passes(struct object_undo *o, daos_key_t *dkey)
 {
-	struct dkey_pass pass = {0};
-	int              rc = dkey != NULL ? visit_dkey(o, dkey, NULL, &pass) : each_key(o, o->past, NULL, visit_dkey, &pass);
+	struct dkey_pass pass = {.o = o};
+	int              rc = dkey != NULL ? visit_dkey(&pass, dkey, NULL) : obj_each_key(o->oh, o->past, NULL, visit_dkey, &pass);
 
 	if (rc == 0 && pass.dkey_nr == 0 && !(o->undo->du_flags & DAOS_UNDO_MAY_REMOVE))
 		rc = -DER_NONEXIST;
 	if (rc != 0 || (o->undo->du_flags & DAOS_UNDO_KEEP_NEW))
 		return rc;
 	pass.removes = true;
-	return dkey != NULL ? visit_dkey(o, dkey, NULL, &pass) : each_key(o, DAOS_TX_NONE, NULL, visit_dkey, &pass);
+	return dkey != NULL ? visit_dkey(&pass, dkey, NULL) : obj_each_key(o->oh, DAOS_TX_NONE, NULL, visit_dkey, &pass);
 }
 
 static int
