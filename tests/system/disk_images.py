@@ -18,6 +18,7 @@ def written_parts(disk):
                 assert e.errno == errno.ENXIO
                 return
             end = os.lseek(fd, start, os.SEEK_HOLE) + BLOCK
+            assert end - start < 2000 << 20, 'one read does not return so much'
             yield start, os.pread(fd, end - start, start)
 
 

@@ -205,6 +205,7 @@ def test_two_gateways_change_different_settings_in_a_full_pool():
         clients[0].make_bucket('full')
         mnt = c.mount('tank', 'full', '--disable-caching')
         fill(mnt / 'large')
+        checked_nr = 0
         for nr in range(int(os.environ.get('ROUNDS', 50))):
             for i in range(20):  # takes the space that the engine has freed meanwhile
                 outcome((mnt / f'{nr}.{i}').touch)
@@ -217,3 +218,5 @@ def test_two_gateways_change_different_settings_in_a_full_pool():
             if all(reply.status < 300 for reply in replies):
                 stored = [clients[0].send('GET', '/full', **{kind: ''}).body for kind in documents]
                 expect_right(all(b'>%d<' % nr in body for body in stored), f'a setting is undone in round {nr}')
+                checked_nr += 1
+        assert checked_nr > nr / 2

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What goes wrong outside gets one clear message that names the thing and the remedy, and loses nothing."""
 import os
+from certificates import reissue
 from cluster import Cluster, wait_until
 
 
@@ -326,16 +327,7 @@ def test_expired_certificates():
         certs = c.dir / 'certs'
 
         def expire(role):
-            conf = c.dir / 'ca.conf'
-            conf.write_text(f'[ca]\ndefault_ca = c\n[c]\nnew_certs_dir = {c.dir}\ndatabase = {c.dir}/index\nserial = {c.dir}/serial\n'
-                            'default_md = sha256\npolicy = p\n[p]\ncommonName = supplied\n')
-            (c.dir / 'index').write_text('')
-            (c.dir / 'serial').write_text('01')
-            c.run('openssl', 'req', '-new', '-key', certs / f'{role}.key', '-subj', f'/CN={role}', '-out', c.dir / 'csr', check=True)
-            (certs / f'{role}.crt').unlink()
-            c.run('openssl', 'ca', '-batch', '-notext', '-config', conf, '-in', c.dir / 'csr', '-out', certs / f'{role}.crt', '-cert',
-                  certs / 'daosCA.crt', '-keyfile', certs / 'daosCA.key', '-startdate', '20200101000000Z', '-enddate', '20210203000000Z',
-                  check=True)
+            reissue(c, certs / f'{role}.key', certs, 1612310400)  # 2021-02-03
         c.up()
         c.pool()
         expire('admin')

@@ -4,6 +4,7 @@ import json, os, re, shlex, stat, time
 import pytest
 import cluster
 import test_manual
+from certificates import reissue
 from cluster import wait_until
 from machines import Machines
 from test_disk_contents import loop  # noqa: F401
@@ -218,17 +219,7 @@ def test_nothing_on_a_host_is_overwritten():
 
 def shorten(m, name, role, seconds):
     """Replaces a certificate of a host with one that ends in so many seconds."""
-    end = int(time.time()) + seconds
-    key, folder = m.root(name) / f'etc/daos/certs/{role}.key', m.root() / 'etc/daos/certs'
-    (m.dir / 'ca.conf').write_text(f'[ca]\ndefault_ca = c\n[c]\nnew_certs_dir = {m.dir}\ndatabase = {m.dir}/index\nrand_serial = yes\n'
-                                   'default_md = sha256\ncopy_extensions = copy\npolicy = p\n[p]\nO = supplied\nCN = supplied\n')
-    (m.dir / 'index').write_text('')
-    m.run('openssl', 'x509', '-x509toreq', '-copy_extensions', 'copy', '-in', key.with_suffix('.crt'), '-key', key, '-out', m.dir / 'csr',
-          check=True)
-    m.run('openssl', 'ca', '-batch', '-notext', '-config', m.dir / 'ca.conf', '-in', m.dir / 'csr', '-cert', folder / 'daosCA.crt',
-          '-keyfile', folder / 'daosCA.key', '-startdate', '20200101000000Z', '-enddate', time.strftime('%Y%m%d%H%M%SZ', time.gmtime(end)),
-          '-out', key.with_suffix('.new'), check=True)
-    key.with_suffix('.new').rename(key.with_suffix('.crt'))
+    reissue(m, m.root(name) / f'etc/daos/certs/{role}.key', m.root() / 'etc/daos/certs', time.time() + seconds)
 
 
 def lasts(role, days=1000):

@@ -129,7 +129,8 @@ def write_small_files(mnt):
 
 
 def file_in_two_pages(disk, marks):
-    return next(n for n in range(8, 16) if places_of(disk, marks[n])[0] % BLOCK > BLOCK - 2900)  # The heap lies before the log.
+    """The heap lies before the log, so the first place counts."""
+    return next(n for n in range(8, 16) if any(at % BLOCK > BLOCK - 2900 for at in places_of(disk, marks[n])[:1]))
 
 
 def start_and_end(path):

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The HTTP ports of a server under many connections, and under clients that do not authenticate."""
-import contextlib, http.client, json, os, pathlib, resource, socket, ssl
+import contextlib, http.client, json, os, pathlib, resource, socket, ssl, time
 
 import pytest
+from certificates import reissue
 from cluster import Cluster, wait_until
 
 PORT, CONSOLE_PORT, METRICS_PORT = 10001, 8443, 9191
@@ -62,6 +63,19 @@ def test_5000_agents_are_connected_at_once():
             for s in agents:
                 with s.makefile('rb') as reply:
                     assert b'"status":0' in reply.read()  # to the end of the stream: the server closes it
+
+
+def test_a_certificate_expires_on_an_open_connection():
+    with Cluster(secure=True, targets=1) as c:
+        c.start_server()
+        end = time.time() + 15
+        reissue(c, c.dir / 'certs/admin.key', c.dir / 'certs', end)
+        with contextlib.closing(https(c, PORT, 'admin')) as conn:
+            assert post(conn, '/v1/host/server-version', {}).status == 200
+            conn.auto_open = False
+            wait_until('the certificate has ended', lambda: time.time() > end + 2)
+            conn.request('POST', '/v1/host/server-version', '{}')
+            assert b'has expired' in conn.getresponse().read()
 
 
 class TestWithCertificates:

@@ -22,9 +22,11 @@ def mounts(*options):
     c, label = system(), f'home{next(LABEL_NRS)}'
     c.cont('tank', label)
     both = c.mount('tank', label, *options, name=label), c.mount('tank', label, '--disable-caching', name=f'{label}-plain')
-    yield both
-    for mnt in both:
-        c.umount(mnt)
+    try:
+        yield both
+    finally:
+        for mnt in both:
+            c.umount(mnt)
 
 
 def write(path, size=100, flags=0, before_close=lambda fd: None):

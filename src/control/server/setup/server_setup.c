@@ -28,6 +28,7 @@
 #include "platform/platform.h"
 
 #define CALL_TIMEOUT_S 300
+#define CONNECT_MS     10000
 #define PATIENCE_MS    60000
 #define OLD_HOST_MS    1000
 #define OLD_HOSTS_MAX  16
@@ -109,6 +110,7 @@ call_server(struct setup *s, const char *method, json_t *request, json_t **ret_r
 	if (s->cfg->control_iface != NULL && ctl_iface_addr(s->cfg->control_iface, AF_INET, &at) == 0)
 		host = ctl_ip_text(&at, ip, sizeof(ip));
 	if (rc == 0) {
+		ctl_http_set_timeout(s->http, CONNECT_MS, CALL_TIMEOUT_S * 1000); /* a redirection has shortened it */
 		ctl_http_set_patience(s->http, PATIENCE_MS);
 		rc = ctl_ms_call(s->http, &host, 1, s->cfg->port, method, request, ret_response, s->why, sizeof(s->why));
 	}
