@@ -65,7 +65,7 @@ fuse_dep = dependency('fuse3', version: '>=3.14')
 xxhash_dep = dependency('libxxhash', version: '>=0.8')
 # Tests are most of the lines to compile, and little of the time to run, so they are compiled with less optimization.
 # Linking 200 test programs is a fifth of the build, and gold does it four times as fast. The product uses the default linker.
-use_gold = not meson.is_cross_build() and not get_option('fuzz') and not get_option('sim')
+use_gold = not meson.is_cross_build() and not get_option('fuzz') and not get_option('sim') and cc.get_linker_id() != 'ld.lld'
 test_link_args = use_gold ? cc.get_supported_link_arguments('-fuse-ld=gold') : []
 cmocka_dep = declare_dependency(dependencies: dependency('cmocka', required: has_tests or get_option('sim')),
   compile_args: get_option('sim') ? [] : ['-O0', '-g1'], link_args: test_link_args)
