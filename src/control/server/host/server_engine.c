@@ -422,7 +422,9 @@ join_engine(struct server_engine *eng)
 	rc = server_ms_call(srv, "system/join", req, &a);
 	json_decref(req);
 	if (rc != 0) {
+		pthread_mutex_lock(&srv->lock);
 		snprintf(eng->error, sizeof(eng->error), "cannot join the system: %.400s", a.error);
+		pthread_mutex_unlock(&srv->lock);
 		if ((rc == -DER_NO_PERM || rc == -DER_EXCLUDED) && strstr(a.error, CTL_KEY_REVOKED) != NULL)
 			rc = -DER_EXIST; /* the rank or the whole host was removed, so the refusal is as final as that of a copy */
 		if (rc == -DER_EXIST || rc == -DER_HLC_SYNC)
@@ -431,8 +433,10 @@ join_engine(struct server_engine *eng)
 	}
 	if (server_keys_take(srv, json_object_get(a.response, "keys"), a.error) != 0)
 		server_say("WARNING: engine %u may lack the present secret: %s", eng->idx, a.error);
+	pthread_mutex_lock(&srv->lock);
 	eng->rank = (uint32_t)json_integer_value(json_object_get(a.response, "rank"));
 	eng->replace = eng->recovered = false;
+	pthread_mutex_unlock(&srv->lock);
 	server_own_system_learn(srv, db_str(a.response, "system_uuid"), json_object_get(a.response, "names"));
 	server_known_set(srv, json_object_get(a.response, "pools"));
 	set_rank.rank = eng->rank;
@@ -454,8 +458,10 @@ join_engine(struct server_engine *eng)
 		json_decref(req);
 		json_decref(a.response);
 	}
+	pthread_mutex_lock(&srv->lock);
 	if (rc != 0 && !eng->refused)
 		snprintf(eng->error, sizeof(eng->error), "rank %u could not be set up: %s", eng->rank, d_errdesc(rc));
+	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }
 
