@@ -26,7 +26,7 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   add_project_arguments('-D__SANITIZE_ADDRESS__=1', language: 'c')
 endif
 
-# A build with a sanitizer and without optimization compiles fast. Its tests spend half of their time in the libraries that get these.
+# A build with a sanitizer compiles much faster without optimization. So only the libraries in which tests spend most time get it.
 hot_args = get_option('b_sanitize') != 'none' and get_option('optimization') == '0' ? ['-O1'] : []
 
 if get_option('sim')

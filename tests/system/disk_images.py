@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Searches in the files that serve as disks. Most of such a file is a hole, which is not read."""
+"""Searches and damages the files that serve as disks. Most of such a file is a hole, which is not read."""
 import errno, os, re
 
 BLOCK = 4096
 
 
 def written_parts(disk):
-    """Yields the offset and the bytes of each part that is no hole. A part ends with a block of the next hole, for patterns with zeros."""
+    """Yields the offset and the bytes of each part that is no hole.
+    A part includes the first block of the next hole, so that a pattern that ends in zeros still matches."""
     with open(disk, 'rb', buffering=0) as file:
         fd, end = file.fileno(), 0
         os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)  # engines write past the page cache

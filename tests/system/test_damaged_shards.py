@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A shard that cannot be repaired in place is erased only when the other ranks have all that it holds."""
-import os
 import pytest
 from cluster import Cluster, wait_until
 from defects import outcome
+from disk_images import flip_bits
 from file_trees import write_at
 from installed import Installed
 from test_last_good_block import blocks
@@ -24,16 +24,6 @@ def damage_metadata(c):
     c.start_server(1)
 
 
-def flip(disk, at):
-    with open(disk, 'r+b') as f:
-        f.seek(at)
-        byte = f.read(1)[0]
-        f.seek(at)
-        f.write(bytes([byte ^ 1]))
-        f.flush()
-        os.fsync(f.fileno())
-
-
 def test_a_shard_is_kept_while_another_rank_has_damage():
     with Cluster(engines=2, targets=1, disk='256MiB') as c:
         c.up().pool('tank', '200MB', '--properties=rd_fac:1')
@@ -43,13 +33,13 @@ def test_a_shard_is_kept_while_another_rank_has_damage():
         bad_bits = [at + 100 for nr, at in copies_on(c.dir / 'disk0') if nr == 7]
         c.stop('server1')
         for at in bad_bits:
-            flip(c.dir / 'disk0', at)
+            flip_bits(c.dir / 'disk0', [at])
         corrupt_blocks(c.dir / 'disk1', [7])  # Otherwise the shard would supply the block.
         damage_metadata(c)
         wait_until('the engine decides', lambda: 'another rank has damaged data too' in events(c) or ERASED in events(c))
         assert ERASED not in events(c)
         for at in bad_bits:
-            flip(c.dir / 'disk0', at)
+            flip_bits(c.dir / 'disk0', [at])
         wait_until('the shard is erased once the other rank is intact', lambda: ERASED in events(c))
         wait_until('all serve', lambda: all_serve(c, 2))
         assert (mnt / 'large').read_bytes() == data
