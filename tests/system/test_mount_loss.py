@@ -12,15 +12,10 @@ NO_TIMER = {'DFS_TEST_NO_FLUSH_TIMER': '1'}  # a batch between a create and its 
 
 @pytest.fixture(scope='module')
 def c():
-    """Container "home" has the defaults. In "cached" the kernel trusts names and attributes, so calls work without the engine."""
     with Cluster(disk='1200MiB') as c:
         c.up()
         c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no leases
         c.cont()
-        c.cont('tank', 'cached')
-        for name in ('attr', 'dentry'):
-            c.daos('container', 'set-attr', 'tank', 'cached', f'dfuse-{name}-time:3600', check=True)
-        c.daos('container', 'set-attr', 'tank', 'cached', 'dfuse-data-cache:on', check=True)
         yield c
 
 
@@ -31,9 +26,14 @@ def mounts(c):
         yield mounts
 
 
-@pytest.fixture(scope='module')
+@pytest.fixture
 def observer(c):
-    return c.mount('tank', 'cached', '--disable-caching', name='observer')
+    """A mount of the new container "cached". In a used one, a mount that was killed may have read leases, which keep out write leases."""
+    c.cont('tank', 'cached')
+    mnt = c.mount('tank', 'cached', '--disable-caching', name='observer')
+    yield mnt
+    c.umount(mnt)
+    c.daos('container', 'destroy', 'tank', 'cached', '--force', check=True)
 
 
 @pytest.fixture
