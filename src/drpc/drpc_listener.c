@@ -460,8 +460,12 @@ drpc_listener_close(struct drpc_listener *l)
 {
 	if (l == NULL)
 		return;
-	while (!d_list_empty(&l->sessions))
-		session_close(d_list_entry(l->sessions.next, struct drpc_session, link));
+	while (!d_list_empty(&l->sessions)) {
+		struct drpc_session *s = d_list_entry(l->sessions.next, struct drpc_session, link);
+
+		if (session_write(s)) /* A peer that does not read loses the rest of its reply. */
+			session_close(s);
+	}
 	if (l->fd >= 0)
 		unlink(l->path);
 	close_fd(&l->fd);

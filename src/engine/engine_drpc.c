@@ -166,9 +166,8 @@ engine_drpc_stop(void *arg)
 		(void)ult_eventual_wait(&idle);
 		eng->drpc_idle = NULL;
 	}
-	/* Send what is still in the sessions' buffers; a peer that doesn't read loses it. */
-	(void)drpc_progress(eng->drpc, 0);
 	drpc_listener_close(eng->drpc);
+	D_ASSERT(eng->drpc_busy_nr == 0); /* A call would now run while the modules are freed. */
 	eng->drpc = NULL;
 	return 0;
 }

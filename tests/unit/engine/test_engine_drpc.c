@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 #include "drpc/drpc.h"
+#include "engine/engine_internal.h"
 #include "platform/platform.h"
 
 /* ---- a module with two handlers ---- */
@@ -62,6 +63,7 @@ struct fixture {
 	struct et_world w;
 	struct engine  *eng;
 	const char     *path;
+	int             late_fd;
 };
 
 static int
@@ -230,33 +232,38 @@ slow_call(void *arg)
 		free(body);
 }
 
-static void
-open_gate(void *arg)
+/** Once the stopping engine waits for the slow call, sends another call, and lets the slow one end. */
+MAY_YIELD static void
+call_late(void *arg)
 {
-	(void)arg;
-	while (blocked_nr == 0)
-		sched_yield();
-	for (int i = 0; i < 1000; i++)
-		sched_yield();
+	struct fixture *f = arg;
+	char            buf[256];
+	size_t          bytes = frame(buf, sizeof(buf), DRPC_MODULE_MGMT, 1, "late");
+
+	while (f->eng->drpc_idle == NULL)
+		ult_yield();
+	f->late_fd = raw_connect(f->path);
+	assert_int_equal(write(f->late_fd, buf, bytes), bytes);
 	ult_eventual_set(&gate, 0);
 }
 
 static void
-test_stop_waits_for_calls(void **state)
+test_stop_ends_calls_and_begins_none(void **state)
 {
 	struct fixture     *f = *state;
-	struct plat_thread *caller, *opener;
+	struct plat_thread *caller;
 	char                path[128];
 
 	snprintf(path, sizeof(path), "%s", f->path);
 	assert_int_equal(plat_thread_create("caller", slow_call, f, &caller), 0);
 	while (blocked_nr == 0)
 		sched_yield();
-	assert_int_equal(plat_thread_create("opener", open_gate, NULL, &opener), 0);
+	assert_int_equal(dss_ult_create(f->eng, DSS_TAG_SYS, ULT_POOL_GENERIC, call_late, f, NULL), 0);
 	et_stop(&f->w, 0);
 	assert_int_not_equal(access(path, F_OK), 0);
 	plat_thread_join(caller);
-	plat_thread_join(opener);
+	close(f->late_fd);
+	assert_int_equal(calls_nr, 1);
 }
 
 /* ---- upcalls ---- */
@@ -328,7 +335,7 @@ main(void)
 	    cmocka_unit_test_setup_teardown(test_dispatch, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_partial_reads, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_oversize_and_garbage, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_stop_waits_for_calls, setup, teardown),
+	    cmocka_unit_test_setup_teardown(test_stop_ends_calls_and_begins_none, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_upcall, setup, teardown),
 	};
 
