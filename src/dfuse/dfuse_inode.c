@@ -602,17 +602,22 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 	else
 		__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
 	dfuse_pages_note_size(inode, size_before, inode->st.st_size);
+	(void)!dfs_obj_changed_at(inode->obj, &inode->learnt_at, &(struct timespec){0});
 	inode->st_until_ns = inode->asked_ns + attrs_sec(inode->cont) * NSEC_PER_SEC;
 	readlease_attrs_learnt(inode, st->st_size, ticket);
 	restart_node_save(inode);
 }
 
-/** Is a change of ours missing in what was learnt? If it is not, others may have set an earlier time since. */
+/**
+ * Is a change of ours missing in what was learnt? If it is not, others may have set an earlier time since.
+ * Times decide only for a change that may have overtaken the reply, because a learnt time can lie in the future.
+ */
 static bool
 is_news(const struct dfuse_inode *inode, daos_epoch_t epoch, const struct timespec *mtime)
 {
 	return epoch > MAX_OF(inode->set_at, inode->seen_at) &&
-	       dfs_is_later(mtime, S_ISDIR(inode->st.st_mode) ? &inode->st.st_ctim : &inode->st.st_mtim);
+	       (epoch > inode->learnt_at ||
+		dfs_is_later(mtime, S_ISDIR(inode->st.st_mode) ? &inode->st.st_ctim : &inode->st.st_mtim));
 }
 
 void

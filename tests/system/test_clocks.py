@@ -87,6 +87,18 @@ def test_a_wrong_client_is_served_and_named():
         assert 'client_clock_wrong' in c.problems()
 
 
+def test_a_mount_whose_clock_is_ahead_shows_the_stored_times():
+    with Local(targets=1) as c:
+        c.up().pool('tank', '100MB')
+        c.cont()
+        c.set_clock('mount', 60)
+        ahead, other = c.mount('tank', 'home', '-o', 'dirsync', env=c.clock_env('mount')), c.mount(name='other')
+        (ahead / 'dir').mkdir()
+        (ahead / 'dir/file').write_text('text')
+        shown, stored = ([(mnt / path).stat().st_mtime_ns for path in ('dir', 'dir/file')] for mnt in (ahead, other))
+        assert shown == stored
+
+
 @pytest.mark.parametrize('ahead_s', [3 * DAY, -1100 * DAY])
 def test_the_only_host_boots_with_a_wrong_clock(ahead_s):
     with Local(targets=1) as c:

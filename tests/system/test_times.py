@@ -107,6 +107,14 @@ def test_times_stay_without_leases():
     times_stay('-o', 'dirsync,local_locks')
 
 
+def test_a_write_ends_a_time_in_the_future():
+    with mounts('-o', 'dirsync') as (mnt, plain):
+        write(mnt / 'f')
+        os.utime(mnt / 'f', (0, time.time() + 3600))
+        write(mnt / 'f')
+        assert os.stat(mnt / 'f').st_mtime_ns == os.stat(plain / 'f').st_mtime_ns
+
+
 def test_closing_leaves_what_others_did_since():
     with mounts() as (mnt, plain):
         for change in (lambda p: os.utime(p, (5, 6)), lambda p: write(p, flags=os.O_APPEND), lambda p: os.chmod(p, 0o600)):
