@@ -30,9 +30,12 @@ if is_variable('testcluster_dep')
   test('dfs/progressive',
     executable('dfs_progressive_test', 'dfs_progressive_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
-  test('dfs/split',
-    executable('dfs_split_test', 'dfs_split_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=dc_req_create,--wrap=obj_split_admit'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
+  foreach name : ['split', 'split_repair']
+    test('dfs/' + name,
+      executable(f'dfs_@name@_test', f'dfs_@name@_test.c', 'dfs_split_world.c', include_directories: inc,
+        dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dc_req_create,--wrap=obj_split_admit'),
+      suite: 'dfs', protocol: 'exitcode', timeout: 300)
+  endforeach
   test('dfs/read_leases',
     executable('dfs_read_leases_test', 'dfs_read_leases_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
