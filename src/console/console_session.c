@@ -130,10 +130,11 @@ con_logout(struct console *con, struct con_session *s)
 		con_session_put(con, s);
 }
 
+/** Another request may have used the session after @now_ns. */
 static bool
 has_ended(const struct con_session *s, uint64_t now_ns)
 {
-	return now_ns - s->used_ns > IDLE_NS || now_ns - s->begin_ns > LIFE_NS;
+	return now_ns > s->used_ns + IDLE_NS || now_ns > s->begin_ns + LIFE_NS;
 }
 
 /** Ends one session whose time is over; false: there is none. */
@@ -356,7 +357,7 @@ con_session_get(struct console *con, const char *token)
 		found = s;
 		s->used_ns = now_ns;
 		s->ref_nr++;
-		check = s->key_id[0] != '\0' || (s->hash[0] != '\0' && now_ns - s->checked_ns > CHECK_NS);
+		check = s->key_id[0] != '\0' || (s->hash[0] != '\0' && now_ns > s->checked_ns + CHECK_NS);
 		if (check)
 			s->checked_ns = now_ns;
 	}

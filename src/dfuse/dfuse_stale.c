@@ -42,7 +42,7 @@ dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, 
 {
 	int rc = check_twice(d, inode, attrs_check, ret_st);
 
-	if (rc != ESTALE || of_open_file || S_ISDIR(inode->st.st_mode) || plat_now_ns() - inode->asked_ns >= JUST_NOW_NS)
+	if (rc != ESTALE || of_open_file || S_ISDIR(inode->st.st_mode) || plat_now_ns() >= inode->asked_ns + JUST_NOW_NS)
 		return rc;
 	/* This may be the kernel's one retry of a call by path. That call must not fail with ESTALE because the name is gone. */
 	if (inode->cont->readlease == NULL)
