@@ -54,6 +54,19 @@ def test_a_silent_host_does_not_change_the_status_of_a_redundant_container():
         assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['health'] == 'HEALTHY'
 
 
+def test_the_status_waits_for_the_address_of_a_rank_that_has_returned():
+    with Cluster(engines=2, targets=1) as c:
+        c.up().pool('tank', '200MB', '--properties=rd_fac:0', '--nsvc=1')
+        c.daos('cont', 'create', 'tank', 'home', check=True)
+        rank = 1 - c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_ldr']
+        c.dmg('system', 'stop', f'--ranks={rank}', '--force', check=True)
+        c.stop('agent')
+        c.start_agent()
+        c.daos('system', 'query', check=True)  # The agent caches that the rank has no address.
+        c.dmg('system', 'start', f'--ranks={rank}', check=True)
+        says(c.daos('cont', 'get-prop', 'tank', 'home', '--properties=status'), 'HEALTHY')
+
+
 def test_lost_redundancy_is_shown():
     """By the pool, and by containers that lost more than their redundancy factor allows; all is well when the rank is back."""
     with Cluster(engines=3, targets=1) as c:

@@ -81,10 +81,12 @@ silent_nr_with_target(const struct change_list *list)
 static int
 retry_check(const struct change_list *list, const struct obj_op *op, int last_rc)
 {
-	/* OOG: the rank has stopped, so the system gives no address for it. */
-	bool is_unreachable = (last_rc == -DER_UNREACH || last_rc == -DER_OOG) && op->retry_nr >= UNREACH_TRY_NR;
+	bool is_unreachable = last_rc == -DER_UNREACH && op->retry_nr >= UNREACH_TRY_NR;
+	/* The rank has stopped, or has just returned. If its targets are needed, the agent gets time to learn the address. */
+	bool lacks_address = last_rc == -DER_OOG && op->retry_nr >= UNREACH_TRY_NR;
 
-	if ((is_unreachable || last_rc == -DER_TIMEDOUT) && silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)
+	if ((is_unreachable || lacks_address || last_rc == -DER_TIMEDOUT) &&
+	    silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)
 		return -DER_NOTAPPLICABLE;
 	return is_unreachable || plat_now_ns() - op->begin_ns > list->wait_ns ? -DER_CANCELED : 0;
 }

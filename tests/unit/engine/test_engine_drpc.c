@@ -332,11 +332,11 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test_setup_teardown(test_dispatch, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_partial_reads, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_oversize_and_garbage, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_stop_ends_calls_and_begins_none, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_upcall, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_dispatch, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_partial_reads, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_oversize_and_garbage, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_stop_ends_calls_and_begins_none, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_upcall, setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
