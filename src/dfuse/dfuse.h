@@ -180,7 +180,7 @@ struct dfuse_inode {
 	struct dfs_gone          gone;        /* found: it is open, and goes to the reaper at the last close */
 	uint64_t            close_ns;    /* of the last close, 0: never */
 	daos_epoch_t        set_at;      /* newest change of data when a time was last set */
-	daos_epoch_t             learnt_at;   /* newest change by this mount when the attributes arrived */
+	daos_epoch_t             learnt_at;   /* the attributes lack each later change by this mount */
 	struct timespec          read_ctime;  /* its time of change when reading last set the access time */
 	struct dfuse_subdirs     subdirs;
 	_Atomic uint64_t         child_set_ns; /* when attributes of something in it were set last */

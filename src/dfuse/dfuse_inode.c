@@ -602,7 +602,11 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 	else
 		__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
 	dfuse_pages_note_size(inode, size_before, inode->st.st_size);
-	(void)!dfs_obj_changed_at(inode->obj, &inode->learnt_at, &(struct timespec){0});
+	/* The reply may include a change of ours that is still in flight, and later ones of others. For files, seen_at tells. */
+	if (S_ISDIR(st->st_mode) && readlease_may_be_changing(inode))
+		inode->learnt_at = DAOS_EPOCH_MAX;
+	else
+		(void)!dfs_obj_changed_at(inode->obj, &inode->learnt_at, &(struct timespec){0});
 	inode->st_until_ns = inode->asked_ns + attrs_sec(inode->cont) * NSEC_PER_SEC;
 	readlease_attrs_learnt(inode, st->st_size, ticket);
 	restart_node_save(inode);

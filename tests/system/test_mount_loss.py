@@ -30,6 +30,8 @@ def mounts(c):
 def observer(c):
     """A mount of the new container "cached". In a used one, a mount that was killed may have read leases, which keep out write leases."""
     c.cont('tank', 'cached')
+    # A mount then keeps the attributes that it has changed, and does not ask a stopped engine for them.
+    c.daos('container', 'set-attr', 'tank', 'cached', 'dfuse-attr-time:3600', check=True)
     mnt = c.mount('tank', 'cached', '--disable-caching', name='observer')
     yield mnt
     c.umount(mnt)

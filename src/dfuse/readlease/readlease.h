@@ -112,6 +112,8 @@ enum readlease_attrs {
 enum readlease_attrs readlease_attrs_state(struct dfuse_inode *inode);
 /** Were the attributes read after the last change by this mount had ended? */
 bool readlease_attrs_have_own_changes(struct dfuse_inode *inode);
+/** Is a change by this mount in flight? Without read leases nothing counts them, so the result is true. */
+bool readlease_may_be_changing(struct dfuse_inode *inode);
 /** Is the inode's own object leased? A directory's names then change only through this mount. */
 bool readlease_has_object(struct dfuse_inode *inode);
 /** For how many seconds the kernel may cache @st, which was obtained after @ticket. The container must have read leases. */

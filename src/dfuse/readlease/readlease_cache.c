@@ -363,6 +363,20 @@ readlease_attrs_have_own_changes(struct dfuse_inode *inode)
 }
 
 bool
+readlease_may_be_changing(struct dfuse_inode *inode)
+{
+	struct readlease *rl = readlease_of(inode);
+	bool              is_changing;
+
+	if (rl == NULL)
+		return true;
+	readlease_lock(rl);
+	is_changing = inode->readlease.change_nr > 0;
+	readlease_unlock(rl);
+	return is_changing;
+}
+
+bool
 readlease_has_object(struct dfuse_inode *inode)
 {
 	struct readlease *rl = readlease_of(inode);
