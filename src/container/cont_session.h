@@ -11,6 +11,8 @@
 #define CONT_SESSION_CALL_S    4                      /**< A client gives a request up after this time. */
 #define CONT_SESSION_NOTICE_NS (5 * NSEC_PER_SEC)     /**< The time that an expired session gets from the first conflict on. */
 #define CONT_SESSION_KEEP_NS   (86400 * NSEC_PER_SEC) /**< The open files of a silent session are kept for so long. */
+/** Others wait for a silent session, so its timeout has a limit. A handle that cannot write gets at most the default. */
+#define CONT_SESSION_TIMEOUT_S_MAX 1024
 _Static_assert(CONT_SESSION_HOLD_NS < CONT_SESSION_QUIET_NS, "a waiting renewal is no silence");
 _Static_assert(CONT_SESSION_QUIET_NS < CONT_SESSION_CALL_S * NSEC_PER_SEC, "a renewal does not time out");
 _Static_assert(CONT_SESSION_CALL_S * NSEC_PER_SEC < CONT_SESSION_NOTICE_NS, "after an outage, a client tries again in time");
@@ -23,7 +25,10 @@ _Static_assert(CONT_SESSION_CALL_S * NSEC_PER_SEC < CONT_SESSION_NOTICE_NS, "aft
 
 /** A step that needs a token fails with -DER_EVICTED if the token is not valid. The client then joins again. */
 enum cont_session_step {
-	/** Begins or continues session @id, and returns a token. -DER_MISMATCH: the hosts in @text run an earlier release */
+	/**
+	 * Begins or continues session @id, and returns a token. The reply's @serial is the granted part of @timeout_s.
+	 * -DER_MISMATCH: the hosts in @text run an earlier release
+	 */
 	CONT_SESSION_JOIN,
 	/**
 	 * Renews the session, and waits for news. The first renewal with a token ends the reclaim.

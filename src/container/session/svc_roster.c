@@ -441,6 +441,14 @@ svc_sessions_urge(struct svc_roster *roster, bool (*holds_up)(const struct svc_s
 
 /* ---- requests ---- */
 
+static uint32_t
+timeout_grant(const struct svc_request *req)
+{
+	uint32_t limit_s = req->hdl.capas & SEC_CONT_CAPA_WRITE_DATA ? CONT_SESSION_TIMEOUT_S_MAX : CONT_SESSION_TIMEOUT_S;
+
+	return MIN_OF(req->in->timeout_s, limit_s);
+}
+
 MAY_YIELD static int
 row_of_sender(struct svc_request *req, struct rdb_tx *tx, struct svc_session_df *ret_df)
 {
@@ -450,7 +458,7 @@ row_of_sender(struct svc_request *req, struct rdb_tx *tx, struct svc_session_df 
 
 	if (rc != 0)
 		return rc;
-	*ret_df = (struct svc_session_df){.timeout_s = in->timeout_s, .is_resumable = (in->flags & CONT_JOIN_RESUMABLE) != 0};
+	*ret_df = (struct svc_session_df){.timeout_s = timeout_grant(req), .is_resumable = (in->flags & CONT_JOIN_RESUMABLE) != 0};
 	uuid_copy(ret_df->hdl, in->cont_hdl.b);
 	ret_df->owner.pid = in->pid;
 	snprintf(ret_df->owner.user, sizeof(ret_df->owner.user), "%s", ident->user);
@@ -550,6 +558,7 @@ svc_session_join(struct svc_request *req)
 	session_renew(session);
 	state_set(req->roster, session, SVC_SESSION_RECLAIMING);
 	req->out->token = session->token;
+	req->out->serial = df.timeout_s;
 	req->out->verdict = df.standing != SVC_TRUSTED ? CONT_LOST : CONT_GRANTED;
 	return 0;
 }

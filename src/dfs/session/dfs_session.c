@@ -148,7 +148,7 @@ session_renew(struct dfs_session *session, struct renewal *renewal)
 		return rc;
 	}
 	session->generation = renewal->generation;
-	session->valid_ns = sent_ns + session->conf.timeout_s * NSEC_PER_SEC / 2;
+	session->valid_ns = sent_ns + session->timeout_s * NSEC_PER_SEC / 2;
 	session_pins_answer(session, &renewal->files);
 	for (uint32_t i = 0; i < renewal->recalls.nr; i++)
 		session_locks_recall(session, renewal->recalls.v[i]);
@@ -169,6 +169,7 @@ join_replied(const struct cont_session_out *out, void *arg)
 	if (out->verdict == CONT_LOST)
 		session->complete_from = ++session->clock;
 	session->token = out->token;
+	session->timeout_s = (uint32_t)out->serial;
 	return 0;
 }
 

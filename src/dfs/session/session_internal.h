@@ -43,7 +43,8 @@ struct dfs_session {
 	_Atomic enum session_state state;
 	_Atomic int                refusal; /**< why the state is SESSION_REFUSED, or 0 */
 	_Atomic uint64_t           token, generation, serial;
-	_Atomic uint64_t           valid_ns; /**< Delegations may be used until this time of plat_boot_ns(). */
+	_Atomic uint32_t           timeout_s; /**< The service may grant less than @conf asks for. */
+	_Atomic uint64_t           valid_ns;  /**< Delegations may be used until this time of plat_boot_ns(). */
 
 	pthread_mutex_t  lock; /**< of what follows; it is never held during a wait */
 	struct d_hash    pins;

@@ -174,7 +174,7 @@ held_lose(struct locked_file *file)
 		return;
 	D_ERROR("the locks on inode %ju are lost, because this client was evicted or silent for %u s (--lock-timeout), or the "
 		"pool service was recovered. Writes to that file fail until it is unlocked or closed\n",
-		(uintmax_t)file->item.ino, file->session->conf.timeout_s);
+		(uintmax_t)file->item.ino, file->session->timeout_s);
 	file->state = DFS_LOCKS_LOST;
 	held_publish(file);
 }

@@ -374,6 +374,29 @@ session_join(uint32_t i)
 }
 
 static uint64_t
+timeout_granted(uint32_t i, uint32_t wanted_s)
+{
+	struct cont_session_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(i), .step = CONT_SESSION_JOIN, .id = i};
+	const struct cont_session_out *out;
+
+	in.timeout_s = wanted_s;
+	out = SW_CONT(SESSION, in);
+	assert_int_equal(out->rc, 0);
+	return out->serial;
+}
+
+static void
+the_service_limits_the_timeout_of_a_session(void)
+{
+	begin_with_current_clients();
+	assert_int_equal(open_hdl(4, DAOS_COO_RO), 0);
+	assert_int_equal(timeout_granted(2, 100), 100);
+	assert_int_equal(timeout_granted(3, UINT32_MAX), CONT_SESSION_TIMEOUT_S_MAX);
+	assert_int_equal(timeout_granted(4, 100), CONT_SESSION_TIMEOUT_S);
+	assert_int_equal(timeout_granted(4, 2), 2);
+}
+
+static uint64_t
 flags_of(uint32_t i)
 {
 	struct cont_hdl_df df;
@@ -542,6 +565,7 @@ main(void)
 		CASE(a_new_leader_tells_all),
 		CASE(close_during_an_eviction),
 		CASE(pool_properties_come_on_request),
+		CASE(the_service_limits_the_timeout_of_a_session),
 		CASE(a_recovery_fences_each_handle_that_knows_sessions),
 		CASE(no_session_joins_before_the_engines_know_of_a_recovery),
 		CASE(a_recovery_from_a_copy_ends_the_locks_once_and_keeps_open_files),
