@@ -60,12 +60,6 @@ pydaos_array_size(uint64_t oh, uint64_t *ret_cells)
 	return daos_array_get_size((daos_handle_t){oh}, DAOS_TX_NONE, ret_cells, NULL);
 }
 
-int
-pydaos_array_resize(uint64_t oh, uint64_t cells)
-{
-	return daos_array_set_size((daos_handle_t){oh}, DAOS_TX_NONE, cells, NULL);
-}
-
 static int
 transfer_ranges(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes,
 		int (*fn)(daos_handle_t, daos_handle_t, daos_array_iod_t *, d_sg_list_t *, daos_event_t *))
@@ -95,28 +89,37 @@ pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const v
 struct end_move {
 	daos_handle_t oh;
 	int (*change)(struct end_move *move, daos_handle_t th, uint64_t size);
-	uint64_t cell_bytes, row_cells, first, cells;
-	d_iov_t  last; /* the values of the last cells */
+	struct pydaos_append append;
+	d_iov_t              piece;
+	uint64_t             cell_bytes;
+	uint64_t             piece_first; /* the cell at which the piece is stored */
+	uint64_t             row_writer;  /* of the unfinished last row, or 0; change() replaces it */
 };
 
 /** The size is read outside @th, so that writes to the rows do not restart it, and it does not span all groups. */
 static int
 end_move_try(struct end_move *move, daos_handle_t obj, daos_handle_t th)
 {
-	uint64_t   dkey_nr = ARRAY_DKEY_ATTR, size = 0;
-	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
-	d_iov_t    dkey;
-	int        rc;
+	uint64_t    dkey_nr = ARRAY_DKEY_ATTR, size = 0;
+	daos_iod_t  iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
+	d_iov_t     dkey, value;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &value};
+	int         rc;
 
+	move->row_writer = 0;
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	d_iov_set(&iod.iod_name, END_AKEY, sizeof(END_AKEY) - 1);
-	rc = daos_obj_fetch(obj, th, 0, &dkey, 1, &iod, NULL, NULL, NULL);
+	d_iov_set(&value, &move->row_writer, sizeof(move->row_writer));
+	rc = daos_obj_fetch(obj, th, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
 	if (rc == 0)
 		rc = daos_array_get_size(move->oh, DAOS_TX_NONE, &size, NULL);
 	if (rc == 0)
 		rc = move->change(move, th, size);
-	if (rc == 0)
-		rc = daos_obj_punch_akeys(obj, th, 0, &dkey, 1, &iod.iod_name, NULL);
+	if (rc != 0)
+		return rc;
+	iod.iod_size = value.iov_len = sizeof(move->row_writer);
+	rc = move->row_writer != 0 ? daos_obj_update(obj, th, 0, &dkey, 1, &iod, &sgl, NULL)
+				   : daos_obj_punch_akeys(obj, th, 0, &dkey, 1, &iod.iod_name, NULL);
 	return rc != 0 ? rc : daos_tx_commit(th, NULL);
 }
 
@@ -141,38 +144,84 @@ end_move_run(struct end_move *move)
 	return rc;
 }
 
+static uint64_t
+row_start(const struct pydaos_append *append, uint64_t cell)
+{
+	return cell - cell % append->row_cells;
+}
+
+/** A new row overwrites an unfinished one, because its writer may have been killed. */
 static int
 end_raise(struct end_move *move, daos_handle_t th, uint64_t size)
 {
-	daos_range_t     range = {.rg_len = move->last.iov_len / move->cell_bytes};
-	daos_array_iod_t iod = {.arr_nr = 1, .arr_rgs = &range};
+	const struct pydaos_append *append = &move->append;
+	daos_range_t                range = {.rg_idx = row_start(append, size), .rg_len = move->piece.iov_len / move->cell_bytes};
+	daos_array_iod_t            iod = {.arr_nr = 1, .arr_rgs = &range};
 
-	move->first = size - size % move->row_cells; /* A killed writer of an earlier release can have left a part of a row. */
-	range.rg_idx = move->first + move->cells - range.rg_len;
-	return daos_array_write(move->oh, th, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &move->last}, NULL);
+	if (append->end % append->row_cells != 0) {
+		if (move->row_writer != append->writer || size < append->end || range.rg_idx != row_start(append, append->end))
+			return -DER_EXIST;
+		range.rg_idx = append->end;
+	}
+	move->piece_first = range.rg_idx;
+	move->row_writer = (range.rg_idx + range.rg_len) % append->row_cells != 0 ? append->writer : 0;
+	return daos_array_write(move->oh, th, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &move->piece}, NULL);
 }
 
 int
-pydaos_array_grow(uint64_t oh, uint64_t row_cells, uint64_t cells, const void *last, uint64_t bytes, uint64_t *ret_end)
+pydaos_array_grow(uint64_t oh, struct pydaos_append *append, const void *piece, uint64_t bytes)
 {
-	struct end_move move = {.oh = {oh}, .change = end_raise, .row_cells = row_cells, .cells = cells};
+	struct end_move move = {.oh = {oh}, .change = end_raise};
 	int             rc;
 
-	d_iov_set(&move.last, (void *)last, bytes);
-	rc = row_cells == 0 ? -DER_INVAL : end_move_run(&move);
-	if (rc == 0)
-		*ret_end = move.first + cells;
-	return rc;
+	if (append->row_cells == 0)
+		return -DER_INVAL;
+	if (append->writer == 0)
+		append->writer = plat_random() | 1;
+	move.append = *append;
+	d_iov_set(&move.piece, (void *)piece, bytes);
+	rc = end_move_run(&move);
+	if (rc != 0)
+		return rc;
+	if (move.piece_first != append->end)
+		append->first = move.piece_first;
+	append->end = move.piece_first + bytes / move.cell_bytes;
+	return 0;
 }
 
 static int
 end_lower(struct end_move *move, daos_handle_t th, uint64_t size)
 {
-	return size == move->first + move->cells ? daos_array_set_size(move->oh, th, move->first, NULL) : -DER_EXIST;
+	const struct pydaos_append *append = &move->append;
+
+	if (size != append->end || (size % append->row_cells != 0 && move->row_writer != append->writer))
+		return -DER_EXIST;
+	move->row_writer = 0;
+	return daos_array_set_size(move->oh, th, append->first, NULL);
 }
 
 int
-pydaos_array_take_back(uint64_t oh, uint64_t first, uint64_t cells)
+pydaos_array_take_back(uint64_t oh, const struct pydaos_append *append)
 {
-	return end_move_run(&(struct end_move){.oh = {oh}, .change = end_lower, .first = first, .cells = cells});
+	if (append->first == append->end)
+		return 0;
+	return end_move_run(&(struct end_move){.oh = {oh}, .change = end_lower, .append = *append});
+}
+
+static int
+end_trim(struct end_move *move, daos_handle_t th, uint64_t size)
+{
+	move->row_writer = 0;
+	return daos_array_set_size(move->oh, th, row_start(&move->append, size), NULL);
+}
+
+int
+pydaos_array_resize(uint64_t oh, uint64_t row_cells, uint64_t cells)
+{
+	uint64_t size = 0;
+	int      rc = row_cells > 1 ? pydaos_array_size(oh, &size) : 0;
+
+	if (rc == 0 && size != 0 && size % row_cells != 0 && size < cells) /* The cells of an unfinished row must not appear. */
+		rc = end_move_run(&(struct end_move){.oh = {oh}, .change = end_trim, .append.row_cells = row_cells});
+	return rc != 0 ? rc : daos_array_set_size((daos_handle_t){oh}, DAOS_TX_NONE, cells, NULL);
 }

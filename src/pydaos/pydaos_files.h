@@ -56,8 +56,11 @@ int pydaos_fs_mkdir(struct pydaos_mount *fs, const char *path, uint32_t umask_bi
 /** Replaces what has the name @new_path. */
 int pydaos_fs_rename(struct pydaos_mount *fs, const char *path, const char *new_path);
 int pydaos_fs_remove(struct pydaos_mount *fs, const char *path, int recursive);
-/** Removes the file or link with the inode number @ino. ESTALE or EISDIR: the name has something else, which stays. */
-int pydaos_fs_remove_if(struct pydaos_mount *fs, const char *path, uint64_t ino);
+/**
+ * Removes the file or link with the inode number @ino. The transaction also checks that a file is still as it was @copied.
+ * ESTALE: the name has something else, or the file has changed
+ */
+int pydaos_fs_remove_if(struct pydaos_mount *fs, const char *path, uint64_t ino, const struct pydaos_stat *copied);
 /** Removes an empty directory. ENOTDIR: the name has something else, which stays. */
 int pydaos_fs_rmdir(struct pydaos_mount *fs, const char *path);
 

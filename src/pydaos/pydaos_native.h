@@ -81,11 +81,22 @@ int pydaos_dict_list(uint64_t oh, daos_anchor_t *anchor, uint32_t *nr, uint64_t 
 int pydaos_array_open(const struct pydaos_cont *c, const struct pydaos_entry *entry, uint64_t *ret_oh);
 int pydaos_array_close(uint64_t oh);
 int pydaos_array_size(uint64_t oh, uint64_t *ret_cells);
-int pydaos_array_resize(uint64_t oh, uint64_t cells);
+int pydaos_array_resize(uint64_t oh, uint64_t row_cells, uint64_t cells);
 /** Transfers @range_nr ranges of cells, which follow each other in @buf. */
 int pydaos_array_read(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes);
 int pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const void *buf, uint64_t bytes);
-/** Atomically adds @cells behind the last whole row. The last of them get the values at @last. Only success sets @ret_end. */
-int pydaos_array_grow(uint64_t oh, uint64_t row_cells, uint64_t cells, const void *last, uint64_t bytes, uint64_t *ret_end);
-/** Removes such cells again. EXIST: they stay, because they are no longer the last ones */
-int pydaos_array_take_back(uint64_t oh, uint64_t first, uint64_t cells);
+
+/** One call that adds rows. The caller sets @row_cells, and zeroes the rest. */
+struct pydaos_append {
+	uint64_t row_cells;
+	uint64_t writer;     /**< a random number that marks its unfinished row */
+	uint64_t first, end; /**< its newest cells, as far back as no other append lies between them */
+};
+
+/**
+ * Atomically adds whole rows, or the next part of one row.
+ * EXIST: another client has moved the end of the array since the last part of that row
+ */
+int pydaos_array_grow(uint64_t oh, struct pydaos_append *append, const void *piece, uint64_t bytes);
+/** Removes the newest cells of @append again. EXIST: they stay, because they are no longer the last ones */
+int pydaos_array_take_back(uint64_t oh, const struct pydaos_append *append);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dfs/names/dfs_expect.h"
 #include "dfs/dfs_ext.h"
+#include "dfs/names/dfs_txn.h"
 #include "pydaos/pydaos_files.h"
 
 #define LIST_NR 128
@@ -181,17 +181,60 @@ pydaos_fs_remove(struct pydaos_mount *fs, const char *path, int recursive)
 	return dfs_sys_remove(fs->sys, path, recursive != 0, NULL);
 }
 
-int
-pydaos_fs_remove_if(struct pydaos_mount *fs, const char *path, uint64_t ino)
+struct removal {
+	dfs_t                    *dfs;
+	dfs_obj_t                *dir;
+	const char               *name;
+	uint64_t                  ino;
+	const struct pydaos_stat *copied;
+	bool                      is_too_wide; /* the file has more groups than a transaction can have */
+};
+
+/** A refusal comes before a restart, because a file that is being written would restart every try. */
+static int
+copy_check(struct dfs_txn *txn, const struct removal *r, const struct dfs_item *item)
 {
-	dfs_obj_t  *dir;
-	const char *name;
-	int         rc = pydaos_parent_open(fs, path, &dir, &name);
+	struct pydaos_stat now;
+	struct stat        st;
+	int                depend_rc = r->is_too_wide ? 0 : dfs_txn_depend_on_data(txn, item);
+	int                rc = dfs_item_stat(item, &st);
 
 	if (rc != 0)
 		return rc;
-	rc = dfs_remove_if(fs->dfs, dir, name, ino);
-	(void)dfs_release(dir);
+	now = pydaos_stat_of(&st);
+	return memcmp(&now, r->copied, sizeof(now)) == 0 ? depend_rc : ESTALE;
+}
+
+static int
+removal_try(struct dfs_txn *txn, void *arg)
+{
+	const struct removal *r = arg;
+	struct dfs_item       item;
+	int                   rc = dfs_item_open(r->dfs, txn, r->dir, r->name, NULL, &item);
+
+	if (rc == 0 && dfs_oid2ino(item.entry.oid) != r->ino)
+		rc = ESTALE;
+	if (rc == 0 && S_ISREG(item.entry.mode))
+		rc = copy_check(txn, r, &item);
+	if (rc == 0)
+		rc = dfs_txn_remove(txn, r->dir, &item);
+	dfs_item_close(&item);
+	return rc;
+}
+
+int
+pydaos_fs_remove_if(struct pydaos_mount *fs, const char *path, uint64_t ino, const struct pydaos_stat *copied)
+{
+	struct removal r = {.dfs = fs->dfs, .ino = ino, .copied = copied};
+	int            rc = pydaos_parent_open(fs, path, &r.dir, &r.name);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_txn_run(fs->dfs, removal_try, &r);
+	r.is_too_wide = rc == EOVERFLOW;
+	if (r.is_too_wide)
+		rc = dfs_txn_run(fs->dfs, removal_try, &r);
+	(void)dfs_release(r.dir);
 	return rc;
 }
 

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What the fsspec file system promises beyond fsspec's own tests."""
+import contextlib
 import errno
+import itertools
 import os
 import pickle
 import random
 import threading
+from concurrent.futures import ThreadPoolExecutor
 import fsspec
 import pytest
 from pydaos._driver import Driver
@@ -201,6 +204,26 @@ def test_a_move_does_not_remove_what_arrives_after_its_last_look(daos, pool, fol
     with pytest.raises(OSError):
         daos.mv(f'{folder}/f', f'{pool}/other/{name}', recursive=True)
     assert daos.cat(f'{folder}/f') == b'later'
+
+
+def test_a_move_beside_appends_loses_none_that_it_can_have_seen(daos, pool, folder, name):
+    """An append that comes after the removal goes to a file without a name, as on a local disk."""
+    def append(file):
+        for nr in itertools.count(1):
+            file.write(b'x')
+            file.flush()
+            if not daos.exists(source):
+                return nr - 1
+            if nr == appends:
+                return nr
+    for appends in range(1, 30):
+        source, target = f'{folder}/{appends}', f'{pool}/other/{name}{appends}'
+        daos.pipe(source, b'')
+        with daos.open(source, 'ab') as file, ThreadPoolExecutor(1) as thread:
+            appender = thread.submit(append, file)
+            with contextlib.suppress(OSError):
+                daos.mv(source, target)
+            assert appender.result() <= len(daos.cat(source if daos.exists(source) else target))
 
 
 def test_a_pickled_reader_goes_on_in_the_same_file_or_fails(daos, folder):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Arrays agree with NumPy."""
 import array
+import itertools
 import random
 import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
@@ -8,6 +9,7 @@ import numpy as np
 import pytest
 import pydaos
 from pydaos._driver import Driver
+from pydaos._native import NativeAppend
 
 TYPES = ['?', 'i1', 'u2', 'i4', 'u8', 'f2', 'f4', 'f8', 'c8', 'c16', '>i4', 'S3', 'U2', 'datetime64[ns]', 'timedelta64[s]',
          [('x', 'f4'), ('label', 'u1', (2,))]]
@@ -80,14 +82,26 @@ def test_no_copy_is_made(cont, name, shape):
     assert np.array_equal(back, values)
 
 
-@pytest.mark.parametrize('shape', [(200_000,), (2, 100_000)], ids=str)  # Smaller ones take one transaction.
-def test_a_failed_write_adds_nothing(cont, name, shape, monkeypatch):
-    stored, write = cont.array(name, np.ones(shape)), Driver.array_write
+def between_pieces(monkeypatch, action, at=(2,)):
+    """Makes appends take pieces of 1,000 numbers, and calls @action before the pieces whose numbers are in @at."""
+    grow, calls = Driver._array_grow, itertools.count(1)
 
-    def fail_late(*args):
-        write(*args)
-        raise pydaos.PyDError('full', -1007)
-    monkeypatch.setattr(Driver, 'array_write', fail_late)
+    def act_and_grow(*args):
+        if next(calls) in at:
+            action()
+        grow(*args)
+    monkeypatch.setattr(pydaos._driver, 'ATOMIC_APPEND_BYTES', 8000)
+    monkeypatch.setattr(Driver, '_array_grow', act_and_grow)
+
+
+def fail(*args):
+    raise pydaos.PyDError('full', -1007)
+
+
+@pytest.mark.parametrize('shape', [(2500,), (5, 300), (2, 2500)], ids=str)
+def test_a_failed_write_adds_nothing(cont, name, shape, monkeypatch):
+    stored = cont.array(name, np.ones(shape))
+    between_pieces(monkeypatch, fail, at=(2, 4))
     for attempt in (lambda: stored.extend(np.ones(shape)), lambda: cont.array(name + '2', np.ones(shape))):
         with pytest.raises(pydaos.PyDError):
             attempt()
@@ -96,14 +110,32 @@ def test_a_failed_write_adds_nothing(cont, name, shape, monkeypatch):
 
 def test_a_failed_write_spares_later_rows(cont, name, monkeypatch):
     stored = cont.array(name, [1.0])
-
-    def append_and_fail(*args):
-        stored.append(2.0)
-        raise pydaos.PyDError('full', -1007)
-    monkeypatch.setattr(Driver, 'array_write', append_and_fail)
+    between_pieces(monkeypatch, lambda: fail(stored.append(2.0)))
     with pytest.raises(pydaos.PyDError):
-        stored.extend(np.ones(200_000))
-    assert (stored[0], stored[-1]) == (1, 2)
+        stored.extend(np.full(2500, 3.0))
+    assert list(stored) == [1] + [3] * 1000 + [2]
+
+
+@pytest.mark.parametrize('shape, first_rows', [((2500,), 1000), ((5, 300), 3), ((2, 2500), 0)], ids=str)
+def test_a_reader_sees_only_whole_rows_of_a_long_extend(cont, name, shape, first_rows, monkeypatch):
+    rows, seen = np.arange(1.0, np.prod(shape) + 1).reshape(shape), []
+    stored = cont.array(name, rows[:0])
+    between_pieces(monkeypatch, lambda: seen.append(np.asarray(stored)))
+    stored.extend(rows)
+    assert np.array_equal(seen[0], rows[:first_rows]) and np.array_equal(stored, rows)
+
+
+@pytest.mark.parametrize('rival, left', [('appends', [2]), ('is killed', []), ('resizes', [0, 0])])
+def test_two_writers_never_share_a_long_row(cont, name, rival, left, monkeypatch):
+    stored, row = cont.array(name, np.zeros((0, 2500))), np.full(2500, 2.0)
+
+    def begin_row():
+        stored.oh.driver._array_grow(stored.oh, name, NativeAppend(row.nbytes), memoryview(row.tobytes()[:8000]))
+    between_pieces(monkeypatch, {'appends': lambda: stored.append(row), 'is killed': begin_row, 'resizes': lambda: stored.resize(2)}[rival])
+    with pytest.raises(pydaos.PyDError, match='take turns'):
+        stored.append(np.ones(2500))
+    stored.append(np.full(2500, 3.0))
+    assert [set(row) for row in stored] == [{value} for value in (*left, 3)]
 
 
 @pytest.mark.parametrize('row_shape', [(), (3,)], ids=str)

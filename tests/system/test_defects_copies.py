@@ -123,7 +123,6 @@ def test_a_user_who_loses_access_loses_it_to_the_copy_too(c):
 
 # ---- Python ----
 
-@pytest.mark.known_defect('move-drops-late-writes')
 def test_a_file_grows_just_before_its_move_removes_it(c):
     program = '''if True:
         import contextlib, fsspec, pydaos._driver
@@ -139,7 +138,7 @@ def test_a_file_grows_just_before_its_move_removes_it(c):
         print(fs.cat(['tank/move-from/log', 'tank/move-to/log'], on_error='omit'))'''
     for cont in ('move-from', 'move-to'):
         c.daos('cont', 'create', 'tank', cont, '--type', 'POSIX', check=True)
-    expect_right('late' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the appended bytes are lost')
+    assert 'late' in c.run('/usr/bin/python3', '-c', program, check=True).out
 
 
 @pytest.mark.known_defect('finalizer-closes-python-file')
@@ -188,17 +187,21 @@ def test_a_large_extend_fails_in_a_full_pool(c):
     assert int(c.run(sys.executable, '-c', program, check=True).out) == 3
 
 
-@pytest.mark.known_defect('broken-extend-leaves-zeros')
 def test_a_killed_extend_leaves_no_zeros(c):
-    writer = '''if True:
-        import os, pydaos
+    program = '''if True:
+        import multiprocessing, pydaos
         array = pydaos.DCont('tank', 'killed').array('bytes', b'abc')
-        pydaos._driver.Driver.array_write = lambda *args: os._exit(0)
-        array.extend(b'x' * (2 << 20))'''
+        writer = multiprocessing.get_context('fork').Process(target=array.extend, args=(b'x' * (200 << 20),))
+        writer.start()
+        while len(array) == 3 and writer.is_alive():
+            pass
+        writer.kill()
+        writer.join()
+        print(len(data := bytes(array[3:])), data.count(b'x'))'''
     c.daos('cont', 'create', 'tank', 'killed', '--type', 'PYTHON', check=True)
-    c.run(sys.executable, '-c', writer, check=True)
-    last = c.run(sys.executable, '-c', "import pydaos; print(pydaos.DCont('tank', 'killed')['bytes'][-1])", check=True).out
-    expect_right(int(last) != 0, 'the array ends with zeros')
+    size, written = map(int, c.run(sys.executable, '-c', program, check=True).out.split())
+    assert 0 < size == written
+    c.daos('cont', 'destroy', 'tank', 'killed', '--force', check=True)
 
 
 def test_processes_append_to_one_array(c):

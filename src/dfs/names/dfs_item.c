@@ -18,6 +18,7 @@ struct item_fetch {
 	uint8_t     inode[DFS_INODE_BYTES], pointer[DFS_OID_BYTES], flag[16];
 	char        value_akey[AKEY_BYTES], flag_akey[AKEY_BYTES];
 	daos_recx_t recx;
+	unsigned    nr;
 	daos_iod_t  iods[AT_NR];
 	d_sg_list_t sgls[AT_NR];
 	d_iov_t     iovs[AT_NR];
@@ -50,7 +51,7 @@ fetch_send(struct item_fetch *f, daos_handle_t oh, daos_handle_t th, const char 
 	fetch_add(f, AT_FLAG, f->flag_akey, f->flag, sizeof(f->flag));
 	if (room > VALUE_BYTES_USUAL) /* the flag may be what did not fit, so the second try has room for any value of it */
 		fetch_add(f, AT_FLAG, f->flag_akey, value + room, room);
-	return daos_obj_fetch(oh, th, 0, &dkey, AT_NR, f->iods, f->sgls, NULL, NULL);
+	return daos_obj_fetch(oh, th, 0, &dkey, f->nr, f->iods, f->sgls, NULL, NULL);
 }
 
 static int
@@ -85,8 +86,9 @@ item_fetch(daos_handle_t oh, daos_handle_t th, const char *key, const struct dfs
 	char              usual[VALUE_BYTES_USUAL], *large = NULL;
 	int               rc;
 
-	snprintf(f.value_akey, AKEY_BYTES, DFS_XATTR_PREFIX "%s", attrs->value);
-	snprintf(f.flag_akey, AKEY_BYTES, DFS_XATTR_PREFIX "%s", attrs->flag);
+	f.nr = attrs == NULL ? AT_VALUE : AT_NR;
+	snprintf(f.value_akey, AKEY_BYTES, DFS_XATTR_PREFIX "%s", attrs == NULL ? "" : attrs->value);
+	snprintf(f.flag_akey, AKEY_BYTES, DFS_XATTR_PREFIX "%s", attrs == NULL ? "" : attrs->flag);
 	rc = fetch_send(&f, oh, th, key, usual, sizeof(usual));
 	if (rc == -DER_REC2BIG) {
 		large = malloc(2 * large_bytes);

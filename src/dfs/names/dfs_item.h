@@ -28,7 +28,8 @@ struct dfs_item {
 
 /**
  * Opens @name in @dir (NULL: the root). Symbolic links are not followed. ENOENT
- * @param txn  NULL, or a transaction that commits only if the name and its attributes stay as they are
+ * @param txn    NULL, or a transaction that commits only if the name and its attributes stay as they are
+ * @param attrs  NULL: the item has none
  */
 int  dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struct dfs_item_attrs *attrs,
 		   struct dfs_item *ret_item) MUST_CHECK;

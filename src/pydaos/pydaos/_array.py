@@ -129,7 +129,7 @@ class DArray(DObject):
         if nr < 0:
             raise ValueError(f'an array cannot have {nr} cells')
         handle = self.oh
-        handle.driver.array_resize(handle, self.name, operator.index(nr))
+        handle.driver.array_resize(handle, self.name, 1, operator.index(nr))
 
     def __iter__(self) -> Iterator[float]:
         nr, step = len(self), 65536

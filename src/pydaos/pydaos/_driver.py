@@ -14,14 +14,14 @@ import os
 import struct
 import time
 import weakref
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from ctypes import byref, c_char_p, c_int, c_uint32, c_uint64, c_void_p
 from typing import Any, NamedTuple
 
-from ._native import (KEY2BIG, Anchor, Cont, NativeAttrs, NativeMoment, NativeNewFile, NativeStat, NativeXattr, address, check, decode,
-                      text, unfilled_bytes)
+from ._native import (EXIST, KEY2BIG, Anchor, Cont, NativeAppend, NativeAttrs, NativeMoment, NativeNewFile, NativeStat, NativeXattr,
+                      address, check, decode, text, unfilled_bytes)
 
-ATOMIC_APPEND_BYTES = 1 << 20
+ATOMIC_APPEND_BYTES = 16 << 20  # half of what a transaction can hold
 KEYS_PER_PAGE = 512
 STOP_WAIT_SECONDS = 10
 Buffer = bytes | memoryview
@@ -69,6 +69,14 @@ class Moment(NamedTuple):
     epoch: int
     name: str  # keeps its meaning, unlike a relative time
     warning: str  # not empty if the history has only a moment before the one that was asked for
+
+
+def _atomic_pieces(data: memoryview, row_bytes: int) -> Iterator[memoryview]:
+    """Each piece has whole rows, or a part of one row."""
+    step = max(ATOMIC_APPEND_BYTES // row_bytes, 1) * row_bytes
+    for first in range(0, len(data), step):
+        rows = data[first:first + step]
+        yield from (rows[at:at + ATOMIC_APPEND_BYTES] for at in range(0, len(rows), ATOMIC_APPEND_BYTES))
 
 
 def _stat(st: NativeStat) -> Stat:
@@ -257,8 +265,8 @@ class Driver:
         check(f"the length of '{name}' cannot be read", self._call('array_size', handle.value, byref(cells)))
         return cells.value
 
-    def array_resize(self, handle: Handle, name: str, cells: int) -> None:
-        check(f"'{name}' cannot be resized", self._call('array_resize', handle.value, cells))
+    def array_resize(self, handle: Handle, name: str, row_cells: int, rows: int) -> None:
+        check(f"'{name}' cannot be resized", self._call('array_resize', handle.value, row_cells, rows * row_cells))
 
     def array_read(self, handle: Handle, name: str, ranges: bytes, out: memoryview) -> None:
         """The caller has filled `out` with zeros, which stay where nothing was written."""
@@ -269,19 +277,21 @@ class Driver:
         rc = self._call('array_write', handle.value, len(ranges) // 16, ranges, address(view), view.nbytes)
         check(f"'{name}' cannot be written", rc)
 
-    def array_append(self, handle: Handle, name: str, row_cells: int, cells: int, data: Buffer) -> None:
-        """Data that is too large for a transaction reserves its place with one cell, and is written afterwards."""
-        view, end = memoryview(data), c_uint64()
-        last = view if view.nbytes <= ATOMIC_APPEND_BYTES else memoryview(bytes(view.nbytes // cells))
+    def array_append(self, handle: Handle, name: str, row_cells: int, rows: int, data: Buffer) -> None:
+        view, append = memoryview(data).cast('B'), NativeAppend(row_cells)
         try:
-            rc = self._call('array_grow', handle.value, row_cells, cells, address(last), last.nbytes, byref(end))
-            check(f"'{name}' cannot be written", rc)
-            if last is not view:
-                self.array_write(handle, name, struct.pack('=QQ', end.value - cells, cells), view)
+            for piece in _atomic_pieces(view, len(view) // rows):
+                self._array_grow(handle, name, append, piece)
         except BaseException:
-            if end.value != 0:
-                self._call('array_take_back', handle.value, end.value - cells, cells)
+            self._call('array_take_back', handle.value, byref(append))
             raise
+
+    def _array_grow(self, handle: Handle, name: str, append: NativeAppend, piece: memoryview) -> None:
+        rc = self._call('array_grow', handle.value, byref(append), address(piece), len(piece))
+        if rc == EXIST:
+            check(f"another process has changed the length of '{name}'; processes must take turns to add rows of more than "
+                  f'{ATOMIC_APPEND_BYTES >> 20} MiB', rc)
+        check(f"'{name}' cannot be written", rc)
 
     # ---- mounts of POSIX containers ----
 
@@ -347,8 +357,8 @@ class Driver:
     def fs_remove(self, fs: Handle, path: str, recursive: bool) -> None:
         _check_errno(self._call('fs_remove', fs.value, text(path), recursive), path)
 
-    def fs_remove_if(self, fs: Handle, path: str, ino: int) -> None:
-        _check_errno(self._call('fs_remove_if', fs.value, text(path), ino), path)
+    def fs_remove_if(self, fs: Handle, path: str, ino: int, copied: Attrs) -> None:
+        _check_errno(self._call('fs_remove_if', fs.value, text(path), ino, NativeStat.from_buffer_copy(copied.st)), path)
 
     def fs_rmdir(self, fs: Handle, path: str) -> None:
         _check_errno(self._call('fs_rmdir', fs.value, text(path)), path)

@@ -9,7 +9,7 @@ import pathlib
 from ctypes import POINTER, c_char_p, c_int, c_int64, c_uint32, c_uint64, c_void_p
 from typing import Any
 
-INVAL, NONEXIST, ALREADY, BUSY, KEY2BIG = -1003, -1005, -1008, -1012, -2012
+INVAL, EXIST, NONEXIST, ALREADY, BUSY, KEY2BIG = -1003, -1004, -1005, -1008, -1012, -2012
 CLUSTER_LIBRARY, EMBEDDED_LIBRARY = 'libpydaos.so', 'libpydaos_embed.so'
 
 
@@ -24,6 +24,10 @@ class NativeMoment(ctypes.Structure):
 
 class Anchor(ctypes.Structure):
     _fields_ = [('bytes', c_uint64 * 16)]
+
+
+class NativeAppend(ctypes.Structure):
+    _fields_ = [('row_cells', c_uint64), ('writer', c_uint64), ('first', c_uint64), ('end', c_uint64)]
 
 
 class NativeStat(ctypes.Structure):
@@ -67,9 +71,9 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'array_open': (POINTER(Cont), _ptr, POINTER(_u64)),
     'array_close': (_u64,),
     'array_size': (_u64, POINTER(_u64)),
-    'array_resize': (_u64, _u64),
-    'array_grow': (_u64, _u64, _u64, _ptr, _u64, POINTER(_u64)),
-    'array_take_back': (_u64, _u64, _u64),
+    'array_resize': (_u64, _u64, _u64),
+    'array_grow': (_u64, POINTER(NativeAppend), _ptr, _u64),
+    'array_take_back': (_u64, POINTER(NativeAppend)),
     'array_read': (_u64, _u64, _ptr, _ptr, _u64),
     'array_write': (_u64, _u64, _ptr, _ptr, _u64),
     'pool_list': (_str, POINTER(_ptr), POINTER(_u64)),
@@ -86,7 +90,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'fs_mkdir': (_ptr, _str, _u32),
     'fs_rename': (_ptr, _str, _str),
     'fs_remove': (_ptr, _str, c_int),
-    'fs_remove_if': (_ptr, _str, _u64),
+    'fs_remove_if': (_ptr, _str, _u64, POINTER(NativeStat)),
     'fs_rmdir': (_ptr, _str),
     'fs_moment': (_ptr, _str, POINTER(NativeMoment)),
     'diff_open': (_ptr, _u64, c_int, POINTER(_ptr)),

@@ -181,7 +181,7 @@ class DNdArray(DObject):
             raise ValueError(f"cannot add an array of the shape {rows.shape} to '{self.name}', whose rows have the shape {self._row_shape}")
         if len(rows) > 0:
             handle = self.oh
-            handle.driver.array_append(handle, self.name, self._row_bytes, rows.nbytes, _bytes_of(np.ascontiguousarray(rows)))
+            handle.driver.array_append(handle, self.name, self._row_bytes, len(rows), _bytes_of(np.ascontiguousarray(rows)))
 
     def append(self, row: Any) -> None:
         self.extend(as_numpy(row, self.dtype)[None])
@@ -190,7 +190,7 @@ class DNdArray(DObject):
         """Sets the length of the first axis. New rows are zeros."""
         describe(self.dtype, (operator.index(rows), *self._row_shape))
         handle = self.oh
-        handle.driver.array_resize(handle, self.name, operator.index(rows) * self._row_bytes)
+        handle.driver.array_resize(handle, self.name, self._row_bytes, operator.index(rows))
 
     def __iter__(self) -> Iterator[Any]:
         step = max(ITERATION_BYTES // self._row_bytes, 1)

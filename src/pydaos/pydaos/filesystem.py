@@ -327,9 +327,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             self._copy_directory_and_remove_entries(source, target)
             self._call('fs_rmdir', source)
         elif self.isfile(source):
-            ino = self._removable(source).ino
-            self._copy_file_to_move(source, target)
-            self._call('fs_remove_if', source, ino)
+            self._copy_file_and_remove(source, target)
         else:
             raise _error(errno.EXDEV, source, 'Only files and directories can be moved to another container')
 
@@ -344,14 +342,19 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if is_new:  # the new entries have changed its time
             self._call('fs_set_attrs', target, attrs)
 
-    def _copy_file_to_move(self, source: str, target: str) -> None:
-        """When it returns, the copy has its name, even in a transaction, and the source is still what was copied."""
-        before = self._call('fs_stat', source, True)
+    def _copy_file_and_remove(self, source: str, target: str) -> None:
+        """The copy gets its name at once, even in a transaction."""
+        ino, attrs = self._removable(source).ino, self._call('fs_get_attrs', source)
         with self._open(source, 'rb', cache_type='none') as old, self._open(target, 'wb', autocommit=True) as new:
-            new.attrs = self._call('fs_get_attrs', source)
+            new.attrs = attrs
             shutil.copyfileobj(old, new, DaosFile.DEFAULT_BLOCK_SIZE)
-        if not new.is_published or self._call('fs_stat', source, True) != before:
-            raise _error(errno.ESTALE, source, 'Another client has changed the file while it was copied, so it was not removed')
+        try:
+            if new.is_published:
+                return self._call('fs_remove_if', source, ino, attrs)
+        except OSError as error:
+            if error.errno != errno.ESTALE:
+                raise
+        raise _error(errno.ESTALE, source, 'Another client has changed the file while it was copied, so it was not removed')
 
     # ---- contents ----
 
