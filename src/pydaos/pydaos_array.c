@@ -6,10 +6,12 @@
 #include "client/client_array.h"
 #include "platform/platform.h"
 
-#define CHUNK_BYTES  (1u << 20)
-#define PAUSE_US_MIN 100u
-#define PAUSE_US_MAX 20000u
-#define END_AKEY     "end"
+#define CHUNK_BYTES       (1u << 20)
+#define PAUSE_US_MIN      100u
+#define PAUSE_US_MAX      20000u
+#define TRIES_UNTIL_CLAIM 3u
+#define NO_PIECE          UINT64_MAX /* the transaction stores only a mark */
+#define END_AKEY          "end"
 
 /** Bytes of a number, by its letter in Python's module array. */
 static daos_size_t
@@ -89,11 +91,13 @@ pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const v
 struct end_move {
 	daos_handle_t oh;
 	int (*change)(struct end_move *move, daos_handle_t th, uint64_t size);
-	struct pydaos_append append;
-	d_iov_t              piece;
-	uint64_t             cell_bytes;
-	uint64_t             piece_first; /* the cell at which the piece is stored */
-	uint64_t             row_writer;  /* of the unfinished last row, or 0; change() replaces it */
+	struct pydaos_append *append;
+	d_iov_t               piece;
+	uint64_t              cell_bytes;
+	uint64_t              piece_first; /* the cell at which the piece is stored */
+	uint64_t              mark;        /* the stored one, or 0; change() replaces it */
+	uint64_t              awaited_mark, awaited_ns;
+	uint32_t              lost_nr; /* commits that another append has overtaken */
 };
 
 /** The size is read outside @th, so that writes to the rows do not restart it, and it does not span all groups. */
@@ -106,10 +110,10 @@ end_move_try(struct end_move *move, daos_handle_t obj, daos_handle_t th)
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &value};
 	int         rc;
 
-	move->row_writer = 0;
+	move->mark = 0;
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	d_iov_set(&iod.iod_name, END_AKEY, sizeof(END_AKEY) - 1);
-	d_iov_set(&value, &move->row_writer, sizeof(move->row_writer));
+	d_iov_set(&value, &move->mark, sizeof(move->mark));
 	rc = daos_obj_fetch(obj, th, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
 	if (rc == 0)
 		rc = daos_array_get_size(move->oh, DAOS_TX_NONE, &size, NULL);
@@ -117,10 +121,15 @@ end_move_try(struct end_move *move, daos_handle_t obj, daos_handle_t th)
 		rc = move->change(move, th, size);
 	if (rc != 0)
 		return rc;
-	iod.iod_size = value.iov_len = sizeof(move->row_writer);
-	rc = move->row_writer != 0 ? daos_obj_update(obj, th, 0, &dkey, 1, &iod, &sgl, NULL)
-				   : daos_obj_punch_akeys(obj, th, 0, &dkey, 1, &iod.iod_name, NULL);
-	return rc != 0 ? rc : daos_tx_commit(th, NULL);
+	iod.iod_size = value.iov_len = sizeof(move->mark);
+	rc = move->mark != 0 ? daos_obj_update(obj, th, 0, &dkey, 1, &iod, &sgl, NULL)
+			     : daos_obj_punch_akeys(obj, th, 0, &dkey, 1, &iod.iod_name, NULL);
+	if (rc == 0)
+		rc = daos_tx_commit(th, NULL);
+	if (rc == 0)
+		move->append->mark = move->mark;
+	move->lost_nr += rc == -DER_TX_RESTART;
+	return rc;
 }
 
 static int
@@ -150,37 +159,57 @@ row_start(const struct pydaos_append *append, uint64_t cell)
 	return cell - cell % append->row_cells;
 }
 
-/** A new row overwrites an unfinished one, because its writer may have been killed. */
+static bool
+has_own_mark(const struct end_move *move)
+{
+	return move->mark != 0 && move->mark == move->append->mark;
+}
+
+/** The owner of a mark may be dead, so the wait has an end. If it lives, its next transaction finds that it has lost the mark. */
+static bool
+must_give_way(struct end_move *move)
+{
+	if (move->mark == 0 || has_own_mark(move))
+		return false;
+	if (move->awaited_mark != move->mark) {
+		move->awaited_mark = move->mark;
+		move->awaited_ns = plat_now_ns();
+	}
+	return plat_now_ns() - move->awaited_ns < move->append->patience_s * NSEC_PER_SEC;
+}
+
 static int
 end_raise(struct end_move *move, daos_handle_t th, uint64_t size)
 {
-	const struct pydaos_append *append = &move->append;
+	const struct pydaos_append *append = move->append;
 	daos_range_t                range = {.rg_idx = row_start(append, size), .rg_len = move->piece.iov_len / move->cell_bytes};
 	daos_array_iod_t            iod = {.arr_nr = 1, .arr_rgs = &range};
 
 	if (append->end % append->row_cells != 0) {
-		if (move->row_writer != append->writer || size < append->end || range.rg_idx != row_start(append, append->end))
+		if (!has_own_mark(move) || size < append->end || range.rg_idx != row_start(append, append->end))
 			return -DER_EXIST;
 		range.rg_idx = append->end;
+	} else if (must_give_way(move)) {
+		return -DER_TX_RESTART;
+	} else if (move->lost_nr >= TRIES_UNTIL_CLAIM && !has_own_mark(move)) {
+		move->mark = plat_random() | 1;
+		move->piece_first = NO_PIECE;
+		return 0;
 	}
 	move->piece_first = range.rg_idx;
-	move->row_writer = (range.rg_idx + range.rg_len) % append->row_cells != 0 ? append->writer : 0;
+	move->mark = (range.rg_idx + range.rg_len) % append->row_cells != 0 ? plat_random() | 1 : 0;
 	return daos_array_write(move->oh, th, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &move->piece}, NULL);
 }
 
 int
 pydaos_array_grow(uint64_t oh, struct pydaos_append *append, const void *piece, uint64_t bytes)
 {
-	struct end_move move = {.oh = {oh}, .change = end_raise};
-	int             rc;
+	struct end_move move = {.oh = {oh}, .change = end_raise, .append = append, .piece_first = NO_PIECE};
+	int             rc = append->row_cells == 0 ? -DER_INVAL : 0;
 
-	if (append->row_cells == 0)
-		return -DER_INVAL;
-	if (append->writer == 0)
-		append->writer = plat_random() | 1;
-	move.append = *append;
 	d_iov_set(&move.piece, (void *)piece, bytes);
-	rc = end_move_run(&move);
+	while (rc == 0 && move.piece_first == NO_PIECE)
+		rc = end_move_run(&move);
 	if (rc != 0)
 		return rc;
 	if (move.piece_first != append->end)
@@ -189,39 +218,42 @@ pydaos_array_grow(uint64_t oh, struct pydaos_append *append, const void *piece, 
 	return 0;
 }
 
+/** It also removes the mark of a failed append, for which others would wait. */
 static int
 end_lower(struct end_move *move, daos_handle_t th, uint64_t size)
 {
-	const struct pydaos_append *append = &move->append;
+	const struct pydaos_append *append = move->append;
+	bool is_last = append->first < size && size == append->end && (size % append->row_cells == 0 || has_own_mark(move));
 
-	if (size != append->end || (size % append->row_cells != 0 && move->row_writer != append->writer))
+	if (!is_last && !has_own_mark(move))
 		return -DER_EXIST;
-	move->row_writer = 0;
-	return daos_array_set_size(move->oh, th, append->first, NULL);
+	move->mark = 0;
+	return is_last ? daos_array_set_size(move->oh, th, append->first, NULL) : 0;
 }
 
 int
-pydaos_array_take_back(uint64_t oh, const struct pydaos_append *append)
+pydaos_array_take_back(uint64_t oh, struct pydaos_append *append)
 {
-	if (append->first == append->end)
+	if (append->first == append->end && append->mark == 0)
 		return 0;
-	return end_move_run(&(struct end_move){.oh = {oh}, .change = end_lower, .append = *append});
+	return end_move_run(&(struct end_move){.oh = {oh}, .change = end_lower, .append = append});
 }
 
 static int
 end_trim(struct end_move *move, daos_handle_t th, uint64_t size)
 {
-	move->row_writer = 0;
-	return daos_array_set_size(move->oh, th, row_start(&move->append, size), NULL);
+	move->mark = 0;
+	return daos_array_set_size(move->oh, th, row_start(move->append, size), NULL);
 }
 
 int
 pydaos_array_resize(uint64_t oh, uint64_t row_cells, uint64_t cells)
 {
-	uint64_t size = 0;
-	int      rc = row_cells > 1 ? pydaos_array_size(oh, &size) : 0;
+	struct pydaos_append rows = {.row_cells = row_cells};
+	uint64_t             size = 0;
+	int                  rc = row_cells > 1 ? pydaos_array_size(oh, &size) : 0;
 
 	if (rc == 0 && size != 0 && size % row_cells != 0 && size < cells) /* The cells of an unfinished row must not appear. */
-		rc = end_move_run(&(struct end_move){.oh = {oh}, .change = end_trim, .append.row_cells = row_cells});
+		rc = end_move_run(&(struct end_move){.oh = {oh}, .change = end_trim, .append = &rows});
 	return rc != 0 ? rc : daos_array_set_size((daos_handle_t){oh}, DAOS_TX_NONE, cells, NULL);
 }

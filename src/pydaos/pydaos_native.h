@@ -86,10 +86,11 @@ int pydaos_array_resize(uint64_t oh, uint64_t row_cells, uint64_t cells);
 int pydaos_array_read(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes);
 int pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const void *buf, uint64_t bytes);
 
-/** One call that adds rows. The caller sets @row_cells, and zeroes the rest. */
+/** One call that adds rows. The caller sets @row_cells and @patience_s, and zeroes the rest. */
 struct pydaos_append {
 	uint64_t row_cells;
-	uint64_t writer;     /**< a random number that marks its unfinished row */
+	uint64_t patience_s; /**< how long it waits for the owner of another mark */
+	uint64_t mark;       /**< the random number that it has stored to make others wait, or 0 */
 	uint64_t first, end; /**< its newest cells, as far back as no other append lies between them */
 };
 
@@ -99,4 +100,4 @@ struct pydaos_append {
  */
 int pydaos_array_grow(uint64_t oh, struct pydaos_append *append, const void *piece, uint64_t bytes);
 /** Removes the newest cells of @append again. EXIST: they stay, because they are no longer the last ones */
-int pydaos_array_take_back(uint64_t oh, const struct pydaos_append *append);
+int pydaos_array_take_back(uint64_t oh, struct pydaos_append *append);

@@ -91,6 +91,7 @@ def between_pieces(monkeypatch, action, at=(2,)):
             action()
         grow(*args)
     monkeypatch.setattr(pydaos._driver, 'ATOMIC_APPEND_BYTES', 8000)
+    monkeypatch.setattr(pydaos._driver, 'APPEND_PATIENCE_SECONDS', 0)
     monkeypatch.setattr(Driver, '_array_grow', act_and_grow)
 
 
@@ -132,10 +133,28 @@ def test_two_writers_never_share_a_long_row(cont, name, rival, left, monkeypatch
     def begin_row():
         stored.oh.driver._array_grow(stored.oh, name, NativeAppend(row.nbytes), memoryview(row.tobytes()[:8000]))
     between_pieces(monkeypatch, {'appends': lambda: stored.append(row), 'is killed': begin_row, 'resizes': lambda: stored.resize(2)}[rival])
-    with pytest.raises(pydaos.PyDError, match='take turns'):
+    with pytest.raises(pydaos.PyDError, match='add that row again'):
         stored.append(np.ones(2500))
     stored.append(np.full(2500, 3.0))
     assert [set(row) for row in stored] == [{value} for value in (*left, 3)]
+
+
+def test_small_appends_do_not_starve_a_large_one(cont, name):
+    stored = cont.array(name, [0.0])
+    with ThreadPoolExecutor(1) as thread:
+        large = thread.submit(stored.extend, np.ones(2_000_000))
+        for _ in itertools.takewhile(lambda _: not large.done(), range(3000)):
+            stored.append(0.0)
+        assert large.done()
+    assert np.asarray(stored).sum() == 2_000_000
+
+
+def test_threads_add_long_rows(cont, name, monkeypatch):
+    monkeypatch.setattr(pydaos._driver, 'ATOMIC_APPEND_BYTES', 8000)
+    stored = cont.array(name, np.zeros((0, 2500)))
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(lambda nr: stored.append(np.full(2500, float(nr))), range(20)))
+    assert sorted(tuple(set(row)) for row in stored) == [(nr,) for nr in range(20)]
 
 
 @pytest.mark.parametrize('row_shape', [(), (3,)], ids=str)

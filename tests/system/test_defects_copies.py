@@ -162,6 +162,23 @@ def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
     expect_right('good' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the good file is replaced')
 
 
+def test_a_link_is_not_moved_if_its_file_changes_during_the_copy(c):
+    program = '''if True:
+        import sys, fsspec, pydaos._driver
+        fs, publish = fsspec.filesystem('daos'), pydaos._driver.Driver.file_publish
+        def write_and_publish(*args):
+            with open(sys.argv[1], 'r+b') as f:
+                f.write(b'new')
+            publish(*args)
+        pydaos._driver.Driver.file_publish = write_and_publish
+        fs.mv('tank/linked/link', 'tank/unlinked/file')'''
+    mnt = mount_new(c, 'linked')
+    c.cont('tank', 'unlinked')
+    write_synced(mnt / 'file', b'old')
+    (mnt / 'link').symlink_to('file')
+    assert 'was not removed' in c.run('/usr/bin/python3', '-c', program, mnt / 'file').err and (mnt / 'link').is_symlink()
+
+
 def test_a_large_append_fails_in_a_full_pool(c):
     program = '''if True:
         import contextlib, fsspec

@@ -11,7 +11,6 @@ import enum
 import errno
 import itertools
 import os
-import struct
 import time
 import weakref
 from collections.abc import Iterator, Sequence
@@ -22,6 +21,7 @@ from ._native import (EXIST, KEY2BIG, Anchor, Cont, NativeAppend, NativeAttrs, N
                       address, check, decode, text, unfilled_bytes)
 
 ATOMIC_APPEND_BYTES = 16 << 20  # half of what a transaction can hold
+APPEND_PATIENCE_SECONDS = 10
 KEYS_PER_PAGE = 512
 STOP_WAIT_SECONDS = 10
 Buffer = bytes | memoryview
@@ -278,7 +278,7 @@ class Driver:
         check(f"'{name}' cannot be written", rc)
 
     def array_append(self, handle: Handle, name: str, row_cells: int, rows: int, data: Buffer) -> None:
-        view, append = memoryview(data).cast('B'), NativeAppend(row_cells)
+        view, append = memoryview(data).cast('B'), NativeAppend(row_cells, APPEND_PATIENCE_SECONDS)
         try:
             for piece in _atomic_pieces(view, len(view) // rows):
                 self._array_grow(handle, name, append, piece)
@@ -289,8 +289,7 @@ class Driver:
     def _array_grow(self, handle: Handle, name: str, append: NativeAppend, piece: memoryview) -> None:
         rc = self._call('array_grow', handle.value, byref(append), address(piece), len(piece))
         if rc == EXIST:
-            check(f"another process has changed the length of '{name}'; processes must take turns to add rows of more than "
-                  f'{ATOMIC_APPEND_BYTES >> 20} MiB', rc)
+            check(f"another process has changed the length of '{name}' while a long row was written; add that row again", rc)
         check(f"'{name}' cannot be written", rc)
 
     # ---- mounts of POSIX containers ----

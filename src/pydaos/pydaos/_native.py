@@ -27,7 +27,7 @@ class Anchor(ctypes.Structure):
 
 
 class NativeAppend(ctypes.Structure):
-    _fields_ = [('row_cells', c_uint64), ('writer', c_uint64), ('first', c_uint64), ('end', c_uint64)]
+    _fields_ = [('row_cells', c_uint64), ('patience_s', c_uint64), ('mark', c_uint64), ('first', c_uint64), ('end', c_uint64)]
 
 
 class NativeStat(ctypes.Structure):

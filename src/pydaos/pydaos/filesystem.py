@@ -344,13 +344,14 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def _copy_file_and_remove(self, source: str, target: str) -> None:
         """The copy gets its name at once, even in a transaction."""
-        ino, attrs = self._removable(source).ino, self._call('fs_get_attrs', source)
+        name, attrs = self._removable(source), self._call('fs_get_attrs', source)
         with self._open(source, 'rb', cache_type='none') as old, self._open(target, 'wb', autocommit=True) as new:
             new.attrs = attrs
             shutil.copyfileobj(old, new, DaosFile.DEFAULT_BLOCK_SIZE)
+        is_torn = stat.S_ISLNK(name.mode) and self._call('fs_get_attrs', source).st != attrs.st  # the removal checks only the link
         try:
-            if new.is_published:
-                return self._call('fs_remove_if', source, ino, attrs)
+            if new.is_published and not is_torn:
+                return self._call('fs_remove_if', source, name.ino, attrs)
         except OSError as error:
             if error.errno != errno.ESTALE:
                 raise
