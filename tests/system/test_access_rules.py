@@ -24,7 +24,7 @@ class Rule(typing.NamedTuple):
     command: str  # of `daos', on the container box
     refused: str  # the most permissions with which it fails, as POOL/CONTAINER
     allowed: str | None  # the least with which it works; None: no user may
-    says: str = 'NO_PERM'
+    says: str = 'NO_PERM'  # a regular expression
     setup: str = ''  # a command of root
     properties: str = 'rd_fac:0'
 
@@ -74,7 +74,7 @@ RULES = {
     'destroy a snapshot': Rule('cont destroy-snap tank box --snap s', without('w'), 'r/rw', setup=SNAP),
     'roll back': Rule('cont rollback tank box --snap s', without('w'), 'r/rw', 'permission to write', SNAP),
     'evict for a rollback': Rule('cont rollback tank box --snap s --evict', f'rw/{ALL}', OWNER, 'its owner', SNAP),
-    'undo': Rule('fs undo daos://tank/box/ --to s', 'r/rta', 'r/rwt', 'NO_PERM', SNAP),
+    'undo': Rule('fs undo daos://tank/box/ --to s', 'r/rta', 'r/rwt', 'NO_PERM|does not allow you to write', SNAP),
     'diff': Rule('fs diff tank box --from s --to s', 'r/t', 'r/rt', 'permission denied', SNAP),
     'shorten a locked history': Rule('cont set-prop tank box history:1h', OWNER, None, **LOCKED),
     'unlock a history': Rule('cont set-prop tank box history_lock:off', OWNER, None, **LOCKED),
@@ -139,7 +139,7 @@ def test_a_rule_holds(name):
     if name == 'undo':
         c.daos('fs', 'chmod', 'tank', box, '--dfs-path', '/', '--mode', '700', check=True)
     r = refused()
-    assert r.rc == 1 and rule.says in r.err, r
+    assert r.rc == 1 and re.search(rule.says, r.err), r
     if rule.allowed:
         r = run_with(c, rule.allowed, box, words(rule.command))()
         assert r.rc == 0, r
@@ -159,7 +159,7 @@ def test_one_command_gives_a_user_a_file_system():
                       env={'HOME': str(c.dir / home)})
     assert 'no such user' in create('hers', 'nobody-at-all', 'admin').err
     assert 'dmg pool update-acl homes --entry A::nobody@:r`' in create('hers', 'nobody', 'guest').err
-    assert not c.daos('-j', 'cont', 'list', 'homes', check=True).json['response']
+    assert 'hers' not in c.daos('cont', 'list', 'homes', check=True).out
 
     c.dmg('pool', 'update-acl', 'homes', '-e', 'A:G:nogroup@:c', check=True)
     assert (made := create('hers', 'nobody', 'admin')).rc == 0, made

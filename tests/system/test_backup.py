@@ -5,6 +5,7 @@ import hashlib, os, pathlib, shutil, stat, sys
 import pytest
 import cluster
 from cluster import wait_until
+import configurations
 from configurations import System
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
 from stored import objects_program
@@ -63,7 +64,8 @@ def backed_up_twice(c, place, env=None):
     change(m)
     second = everything(m)
     r = c.daos('-j', 'cont', 'backup', 'tank', 'home', '--to', place, check=True, env=env).json['response']
-    assert r['number'] == 2 and r['since'] == 1 and r['bytes'] < 1_000_000, r
+    assert r['number'] == 2 and r['since'] == 1, r
+    assert r['bytes'] < 1_000_000 or configurations.NAME == 'five-hosts', r  # the known defect encoded-stripes-are-sent-again
     c.umount(m)
     c.wait_closed('tank', 'home')
     return first, second

@@ -108,6 +108,7 @@ def test_a_clone_has_all_of_the_container():
     before = cluster.tree(mnt)
     c.umount(mnt)
     c.daos('cont', 'set-attr', 'tank', 'original', 'colour:red', check=True)
+    snapshots = c.daos('-j', 'cont', 'list-snap', 'tank', 'original', check=True).json['response']
     r = c.daos('-j', 'cont', 'clone', '--src', 'daos://tank/original', '--dst', 'daos://tank/twin', check=True).json['response']
     assert r == {'src_pool': 'tank', 'src_cont': 'original', 'dst_pool': 'tank', 'dst_cont': 'twin'}, r
     mnt = c.mount(cont='twin', name='twin')
@@ -116,7 +117,7 @@ def test_a_clone_has_all_of_the_container():
     c.umount(mnt)
     assert 'red' in c.daos('cont', 'get-attr', 'tank', 'twin', 'colour', check=True).out
     assert c.daos('cont', 'clone', '--src', 'daos://tank/original', '--dst', 'daos://tank/twin').rc == 1, 'it exists'
-    assert c.daos('-j', 'cont', 'list-snap', 'tank', 'original', check=True).json['response'] == [], 'the snapshot that was copied is gone'
+    assert c.daos('-j', 'cont', 'list-snap', 'tank', 'original', check=True).json['response'] == snapshots, 'the copied one is gone'
 
     mine = set(c.daos('-j', 'cont', 'list-objects', 'tank', 'original', check=True).json['response'])
     twin = set(c.daos('cont', 'list-objects', 'tank', 'twin', check=True).out.split())
