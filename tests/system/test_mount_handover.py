@@ -34,6 +34,10 @@ def there(c, request):
     return c.other / request.node.name
 
 
+def handle_nr(c, cont):
+    return c.daos('-j', 'cont', 'query', 'tank', cont, check=True).json['response']['num_handles']
+
+
 @contextlib.contextmanager
 def unsupervised(c, subdir, *wrapper):
     """Yields the mount point and the process of `dfuse -f`."""
@@ -135,6 +139,38 @@ def test_the_next_daemon_stores_the_journal(c, there, leases):
         assert os.pread(temporary.fileno(), 100, 0) == b'unnamed'
         assert os.listdir(there / 'a/b') == ['f'] and (there / 'a/b/f').read_text() == 'text'
         assert [(there / name).stat().st_mtime for name in ('a/b/f', 'a/b')] == [7, 7] and not (there / 'temporary').exists()
+
+
+@needs_resend
+@pytest.mark.parametrize('company', ['alone', 'beside-a-mount'])
+def test_a_check_spares_the_data_whose_names_are_in_the_journal(c, company, monkeypatch):
+    c.cont('tank', company)
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
+    data = random.randbytes(3 << 20)
+    with contextlib.ExitStack() as stack:
+        if company != 'alone':
+            stack.callback(c.umount, c.mount('tank', company, name='company'))
+        m = stack.enter_context(Supervised(c, 'supervised', 'tank', company, '--lock-timeout=2'))
+        with paused(m.supervisor.pid):
+            (m.mnt / 'f').write_bytes(data)
+            daemon_kill(m)
+            wait_until('the handle is closed', lambda: handle_nr(c, company) == (1 if company == 'alone' else 2))
+            r = c.daos('fs', 'check', 'tank', company, '--flags', 'remove')
+        assert (m.mnt / 'f').read_bytes() == data, r
+
+
+@needs_resend
+def test_a_check_frees_the_data_of_a_dead_supervisor_when_it_evicts(c, monkeypatch):
+    c.cont('tank', 'abandoned')
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
+    m = Supervised(c, 'abandoned', 'tank', 'abandoned')
+    with paused(m.supervisor.pid):
+        (m.mnt / 'f').write_bytes(random.randbytes(3 << 20))
+        daemon_kill(m)
+        m.supervisor.kill()
+    libc.umount2(os.fsencode(m.mnt), MNT_DETACH)
+    assert 'leaked OIDs in namespace = 1' in c.daos('fs', 'check', 'tank', 'abandoned', '--flags', 'remove,evict', check=True).out
+    assert c.daos('-j', 'fs', 'clients', 'tank', 'abandoned', check=True).json['response']['clients'] == []
 
 
 @needs_resend

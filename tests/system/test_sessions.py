@@ -157,7 +157,7 @@ def test_a_client_is_listed_and_evicted(c, mount, file):
     assert client['id'] in c.daos('filesystem', 'clients', 'tank', 'home', check=True).out
     for wrong, text in ('12', '16 hexadecimal digits'), ('0' * 16, 'no such client'):
         assert text in c.daos('filesystem', 'clients', 'tank', 'home', '--evict', wrong).err
-    c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client['id'], check=True)
+    assert c.daos('-j', 'filesystem', 'clients', 'tank', 'home', '--evict', client['id']).json['status'] == 0
     assert gets(rival)
     assert_write_is_refused(held)
     store(unlocked, b'goes on')

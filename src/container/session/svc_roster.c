@@ -387,18 +387,20 @@ notice_has_passed(const struct svc_session *session)
 	return svc_session_has_expired(session) && session->awaited_ns != 0 && plat_boot_ns() - session->awaited_ns > notice_ns;
 }
 
+/** A successor can still store the names of files that a resumable session has written. So only an eviction ends such a one. */
+MAY_YIELD static bool
+session_cannot_return(struct svc_roster *roster, const struct svc_session *session)
+{
+	return !session->df.is_resumable && hdl_is_closed(roster, session);
+}
+
 /** May free @session. Errors: ALREADY there is nothing to do now */
 MAY_YIELD static int
 session_judge(struct svc_roster *roster, struct svc_session *session)
 {
-	bool is_closed = hdl_is_closed(roster, session);
-	bool is_over = notice_has_passed(session) || (is_closed && !session->df.is_resumable);
-	int  rc;
-
-	if (!is_over || (session->state == SVC_SESSION_FENCED && !is_closed))
-		return -DER_ALREADY;
-	rc = session_fence(roster, session);
-	return rc == 0 && is_closed ? session_remove(roster, session) : rc;
+	if (session_cannot_return(roster, session))
+		return session_fence(roster, session) ?: session_remove(roster, session);
+	return notice_has_passed(session) && session->state != SVC_SESSION_FENCED ? session_fence(roster, session) : -DER_ALREADY;
 }
 
 static void
@@ -476,7 +478,7 @@ roster_sweep(struct svc_roster *roster)
 
 	d_list_for_each_safe(session, next, &roster->sessions, link)
 		if (svc_session_has_expired(session) && session->claim_nr == 0 && session->report.nr == 0 &&
-		    !session->has_unknown_locks && hdl_is_closed(roster, session) && session_remove(roster, session) != 0)
+		    !session->has_unknown_locks && session_cannot_return(roster, session) && session_remove(roster, session) != 0)
 			break;
 }
 

@@ -110,7 +110,8 @@ client_evict(struct cli *cli, const char *id)
 
 	if (err != 0)
 		return clients_fail(cli, err);
-	fprintf(cli->out, "Client %s has lost its locks\n", id);
+	if (!cli->json)
+		fprintf(cli->out, "Client %s has lost its locks\n", id);
 	return daos_cli_done(cli);
 }
 
@@ -125,7 +126,7 @@ clients_print(struct cli *cli)
 		json_decref(clients);
 		return clients_fail(cli, rc);
 	}
-	if (json_array_size(clients) == 0)
+	if (!cli->json && json_array_size(clients) == 0)
 		fprintf(cli->out, "Container %s has no clients with a session\n", s->cont);
 	else if (!cli->json)
 		table_print(clients);

@@ -8,7 +8,7 @@
  *
  * If others have the container open, the check is *shared*. It then reads the tree in the snapshot of the table. A mount can store
  * an object before its name, so the check spares all objects of mounts that still have a session. For the other mounts, it reads
- * the tree once more, in a snapshot from after their end.
+ * the tree once more, in a snapshot from after their end. A session can also outlive its handle, while its mount restarts.
  */
 #include <daos/dfs_lib_int.h>
 #include <daos_damage.h>
@@ -388,6 +388,55 @@ spare_open(struct check *c, daos_obj_id_t oid)
 	return daos_is_array(oid) ? spare_if_open(c, oid, dfs_oid2ino(oid)) : 0;
 }
 
+/** EEXIST: @ret_id has the first client */
+static int
+client_take_id(void *ret_id, const dfs_client_t *client)
+{
+	*(uint64_t *)ret_id = client->dc_id;
+	return EEXIST;
+}
+
+/** ENOENT: the container has no sessions */
+static int
+client_find_any(const struct check *c, uint64_t *ret_id)
+{
+	int rc = dfs_clients_list(c->dfs->coh, client_take_id, ret_id);
+
+	if (rc == 0 || rc == ENOTSUP)
+		return ENOENT;
+	return rc == EEXIST ? 0 : rc;
+}
+
+/** All other handles are closed, so each eviction removes its session. */
+static int
+clients_evict(const struct check *c)
+{
+	uint64_t id = 0;
+	int      rc;
+
+	while ((rc = client_find_any(c, &id)) == 0) {
+		rc = dfs_client_evict(c->dfs->coh, id);
+		if (rc != 0 && rc != ENOENT)
+			return rc;
+	}
+	return rc == ENOENT ? 0 : rc;
+}
+
+/** No session can store a name beside an exclusive handle, so the tree is read once. */
+static int
+mark_all_alone(struct check *c)
+{
+	uint64_t id;
+	int      rc = mark_all(c);
+
+	if (rc != 0)
+		return rc;
+	rc = client_find_any(c, &id);
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	return each_lost(c, spare_new);
+}
+
 static int
 mark_all_shared(struct check *c)
 {
@@ -400,15 +449,76 @@ mark_all_shared(struct check *c)
 		rc = mark_all_at(c, epoch) ?: each_lost(c, spare_open);
 		(void)daos_cont_destroy_snap(c->dfs->coh, (daos_epoch_range_t){.epr_lo = epoch, .epr_hi = epoch}, NULL);
 	}
-	if (rc == 0 && c->spared_nr > 0)
-		printf("DFS checker: %" PRIu64 " objects without a name stay, because running clients may use them\n",
-		       c->spared_nr);
+	return rc;
+}
+
+/* ---- new names ---- */
+
+#define FOUND_NAME_BYTES 48
+
+/** An entry for an object that has none. */
+static int
+entry_make(struct check *c, daos_obj_id_t oid, struct dfs_entry *entry)
+{
+	struct timespec now = dfs_now();
+
+	*entry = (struct dfs_entry){
+		.oid = oid, .mode = S_IFDIR | 0700, .uid = geteuid(), .gid = getegid(), .mtime = now, .ctime = now};
+	if (!daos_is_array(oid))
+		return 0;
+	entry->mode = S_IFREG | 0600;
+	return dfs_chunk_size_guess(c->dfs, oid, &entry->chunk_size);
+}
+
+static void
+found_name(daos_obj_id_t oid, char name[FOUND_NAME_BYTES])
+{
+	snprintf(name, FOUND_NAME_BYTES, "%" PRIu64 ".%" PRIu64, oid.hi, oid.lo);
+}
+
+struct relinking {
+	struct check  *c;
+	daos_obj_id_t  oid;
+	struct dfs_row row;
+};
+
+/** ENOENT: the file has no entry in a table */
+static int
+pointer_restore_tx(daos_handle_t th, void *arg)
+{
+	const struct relinking *r = arg;
+	struct dfs_entry        entry;
+	char                    name[FOUND_NAME_BYTES];
+	int                     rc = dfs_entry_fetch_tx(r->row.oh, th, r->row.key, false, &entry);
+
+	if (rc != 0)
+		return rc == EIO ? ENOENT : rc;
+	if (!dfs_same_oid(entry.oid, r->oid) || dfs_file_has_flag(&entry, DFS_SIZE_UNLINKED))
+		return ENOENT;
+	entry.link_nr = 1;
+	found_name(r->oid, name);
+	return dfs_row_change(&r->row, th, DFS_FIELD(LINK_NR), &entry) ?: dfs_pointer_write(r->c->lost->oh, th, name, r->oid, NULL);
+}
+
+/** A file with hard links keeps its entry when it loses its names. That has the true chunk size, owner and attributes. */
+static int
+pointer_restore(struct check *c, daos_obj_id_t oid)
+{
+	struct relinking r = {.c = c, .oid = oid};
+	int              rc = daos_is_array(oid) ? dfs_row_open(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid), &r.row) : ENOENT;
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_tx_run(c->dfs, pointer_restore_tx, &r);
+	dfs_row_close(&r.row);
 	return rc;
 }
 
 /* ---- loops ---- */
 
 struct loop_search {
+	struct check *c;
+	daos_handle_t dir_oh;
 	daos_obj_id_t top;
 	daos_obj_id_t dir; /**< has the entry that leads back to @top */
 	char          name[DFS_MAX_NAME + 1];
@@ -427,11 +537,39 @@ find_way_back(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	return ELOOP;
 }
 
+static int
+loop_cut_tx(daos_handle_t th, void *arg)
+{
+	const struct loop_search *search = arg;
+	struct dfs_entry          entry;
+	char                      name[FOUND_NAME_BYTES];
+
+	found_name(search->top, name);
+	return entry_make(search->c, search->top, &entry)
+		       ?: dfs_entry_remove(search->dir_oh, th, search->name)
+		       ?: dfs_entry_insert_tx(search->c->lost->oh, th, name, &entry);
+}
+
+/** One transaction moves the top of the loop. If that lacked a name after an interruption, a later check could delete the tree. */
+static int
+loop_cut(struct check *c, struct loop_search *search)
+{
+	int rc = daos_der2errno(dfs_holder_open(c->dfs->coh, search->dir, DAOS_OO_RW, &search->dir_oh));
+
+	if (rc != 0)
+		return rc;
+	dfs_charge_drop(c->dfs, search->top);
+	rc = dfs_tx_run(c->dfs, loop_cut_tx, search);
+	(void)daos_obj_close(search->dir_oh, NULL);
+	c->lost_nr++;
+	return rc ?: mark(c, search->top) ?: mark_below(c, search->top);
+}
+
 /** If lost directory @oid is part of a loop, reports that. A relink cuts the loop; a removal marks all of it, so that it stays. */
 static int
 handle_loop(struct check *c, daos_obj_id_t oid)
 {
-	struct loop_search search = {.top = oid};
+	struct loop_search search = {.c = c, .top = oid};
 	int                rc = visit_below(c, oid, find_way_back, &search);
 
 	if (rc != ELOOP)
@@ -439,26 +577,12 @@ handle_loop(struct check *c, daos_obj_id_t oid)
 	c->loop_nr++;
 	printf("DFS checker: directory \"%s\" (%" PRIu64 ".%" PRIu64 ") was moved below itself; %s\n", search.name, oid.hi, oid.lo,
 	       c->flags & DFS_CHECK_RELINK ? "it moves to /" LOST_FOUND : "its files are kept, and flag relink recovers them");
-	if (c->flags & DFS_CHECK_RELINK) /* Afterwards the top of the loop is an ordinary lost directory. */
-		return name_remove(c, search.dir, search.name);
+	if (c->flags & DFS_CHECK_RELINK)
+		return loop_cut(c, &search);
 	return c->flags & DFS_CHECK_REMOVE ? mark_below(c, oid) : 0;
 }
 
 /* ---- what is lost ---- */
-
-/** An entry for an object that has none. */
-static int
-entry_make(struct check *c, daos_obj_id_t oid, struct dfs_entry *entry)
-{
-	struct timespec now = dfs_now();
-
-	*entry = (struct dfs_entry){
-		.oid = oid, .mode = S_IFDIR | 0700, .uid = geteuid(), .gid = getegid(), .mtime = now, .ctime = now};
-	if (!daos_is_array(oid))
-		return 0;
-	entry->mode = S_IFREG | 0600;
-	return dfs_chunk_size_guess(c->dfs, oid, &entry->chunk_size);
-}
 
 static int
 punch(struct check *c, daos_obj_id_t oid)
@@ -532,7 +656,7 @@ static int
 handle_lost(struct check *c, daos_obj_id_t oid)
 {
 	struct dfs_entry entry;
-	char             name[48];
+	char             name[FOUND_NAME_BYTES];
 	int              rc;
 
 	if (dfs_oid_is_table(oid)) /* which no name leads to */
@@ -543,7 +667,7 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 		if (rc != 0)
 			return rc;
 	}
-	snprintf(name, sizeof(name), "%" PRIu64 ".%" PRIu64, oid.hi, oid.lo);
+	found_name(oid, name);
 	c->lost_nr++;
 	if (c->flags & DFS_CHECK_PRINT)
 		printf("oid[%" PRIu64 "]: %s\n", c->lost_nr, name);
@@ -551,6 +675,9 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 		c->left.df_orphan_nr++;
 		return 0;
 	}
+	rc = c->flags & DFS_CHECK_RELINK ? pointer_restore(c, oid) : ENOENT;
+	if (rc != ENOENT)
+		return rc;
 	rc = dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)); /* it may have had hard links */
 	if (rc != 0 && rc != ENOENT)
 		return rc;
@@ -628,7 +755,9 @@ run(struct check *c, const char *name)
 	int      rc = c->flags & DFS_CHECK_VERIFY ? compare_copies(c) : 0;
 
 	if (rc == 0)
-		rc = c->is_shared ? mark_all_shared(c) : mark_all(c);
+		rc = c->is_shared ? mark_all_shared(c) : mark_all_alone(c);
+	if (rc == 0 && c->spared_nr > 0)
+		printf("DFS checker: %" PRIu64 " objects without a name stay, because clients may use them\n", c->spared_nr);
 	if (rc == 0)
 		printf("DFS checker: marked %" PRIu64 " files/directories\n", c->marked_nr);
 	if (rc == 0 && (c->flags & DFS_CHECK_RELINK))
@@ -698,12 +827,14 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		rc = daos_cont_open(poh, cont, DAOS_COO_RW, &coh, NULL, NULL);
 	if (rc != 0)
 		return daos_der2errno(rc);
-	rc = (flags & DFS_CHECK_DROP_LOST ? dfs_drop_resume(coh) : 0) ?: dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
+	rc = (flags & DFS_CHECK_DROP_LOST ? dfs_drop_resume(poh, coh) : 0) ?: dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
 	if (rc == 0) {
 		c.view = c.dfs;
 		rc = dfs_begin_maintenance(c.dfs);
 		if (rc == 0 && c.is_shared)
 			rc = sharing_begin(&c);
+		else if (rc == 0 && (flags & DFS_CHECK_EVICT_ALL))
+			rc = clients_evict(&c);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
 			rc = dfs_drop_check_relinked(c.dfs) ?: orphans_free(&c);
 		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))
@@ -712,7 +843,7 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 			rc = with_table(&c, name);
 		if (rc == EAGAIN)
 			printf("DFS checker: a client does not respond; `daos filesystem clients` shows it. "
-			       "If its host is gone, run `dmg system cleanup HOST`\n");
+			       "If its host is gone, run `dmg system cleanup HOST`, and evict that client\n");
 		dfs_lock_release_tagged(c.dfs, dfs_creator_of(0), 0);
 		(void)dfs_umount(c.dfs);
 		free(c.damaged);

@@ -29,10 +29,9 @@
 #define MARK_AKEY "DFS_REWRITE"
 
 struct rewrite {
-	daos_obj_id_t     oid;
+	daos_obj_id_t     oid, shelter_oid;
 	daos_handle_t     super, object, shelter; /**< these handles follow no split */
 	daos_handle_t     remains;                /**< the object, for lists with gaps */
-	daos_handle_t     listed;                 /**< the same, on one replica */
 	struct obj_reader reader;
 	daos_handle_t     to;                    /**< gets the values that are read */
 	uint64_t          value_nr;              /**< that were written */
@@ -50,6 +49,14 @@ static bool
 is_lost(int rc)
 {
 	return rc == -DER_IO || rc == -DER_CSUM;
+}
+
+static int
+errno_of(int rc)
+{
+	if (rc == -DER_ALREADY) /* of loss_confirm() */
+		return EIO;
+	return rc == -DER_RF ? EHOSTDOWN : daos_der2errno(rc);
 }
 
 /* ---- the mark ---- */
@@ -146,9 +153,10 @@ value_put(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t bytes
 {
 	struct rewrite *r = arg;
 	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){data, bytes, bytes}};
+	int             rc = daos_obj_update(r->to, DAOS_TX_NONE, 0, dkey, 1, iod, &sgl, NULL);
 
 	r->value_nr++;
-	return daos_obj_update(r->to, DAOS_TX_NONE, 0, dkey, 1, iod, &sgl, NULL);
+	return is_lost(rc) ? -DER_UNREACH : rc; /* The callers would take a failed write for a lost key, and drop that. */
 }
 
 static int
@@ -243,22 +251,33 @@ dkey_save(void *arg, daos_key_t *dkey, const daos_key_desc_t *kd)
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
-/** Replicas can lack different keys until they have filled each other's ranges. So each is listed, which needs a fixed epoch. */
+/** Lists the dkeys of each replica, and so fails if one does not answer. That needs a fixed epoch. */
 static int
-shelter_fill(struct rewrite *r, daos_handle_t coh, uint32_t replica_nr)
+replicas_list(daos_handle_t coh, daos_obj_id_t oid, uint32_t replica_nr, typeof(key_count) *cb, void *arg)
 {
-	daos_epoch_t epoch = 0;
-	int          rc = daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL) ?: daos_cont_create_snap(coh, &epoch, NULL, NULL);
+	daos_epoch_t  epoch = 0;
+	daos_handle_t oh;
+	int           rc = daos_obj_open(coh, oid, DAOS_OO_RO, &oh, NULL);
 
 	if (rc != 0)
 		return rc;
+	rc = daos_obj_salvage(oh) ?: daos_cont_create_snap(coh, &epoch, NULL, NULL);
+	for (uint32_t i = 0; rc == 0 && i < MIN_OF(replica_nr, DC_OBJ_MEMBER_MAX); i++)
+		rc = dc_obj_look_at(client_current(), oh, i, epoch) ?: obj_each_key(oh, DAOS_TX_NONE, NULL, cb, arg);
+	if (epoch != 0)
+		(void)daos_cont_destroy_snap(coh, (daos_epoch_range_t){epoch, epoch}, NULL);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+/** Replicas can lack different keys until they have filled each other's ranges. So each is listed. */
+static int
+shelter_fill(struct rewrite *r, daos_handle_t coh, uint32_t replica_nr)
+{
 	r->reader.oh = r->object;
 	r->to = r->shelter;
-	for (uint32_t i = 0; rc == 0 && i < MIN_OF(replica_nr, DC_OBJ_MEMBER_MAX); i++)
-		rc = dc_obj_look_at(client_current(), r->listed, i, epoch)
-			     ?: obj_each_key(r->listed, DAOS_TX_NONE, NULL, dkey_save, r);
-	(void)daos_cont_destroy_snap(coh, (daos_epoch_range_t){epoch, epoch}, NULL);
-	return rc != 0 ? rc : copy_verify(r->shelter, r->dkey_nr);
+	return daos_obj_punch(r->shelter, DAOS_TX_NONE, 0, NULL)
+		       ?: replicas_list(coh, r->oid, replica_nr, dkey_save, r) ?: copy_verify(r->shelter, r->dkey_nr);
 }
 
 /** Step 4, unless step 3 has failed with @rc. */
@@ -294,6 +313,7 @@ rewrite_open(struct rewrite *r, daos_handle_t coh)
 	daos_obj_id_t shelter = {.hi = DFS_OID_HI_SHELTER};
 	int           rc = daos_obj_generate_oid(coh, &shelter, DAOS_OT_AKEY_LEXICAL, daos_obj_id2class(r->oid), 0, 0);
 
+	r->shelter_oid = shelter;
 	r->reader = (struct obj_reader){.put = value_put, .arg = r};
 	if (rc == 0)
 		rc = daos_obj_open(coh, shelter, DAOS_OO_RW, &r->shelter, NULL);
@@ -301,15 +321,13 @@ rewrite_open(struct rewrite *r, daos_handle_t coh)
 		rc = daos_obj_open(coh, r->oid, DAOS_OO_RW, &r->object, NULL);
 	if (rc == 0)
 		rc = daos_obj_open(coh, r->oid, DAOS_OO_RO, &r->remains, NULL) ?: daos_obj_salvage(r->remains);
-	if (rc == 0)
-		rc = daos_obj_open(coh, r->oid, DAOS_OO_RO, &r->listed, NULL) ?: daos_obj_salvage(r->listed);
 	return rc;
 }
 
 static void
 rewrite_close(struct rewrite *r)
 {
-	const daos_handle_t handles[] = {r->shelter, r->object, r->remains, r->listed};
+	const daos_handle_t handles[] = {r->shelter, r->object, r->remains};
 
 	for (unsigned i = 0; i < ARRAY_NR(handles); i++)
 		if (daos_handle_is_valid(handles[i]))
@@ -319,10 +337,10 @@ rewrite_close(struct rewrite *r)
 
 /** Uses the newest pool map. RF: a replica is out of service, or is still being filled */
 static int
-replicas_count(const dfs_t *dfs, daos_obj_id_t oid, uint32_t *ret_nr, uint32_t *ret_version)
+replicas_count(daos_handle_t poh, daos_handle_t coh, daos_obj_id_t oid, uint32_t *ret_nr, uint32_t *ret_version)
 {
 	struct pl_layout *layout;
-	int rc = daos_pool_query(dfs->poh, NULL, &(daos_pool_info_t){0}, NULL, NULL) ?: client_obj_layout(dfs->coh, oid, &layout);
+	int rc = daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL) ?: client_obj_layout(coh, oid, &layout);
 
 	if (rc != 0)
 		return rc;
@@ -335,18 +353,44 @@ replicas_count(const dfs_t *dfs, daos_obj_id_t oid, uint32_t *ret_nr, uint32_t *
 	return rc;
 }
 
+/** EXIST: the two are the same */
+static int
+object_match(daos_obj_id_t oid, void *wanted)
+{
+	return dfs_same_oid(oid, *(const daos_obj_id_t *)wanted) ? -DER_EXIST : 0;
+}
+
+/**
+ * Any other I/O error may pass. The pool map does not show a replica that has only just stopped, so each one must answer.
+ * ALREADY: @oid has no recorded damage that makes a read fail | RF: a replica is absent
+ */
+static int
+loss_confirm(daos_handle_t poh, daos_handle_t coh, daos_obj_id_t oid)
+{
+	uint32_t replica_nr = 0, version = 0, version_after = 0;
+	int      rc = replicas_count(poh, coh, oid, &replica_nr, &version);
+
+	if (rc == 0)
+		rc = replicas_list(coh, oid, replica_nr, key_count, &(uint64_t){0});
+	if (rc == 0)
+		rc = daos_cont_list_unreadable(coh, object_match, &oid) ?: -DER_ALREADY;
+	if (rc == -DER_EXIST)
+		rc = replicas_count(poh, coh, oid, &replica_nr, &version_after);
+	return rc == 0 && version_after != version ? -DER_RF : rc;
+}
+
 static int
 rewrite_run(struct rewrite *r, const dfs_t *dfs)
 {
 	uint32_t replica_nr = 0, version = 0, version_after = 0;
-	int      rc = replicas_count(dfs, r->oid, &replica_nr, &version);
+	int      rc = replicas_count(dfs->poh, dfs->coh, r->oid, &replica_nr, &version);
 
 	if (rc != 0)
 		return rc;
 	D_ASSERT(replica_nr > 0);
 	r->has_protected_objects =
 		dfs_has_feature(dfs, DFS_FEATURE_OBJECT_LOCK) || dfs_has_feature(dfs, DFS_FEATURE_ENCRYPTED_OBJECTS);
-	rc = shelter_fill(r, dfs->coh, replica_nr) ?: replicas_count(dfs, r->oid, &replica_nr, &version_after);
+	rc = shelter_fill(r, dfs->coh, replica_nr) ?: replicas_count(dfs->poh, dfs->coh, r->oid, &replica_nr, &version_after);
 	if (rc == 0 && version_after != version) /* A read may have failed only because its replica was absent. */
 		rc = -DER_RF;
 	if (rc == 0)
@@ -363,7 +407,7 @@ dfs_drop_lost_of(dfs_t *dfs, daos_obj_id_t oid)
 
 	rewrite_close(&r);
 	dc_cont_forget_splits(client_current(), dfs->coh); /* A split map may have been dropped. */
-	return rc == -DER_RF ? EHOSTDOWN : daos_der2errno(rc);
+	return errno_of(rc);
 }
 
 static int
@@ -389,7 +433,7 @@ object_complete(struct rewrite *r)
 }
 
 static int
-rewrite_resume(struct rewrite *r, daos_handle_t coh)
+rewrite_resume(struct rewrite *r, daos_handle_t poh, daos_handle_t coh)
 {
 	enum mark_state state;
 	int             rc = mark_get(r, &state);
@@ -399,14 +443,16 @@ rewrite_resume(struct rewrite *r, daos_handle_t coh)
 	rc = rewrite_open(r, coh) ?: copy_verify(r->shelter, r->dkey_nr);
 	if (rc == 0)
 		rc = object_refill(r);
-	else if (rc == -DER_MISMATCH || is_lost(rc))
+	else if (rc == -DER_MISMATCH)
 		rc = object_complete(r);
+	else if (is_lost(rc))
+		rc = loss_confirm(poh, coh, r->shelter_oid) ?: object_complete(r);
 	rewrite_close(r);
 	return rc;
 }
 
 int
-dfs_drop_resume(daos_handle_t coh)
+dfs_drop_resume(daos_handle_t poh, daos_handle_t coh)
 {
 	struct daos_prop_co_roots roots;
 	struct rewrite            r = {0};
@@ -416,9 +462,9 @@ dfs_drop_resume(daos_handle_t coh)
 		rc = daos_der2errno(daos_obj_open(coh, roots.cr_oids[0], DAOS_OO_RW, &r.super, NULL));
 	if (rc != 0)
 		return rc;
-	rc = rewrite_resume(&r, coh);
+	rc = rewrite_resume(&r, poh, coh);
 	(void)daos_obj_close(r.super, NULL);
-	return daos_der2errno(rc);
+	return errno_of(rc);
 }
 
 /* ---- all objects ---- */
@@ -464,27 +510,6 @@ dfs_drop_lost(dfs_t *dfs)
 
 /* ---- files ---- */
 
-/** The head and the tail of a file have one inode number. EXIST: @oid belongs to the file */
-static int
-file_match(daos_obj_id_t oid, void *entry)
-{
-	return dfs_oid2ino(oid) == dfs_oid2ino(((const struct dfs_entry *)entry)->oid) ? -DER_EXIST : 0;
-}
-
-/** ALREADY: the engines have recorded no damage of the file | RF: a replica is absent */
-static int
-file_loss_confirm(const dfs_t *dfs, struct dfs_entry *entry)
-{
-	uint32_t nr, version;
-	int      rc = replicas_count(dfs, entry->oid, &nr, &version);
-
-	if (rc == 0 && client_array_is_head(entry->oid))
-		rc = replicas_count(dfs, client_array_tail_of(entry->oid), &nr, &version);
-	if (rc == 0)
-		rc = daos_cont_list_unreadable(dfs->coh, file_match, entry) ?: -DER_ALREADY;
-	return rc == -DER_EXIST ? 0 : rc;
-}
-
 int
 dfs_remove_sizeless(dfs_t *dfs, dfs_obj_t *parent, const char *name)
 {
@@ -498,10 +523,8 @@ dfs_remove_sizeless(dfs_t *dfs, dfs_obj_t *parent, const char *name)
 	rc = S_ISREG(entry.mode) ? dfs_entry_stat(dfs, &entry, DAOS_HDL_INVAL, &(struct stat){0}) : 0;
 	if (rc != EIO)
 		return rc ?: EALREADY;
-	rc = file_loss_confirm(dfs, &entry);
-	if (rc == 0)
-		return dfs_remove(dfs, parent, name, false, NULL);
-	if (rc == -DER_ALREADY)
-		return EIO;
-	return rc == -DER_RF ? EHOSTDOWN : daos_der2errno(rc);
+	rc = loss_confirm(dfs->poh, dfs->coh, entry.oid);
+	if (rc == -DER_ALREADY && client_array_is_head(entry.oid))
+		rc = loss_confirm(dfs->poh, dfs->coh, client_array_tail_of(entry.oid));
+	return rc == 0 ? dfs_remove(dfs, parent, name, false, NULL) : errno_of(rc);
 }

@@ -408,6 +408,39 @@ directories_in_a_loop(void **state)
 	end();
 }
 
+static int
+stat_file(dfs_t *fs, const struct dfs_tree_item *item, void *ret_st)
+{
+	return S_ISREG(item->entry->mode) && item->entry->chunk_size == 5000 ? dfs_stat(fs, item->dir, item->name, ret_st) : 0;
+}
+
+/** The chunk size of this sparse file cannot be guessed. */
+static void
+a_file_with_hard_links_returns_with_its_own_entry(void **state)
+{
+	struct stat st = {0};
+	d_iov_t     iov = {"end", 3, 3};
+	dfs_obj_t  *file;
+	dfs_t      *fs;
+
+	begin();
+	assert_int_equal(dfs_mount(m.poh, coh, O_RDWR, &fs), 0);
+	assert_int_equal(dfs_open(fs, NULL, "one", S_IFREG | 0754, O_CREAT | O_RDWR, 0, 5000, NULL, &file), 0);
+	assert_int_equal(dfs_write(fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 12000, NULL), 0);
+	assert_int_equal(dfs_hard_link(fs, file, NULL, "two"), 0);
+	assert_int_equal(dfs_release(file), 0);
+	assert_int_equal(dfs_umount(fs), 0);
+	lose(roots.cr_oids[1], "one");
+	lose(roots.cr_oids[1], "two");
+	check(DFS_CHECK_RELINK, "found");
+	check(DFS_CHECK_REMOVE, NULL);
+	assert_int_equal(dfs_mount(m.poh, coh, O_RDWR, &fs), 0);
+	assert_int_equal(dfs_tree_each(fs, &fs->root, stat_file, &st), 0);
+	assert_true(st.st_size == 12003 && st.st_mode == (S_IFREG | 0754) && st.st_nlink == 1);
+	assert_int_equal(dfs_umount(fs), 0);
+	end();
+}
+
 /* ---- buckets with object lock ---- */
 
 static void
@@ -483,6 +516,7 @@ main(void)
 		cmocka_unit_test(lost_objects),
 		cmocka_unit_test(damaged_entries_are_no_loss),
 		cmocka_unit_test(directories_in_a_loop),
+		cmocka_unit_test(a_file_with_hard_links_returns_with_its_own_entry),
 		cmocka_unit_test(object_lock_makes_mounts_read_only),
 	};
 

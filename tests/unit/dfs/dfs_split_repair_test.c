@@ -58,7 +58,7 @@ a_rewrite_can_fail_in_any_step(void **state)
 			assert_int_equal(rc, requests.nr >= requests.fail_at ? ENOMEM : 0);
 			requests.fail_at = 0;
 			if (dfs_mount(world.poh, splitter.coh, O_RDONLY, &fs) == EUCLEAN) {
-				OK(dfs_drop_resume(splitter.coh));
+				OK(dfs_drop_resume(world.poh, splitter.coh));
 				resumed_nr++;
 			} else {
 				OK(dfs_umount(fs));
