@@ -8,6 +8,7 @@
 #include "client/client_array.h"
 #include "client/client_array_append.h"
 #include "dfs/diff/diff_hint.h"
+#include "dfs/session/dfs_session.h"
 #include "dfs/session/read_leases.h"
 
 #define PUNCH_CHUNK_NR 16 /* at a time */
@@ -30,7 +31,7 @@ sgl_bytes(const d_sg_list_t *sgl)
 }
 
 static int
-io_check(const dfs_t *dfs, const dfs_obj_t *obj, const d_sg_list_t *sgl, bool write)
+io_check(const dfs_t *dfs, dfs_obj_t *obj, const d_sg_list_t *sgl, bool write)
 {
 	if (dfs == NULL || obj == NULL || sgl == NULL || (sgl->sg_nr > 0 && sgl->sg_iovs == NULL))
 		return EINVAL;
@@ -40,7 +41,7 @@ io_check(const dfs_t *dfs, const dfs_obj_t *obj, const d_sg_list_t *sgl, bool wr
 		return EPERM;
 	if (!write && obj->flags == O_WRONLY)
 		return EPERM;
-	return 0;
+	return obj->is_kept ? dfs_session_confirm_pin(obj) : 0;
 }
 
 static int

@@ -221,6 +221,7 @@ dfs_dup(dfs_t *dfs, dfs_obj_t *obj, int flags, dfs_obj_t **new_obj)
 	if (rc != 0)
 		return rc;
 	(*new_obj)->orphan = obj->orphan;
+	(*new_obj)->named_at = dfs == obj->dfs ? obj->named_at : 0;
 	(*new_obj)->trail = dfs_trail_get(obj->trail);
 	atomic_init(&(*new_obj)->findable_ns, obj->findable_ns);
 	return 0;

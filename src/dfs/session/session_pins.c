@@ -130,6 +130,8 @@ dfs_keep_open(dfs_obj_t *file)
 	rc = dfs_session_pin(file);
 	if (rc == 0 && atomic_exchange(&file->is_kept, true))
 		dfs_session_unpin(file);
+	if (rc == 0)
+		rc = dfs_session_confirm_pin(file);
 	return rc == ENOENT ? ESTALE : rc;
 }
 

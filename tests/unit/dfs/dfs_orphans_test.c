@@ -8,7 +8,7 @@
 #include "container/cont_session.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
-#include "dfs/session/dfs_session.h"
+#include "dfs/session/session_internal.h"
 #include "platform/platform.h"
 #include "tse/tse.h"
 
@@ -433,6 +433,41 @@ only_the_first_reader_waits_for_a_leader(void **state)
 	user_stop();
 }
 
+static void
+a_copy_of_a_freed_file_cannot_be_kept(void **state)
+{
+	daos_obj_id_t oid = file_make("copied", 4);
+	dfs_obj_t    *copy;
+
+	user_mount();
+	OK(dfs_lookup_rel(user, NULL, "copied", O_RDWR, &file, NULL, NULL));
+	OK(dfs_remove(m.fs, NULL, "copied", false, NULL));
+	assert_true(orphan_nr_after_search() == 0 && stored_bytes(oid) == 0);
+	OK(dfs_session_start(user, &(struct dfs_session_conf){0}));
+	OK(dfs_dup(user, file, O_RDWR, &copy));
+	assert_int_equal(dfs_keep_open(copy), ESTALE);
+	OK(dfs_release(copy));
+	user_stop();
+}
+
+static void
+a_kept_file_gives_errors_if_it_was_freed_during_a_silence(void **state)
+{
+	d_iov_t     iov = {(char[1]){0}, 1, 1};
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	file_make("kept", 4);
+	user_start();
+	OK(dfs_lookup_rel(user, NULL, "kept", O_RDWR, &file, NULL, NULL));
+	OK(dfs_keep_open(file));
+	OK(dfs_entry_remove(m.fs->root.oh, DAOS_TX_NONE, "kept"));
+	user->session->complete_from = ++user->session->clock; /* as in the join of a fenced session */
+	assert_int_equal(dfs_write(user, file, &sgl, 0, NULL), ESTALE);
+	assert_int_equal(dfs_read(user, file, &sgl, 0, &(daos_size_t){0}, NULL), ESTALE);
+	assert_int_equal(dfs_keep_open(file), ESTALE);
+	user_stop();
+}
+
 static int
 change_root_and_file(daos_handle_t th, void *oh)
 {
@@ -589,6 +624,8 @@ main(void)
 		cmocka_unit_test(an_exempt_job_asks_again_once_a_session_begins),
 		cmocka_unit_test(a_rollback_at_any_step_of_a_removal_restores_the_whole_file),
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
+		cmocka_unit_test(a_copy_of_a_freed_file_cannot_be_kept),
+		cmocka_unit_test(a_kept_file_gives_errors_if_it_was_freed_during_a_silence),
 		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
 		cmocka_unit_test(a_transaction_ends_when_a_request_has_given_up),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
