@@ -387,20 +387,21 @@ notice_has_passed(const struct svc_session *session)
 	return svc_session_has_expired(session) && session->awaited_ns != 0 && plat_boot_ns() - session->awaited_ns > notice_ns;
 }
 
-/** A successor can still store the names of files that a resumable session has written. So only an eviction ends such a one. */
-MAY_YIELD static bool
-session_cannot_return(struct svc_roster *roster, const struct svc_session *session)
-{
-	return !session->df.is_resumable && hdl_is_closed(roster, session);
-}
-
 /** May free @session. Errors: ALREADY there is nothing to do now */
 MAY_YIELD static int
 session_judge(struct svc_roster *roster, struct svc_session *session)
 {
-	if (session_cannot_return(roster, session))
-		return session_fence(roster, session) ?: session_remove(roster, session);
-	return notice_has_passed(session) && session->state != SVC_SESSION_FENCED ? session_fence(roster, session) : -DER_ALREADY;
+	bool is_closed = hdl_is_closed(roster, session);
+	bool is_over = notice_has_passed(session) || (is_closed && session->df.successor == SVC_NO_SUCCESSOR);
+	bool leaves = is_closed && session->df.successor != SVC_SUCCESSOR_TO_STORE;
+	int  rc;
+
+	if (is_over && is_closed) /* Its open files may be freed now. */
+		session->report.nr = 0;
+	if (!is_over || (session->state == SVC_SESSION_FENCED && !leaves))
+		return -DER_ALREADY;
+	rc = session_fence(roster, session);
+	return rc == 0 && leaves ? session_remove(roster, session) : rc;
 }
 
 static void
@@ -460,7 +461,9 @@ row_of_sender(struct svc_request *req, struct rdb_tx *tx, struct svc_session_df 
 
 	if (rc != 0)
 		return rc;
-	*ret_df = (struct svc_session_df){.timeout_s = timeout_grant(req), .is_resumable = (in->flags & CONT_JOIN_RESUMABLE) != 0};
+	*ret_df = (struct svc_session_df){.timeout_s = timeout_grant(req)};
+	if (in->flags & CONT_JOIN_RESUMABLE)
+		ret_df->successor = req->hdl.capas & SEC_CONT_CAPA_WRITE_DATA ? SVC_SUCCESSOR_TO_STORE : SVC_SUCCESSOR;
 	uuid_copy(ret_df->hdl, in->cont_hdl.b);
 	ret_df->owner.pid = in->pid;
 	snprintf(ret_df->owner.user, sizeof(ret_df->owner.user), "%s", ident->user);
@@ -478,7 +481,8 @@ roster_sweep(struct svc_roster *roster)
 
 	d_list_for_each_safe(session, next, &roster->sessions, link)
 		if (svc_session_has_expired(session) && session->claim_nr == 0 && session->report.nr == 0 &&
-		    !session->has_unknown_locks && session_cannot_return(roster, session) && session_remove(roster, session) != 0)
+		    !session->has_unknown_locks && session->df.successor != SVC_SUCCESSOR_TO_STORE &&
+		    hdl_is_closed(roster, session) && session_remove(roster, session) != 0)
 			break;
 }
 
@@ -596,7 +600,7 @@ svc_session_leave(struct svc_request *req)
 	if (req->in->flags & CONT_LEAVE_TO_SUCCESSOR) {
 		struct svc_session_df df = session->df;
 
-		df.is_resumable = true;
+		df.successor = MAX_OF(df.successor, (uint16_t)SVC_SUCCESSOR);
 		return session_store(req->roster, session, &df);
 	}
 	rc = req->in->flags & CONT_LEAVE_LOCKED ? session_fence(req->roster, session) : 0;

@@ -29,11 +29,18 @@ enum svc_standing {
 	SVC_DOUBTED, /**< A lost leader may have fenced it. It has lost its locks, but is still asked about its open files. */
 };
 
+/** What becomes of a session whose handle is closed? The values are stored. */
+enum svc_successor {
+	SVC_NO_SUCCESSOR,      /**< It ends. */
+	SVC_SUCCESSOR,         /**< Another process may continue it until its timeout. */
+	SVC_SUCCESSOR_TO_STORE /**< That process may still name the files that it has written, so only an eviction ends it. */
+};
+
 /** A row of the roster. The key is the ID of the session. */
 struct svc_session_df {
 	uint8_t                   hdl[16];
 	uint32_t                  timeout_s;
-	uint16_t                  is_resumable, standing;
+	uint16_t                  successor, standing;
 	struct cont_session_owner owner;
 	uint32_t                  epoch; /**< of the service when it stored the row; 0 in memory */
 };

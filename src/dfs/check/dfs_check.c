@@ -8,7 +8,8 @@
  *
  * If others have the container open, the check is *shared*. It then reads the tree in the snapshot of the table. A mount can store
  * an object before its name, so the check spares all objects of mounts that still have a session. For the other mounts, it reads
- * the tree once more, in a snapshot from after their end. A session can also outlive its handle, while its mount restarts.
+ * the tree once more, in a snapshot from after their end.
+ * The session of a restarting mount has no handle, and makes the check shared too.
  */
 #include <daos/dfs_lib_int.h>
 #include <daos_damage.h>
@@ -398,9 +399,9 @@ client_take_id(void *ret_id, const dfs_client_t *client)
 
 /** ENOENT: the container has no sessions */
 static int
-client_find_any(const struct check *c, uint64_t *ret_id)
+client_find_any(daos_handle_t coh, uint64_t *ret_id)
 {
-	int rc = dfs_clients_list(c->dfs->coh, client_take_id, ret_id);
+	int rc = dfs_clients_list(coh, client_take_id, ret_id);
 
 	if (rc == 0 || rc == ENOTSUP)
 		return ENOENT;
@@ -409,32 +410,52 @@ client_find_any(const struct check *c, uint64_t *ret_id)
 
 /** All other handles are closed, so each eviction removes its session. */
 static int
-clients_evict(const struct check *c)
+clients_evict(daos_handle_t coh)
 {
 	uint64_t id = 0;
 	int      rc;
 
-	while ((rc = client_find_any(c, &id)) == 0) {
-		rc = dfs_client_evict(c->dfs->coh, id);
+	while ((rc = client_find_any(coh, &id)) == 0) {
+		rc = dfs_client_evict(coh, id);
 		if (rc != 0 && rc != ENOENT)
 			return rc;
 	}
 	return rc == ENOENT ? 0 : rc;
 }
 
-/** No session can store a name beside an exclusive handle, so the tree is read once. */
+/** A question makes the service drop the sessions of dead clients. EAGAIN: another one stays */
 static int
-mark_all_alone(struct check *c)
+clients_await_end(struct check *c)
 {
-	uint64_t id;
-	int      rc = mark_all(c);
+	uint64_t begin_ns = plat_now_ns(), id = 0;
+	int      rc;
 
-	if (rc != 0)
-		return rc;
-	rc = client_find_any(c, &id);
-	if (rc != 0)
-		return rc == ENOENT ? 0 : rc;
-	return each_lost(c, spare_new);
+	do
+		rc = dfs_session_find_open(c->dfs, &id, 1, &(bool){false});
+	while (awaits_clients(rc, begin_ns));
+	if (rc == 0)
+		rc = client_find_any(c->dfs->coh, &id) ?: EAGAIN;
+	return rc == ENOENT ? 0 : rc;
+}
+
+static int
+cont_open(struct check *c, daos_handle_t poh, const char *cont, daos_handle_t *ret_coh)
+{
+	bool evicts = (c->flags & DFS_CHECK_EVICT_ALL) != 0, may_share = !(c->flags & DFS_CHECK_DROP_LOST);
+	int  rc = daos_cont_open(poh, cont, DAOS_COO_EX | (evicts ? DAOS_COO_EVICT_ALL : 0), ret_coh, NULL, NULL), err = 0;
+
+	if (rc == 0 && evicts)
+		err = clients_evict(*ret_coh);
+	else if (rc == 0 && may_share)
+		err = client_find_any(*ret_coh, &(uint64_t){0}) ?: EBUSY;
+	if (err != 0 && err != ENOENT) {
+		(void)daos_cont_close(*ret_coh, NULL);
+		if (err != EBUSY)
+			return err;
+		rc = -DER_BUSY;
+	}
+	c->is_shared = rc == -DER_BUSY && may_share;
+	return daos_der2errno(c->is_shared ? daos_cont_open(poh, cont, DAOS_COO_RW, ret_coh, NULL, NULL) : rc);
 }
 
 static int
@@ -491,8 +512,10 @@ pointer_restore_tx(daos_handle_t th, void *arg)
 	char                    name[FOUND_NAME_BYTES];
 	int                     rc = dfs_entry_fetch_tx(r->row.oh, th, r->row.key, false, &entry);
 
+	if (rc == EIO) /* The entry is worthless only if it can be read, and makes no sense. */
+		return dfs_entry_fetch_raw(r->row.oh, r->row.key, (uint8_t[DFS_INODE_BYTES]){0}, &(bool){false}) ?: ENOENT;
 	if (rc != 0)
-		return rc == EIO ? ENOENT : rc;
+		return rc;
 	if (!dfs_same_oid(entry.oid, r->oid) || dfs_file_has_flag(&entry, DFS_SIZE_UNLINKED))
 		return ENOENT;
 	entry.link_nr = 1;
@@ -755,7 +778,7 @@ run(struct check *c, const char *name)
 	int      rc = c->flags & DFS_CHECK_VERIFY ? compare_copies(c) : 0;
 
 	if (rc == 0)
-		rc = c->is_shared ? mark_all_shared(c) : mark_all_alone(c);
+		rc = c->is_shared ? mark_all_shared(c) : mark_all(c);
 	if (rc == 0 && c->spared_nr > 0)
 		printf("DFS checker: %" PRIu64 " objects without a name stay, because clients may use them\n", c->spared_nr);
 	if (rc == 0)
@@ -821,24 +844,19 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		return EINVAL;
 	if (name != NULL && (rc = dfs_name_check(name)) != 0)
 		return rc;
-	rc = daos_cont_open(poh, cont, DAOS_COO_EX | (flags & DFS_CHECK_EVICT_ALL ? DAOS_COO_EVICT_ALL : 0), &coh, NULL, NULL);
-	c.is_shared = rc == -DER_BUSY && !(flags & DFS_CHECK_DROP_LOST);
-	if (c.is_shared)
-		rc = daos_cont_open(poh, cont, DAOS_COO_RW, &coh, NULL, NULL);
+	rc = cont_open(&c, poh, cont, &coh);
 	if (rc != 0)
-		return daos_der2errno(rc);
+		return rc;
 	rc = (flags & DFS_CHECK_DROP_LOST ? dfs_drop_resume(poh, coh) : 0) ?: dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
 	if (rc == 0) {
 		c.view = c.dfs;
 		rc = dfs_begin_maintenance(c.dfs);
 		if (rc == 0 && c.is_shared)
 			rc = sharing_begin(&c);
-		else if (rc == 0 && (flags & DFS_CHECK_EVICT_ALL))
-			rc = clients_evict(&c);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
 			rc = dfs_drop_check_relinked(c.dfs) ?: orphans_free(&c);
 		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))
-			rc = dfs_drop_lost(c.dfs);
+			rc = clients_await_end(&c) ?: dfs_drop_lost(c.dfs);
 		if (rc == 0)
 			rc = with_table(&c, name);
 		if (rc == EAGAIN)

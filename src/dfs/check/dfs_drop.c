@@ -524,7 +524,10 @@ dfs_remove_sizeless(dfs_t *dfs, dfs_obj_t *parent, const char *name)
 	if (rc != EIO)
 		return rc ?: EALREADY;
 	rc = loss_confirm(dfs->poh, dfs->coh, entry.oid);
-	if (rc == -DER_ALREADY && client_array_is_head(entry.oid))
-		rc = loss_confirm(dfs->poh, dfs->coh, client_array_tail_of(entry.oid));
+	if ((rc == 0 || rc == -DER_ALREADY) && client_array_is_head(entry.oid)) {
+		int tail_rc = loss_confirm(dfs->poh, dfs->coh, client_array_tail_of(entry.oid));
+
+		rc = tail_rc == -DER_ALREADY ? rc : tail_rc;
+	}
 	return rc == 0 ? dfs_remove(dfs, parent, name, false, NULL) : errno_of(rc);
 }
