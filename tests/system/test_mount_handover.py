@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, errno, fcntl, mmap, os, pathlib, random, 
 import pytest
 import cluster
 from cluster import Cluster, wait_until
-from defects import paused
+from defects import outcome, paused
 from test_mount_restart import Supervised, errno_of, is_locked, is_mounted, libc, text_of
 from test_quota import usage
 from test_read_leases import cost_of
@@ -16,7 +16,7 @@ needs_resend = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the
 
 @cluster.shared
 def system():
-    c = Cluster(disk='1200MiB').up()
+    c = Cluster(disk='1600MiB').up()
     c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no write leases
     c.cont()
     c.other = c.mount('tank', 'home', '--disable-caching', name='other')
@@ -157,6 +157,48 @@ def test_a_check_spares_the_data_whose_names_are_in_the_journal(c, company, monk
             wait_until('the handle is closed', lambda: handle_nr(c, company) == (1 if company == 'alone' else 2))
             r = c.daos('fs', 'check', 'tank', company, '--flags', 'remove')
         assert (m.mnt / 'f').read_bytes() == data, r
+
+
+@needs_resend
+@pytest.mark.parametrize('event', ['crash', 'upgrade'])
+def test_the_next_daemon_reports_each_file_that_has_lost_a_conflict(c, there, event, monkeypatch):
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
+    with Supervised(c, 'supervised', 'tank', 'home') as m:
+        pid = m.supervisor.pid if event == 'crash' else m.daemon()
+        fds = {name: os.open(m.mnt / there.name / name, os.O_RDWR | os.O_CREAT) for name in 'abc'}
+        for fd in fds.values():
+            os.write(fd, b'mine')
+        with paused(pid):
+            if event == 'crash':
+                daemon_kill(m)
+            for name in fds:
+                (there / name).write_text('theirs')
+        if event == 'upgrade':
+            assert outcome(os.fsync, fds['a']) == 'EIO'
+            m.upgrade()
+        assert {(outcome(os.fsync, fd), outcome(os.close, fd)) for fd in fds.values()} == {('EIO', 'EIO')}
+    assert sorted(path.read_text() for path in there.iterdir()) == ['mine'] * 3 + ['theirs'] * 3
+
+
+@needs_resend
+def test_the_next_daemon_reports_each_file_that_no_longer_fits(c, monkeypatch):
+    c.pool('tight', '300MB', '--tier-ratio', '50')
+    c.cont('tight', 'home')
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
+    with Supervised(c, 'supervised', 'tight', 'home') as m, contextlib.ExitStack() as stack:
+        stack.callback(c.umount, other := c.mount('tight', 'home', '--disable-caching', name='filler'))
+        (other / 'dir').mkdir()
+        filler = stack.enter_context(open(other / 'filler', 'wb', 0))
+        fds = [os.open(m.mnt / 'dir' / name, os.O_RDWR | os.O_CREAT) for name in ('a', 'b', 'removed')]
+        for fd in fds:
+            os.write(fd, bytes(200_000))
+        os.unlink(m.mnt / 'dir/removed')
+        with paused(m.supervisor.pid):
+            daemon_kill(m)
+            for size in 4 << 20, 1 << 20, 100_000:
+                wait_until('the pool is full', lambda: outcome(filler.write, bytes(size)) == 'ENOSPC', first_pause=0)
+        results = [(outcome(os.fsync, fd), outcome(os.close, fd), (other / 'dir' / name).exists()) for fd, name in zip(fds, 'abc')]
+    assert all(result[:2] == ('EIO', 'EIO') or result[2] for result in results[:2]) and results[2][:2] == ('EIO', 'EIO'), results
 
 
 @needs_resend

@@ -477,8 +477,7 @@ name_report_aside(struct wb_cache *wb, const struct wb_merge *merge, struct wb_n
 			dir->name, wb_merge_place(merge, name).name);
 	if (merge->dir_is_removed && wb->end_ops != NULL)
 		wb->end_ops->on_dir(wb->end_arg, wb->dfs->root.oid, 0);
-	if (name->file != NULL)
-		name->file->is_aside = true;
+	wb_name_report_file(wb, name, WB_LOSS_ASIDE);
 	if (name->child != NULL) {
 		name->child->state = WB_DIR_ASIDE;
 		wb_loss_record(wb, name->child->oid, WB_LOSS_DIR);
@@ -500,7 +499,7 @@ name_lose(struct wb_cache *wb, struct wb_name *name)
 			       &(struct dfs_unsaved_file){name->dir->name, name->text, dfs_oid2ino(name->entry.oid),
 							  name->entry.uid, name->file->buf, name->file->size});
 	if (name->file != NULL && !name->file->named) /* even if its data is stored, no name leads to it */
-		wb_file_drop_data(wb, name->file, WB_DATA_LOST);
+		wb_name_report_file(wb, name, WB_LOSS_ORPHAN);
 	else if (is_there && (S_ISREG(name->entry.mode) || S_ISDIR(name->entry.mode)))
 		wb_loss_record(wb, name->entry.oid, WB_LOSS_OWN);
 	if (name->child != NULL && !is_amended) {
@@ -580,6 +579,8 @@ batch_end(struct batch_tx *s, int rc)
 	d_list_for_each(name, &dir->batch, link) {
 		name->fate = rc == 0 ? name->fate : WB_FATE_DROP;
 		is_whole &= name->fate == WB_FATE_STORE || name->fate == WB_FATE_SKIP;
+		if (name->fate == WB_FATE_DROP && name->file == NULL && wb_batch_old_name(dir, name->entry.oid) == NULL)
+			wb_name_report_file(wb, name, WB_LOSS_ORPHAN); /* a replayed name of a new file */
 		if (rc == -DER_NOSPACE || name->lacks_data)
 			wb->full_ns = plat_boot_ns() + FULL_PAUSE_NS;
 	}

@@ -306,12 +306,12 @@ name_evict(struct d_hash_node *node, void *wb)
 {
 	struct wb_name *name = OWNER(node, struct wb_name);
 
-	if (name->dir->state == WB_DIR_ORPHANED && name->file != NULL)
-		wb_file_drop_data(wb, name->file, WB_DATA_LOST);
+	if (name->dir->state == WB_DIR_ORPHANED)
+		wb_name_report_file(wb, name, WB_LOSS_ORPHAN);
 	if (name->dir->state == WB_DIR_ORPHANED && name->child != NULL)
 		name->child->state = WB_DIR_ORPHANED;
-	if (name->dir->state == WB_DIR_ASIDE && name->file != NULL)
-		name->file->is_aside = true;
+	if (name->dir->state == WB_DIR_ASIDE)
+		wb_name_report_file(wb, name, WB_LOSS_ASIDE);
 	if (name->dir->state == WB_DIR_ASIDE && name->child != NULL && name->child->state == WB_DIR_LINKED) {
 		name->child->state = WB_DIR_ASIDE;
 		wb_loss_record(wb, name->child->oid, WB_LOSS_DIR);
@@ -481,8 +481,6 @@ wb_file_drop_data(struct wb_cache *wb, struct wb_file *file, enum wb_data_state 
 {
 	D_ASSERT(data != WB_DATA_DIRTY && data != WB_DATA_FLUSHING && wb->dirty_bytes >= file->capacity);
 	wb->dirty_bytes -= file->capacity;
-	if (data == WB_DATA_LOST) /* for the next process, whose every fsync of the file must fail too */
-		(void)wb_journal_loss(wb, NULL, file->oid, WB_LOSS_ORPHAN, 0);
 	file->data_record = wb_journal_free(wb, file->data_record);
 	free(file->buf);
 	file->buf = NULL;
@@ -499,6 +497,7 @@ wb_file_put(struct wb_cache *wb, struct wb_file *file)
 		return;
 	D_ASSERT(file->name == NULL && file->as_dir == NULL && d_list_empty(&file->link));
 	wb_file_drop_data(wb, file, WB_DATA_UNCACHED);
+	(void)wb_journal_free(wb, file->aside_record);
 	d_hash_remove(&wb->files, &file->node);
 	free(file);
 }

@@ -227,8 +227,9 @@ struct wb_file {
 	bool             was_plain;  /**< that entry has no extended attributes */
 	struct dfs_gone  gone;       /**< of an unlinked object, for the reaper */
 
-	struct wb_data_record   *data_record; /**< in the journal, or NULL; so is the next */
+	struct wb_data_record   *data_record; /**< in the journal, or NULL; so are the next two */
 	struct wb_unlink_record *unlink_record;
+	struct wb_loss_record   *aside_record;
 };
 
 /** State shared by all directories whose IDs hash to this slot, whether they are cached or not. */
@@ -262,6 +263,7 @@ struct wb_cache {
 	struct d_hash    losses;          /**< records of lost changes: wb_loss.c */
 	uint64_t         loss_nr;         /**< losses since the mount began */
 	bool             loss_unrecorded; /**< a loss could not be recorded for lack of memory */
+	bool             is_replaying;    /**< the open files of the last process have no struct wb_file yet */
 	struct wb_slot   slots[WB_SLOT_NR];
 
 	const struct dfs_lease_end_ops *end_ops; /**< may be NULL */
@@ -422,7 +424,8 @@ void wb_charges_commit(const struct wb_merge *merge, struct wb_charges *charges,
 enum wb_loss {
 	WB_LOSS_OWN = 1 << 0,    /**< the next fsync of this file or directory fails */
 	WB_LOSS_INSIDE = 1 << 1, /**< the next fsync of this directory or of any file in it fails */
-	WB_LOSS_ORPHAN = 1 << 2, /**< no stored name leads to this directory: every fsync of it, or in it, fails */
+	WB_LOSS_ORPHAN = 1 << 2, /**< no stored name leads to this file or directory: every fsync of it, or in it, fails */
+	WB_LOSS_ASIDE = 1 << 3,  /**< the file has got another name; this waits for dfs_journal_adopt() */
 };
 #define WB_LOSS_DIR (WB_LOSS_OWN | WB_LOSS_INSIDE)
 
@@ -430,6 +433,9 @@ void wb_losses_init(struct wb_cache *wb);
 void wb_losses_fini(struct wb_cache *wb);
 /** @param kinds  set of enum wb_loss */
 void wb_loss_record(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds);
+/** Tells the programs that have the file of @name open. @param kind  WB_LOSS_ORPHAN or WB_LOSS_ASIDE */
+void wb_name_report_file(struct wb_cache *wb, const struct wb_name *name, enum wb_loss kind);
+void wb_file_lose(struct wb_cache *wb, struct wb_file *file);
 /** Another client has @name, which is a claim. From now on dfs_leases_admit() refuses its creator. */
 void wb_claim_lose(struct wb_cache *wb, const struct wb_name *name);
 void wb_lost_claim_add(struct wb_cache *wb, daos_obj_id_t dir, uid_t uid);

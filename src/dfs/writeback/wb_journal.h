@@ -20,6 +20,8 @@ struct dfs_journal {
  * After an error the process must exit, and the next one can try again.
  */
 MAY_YIELD int dfs_journal_start(dfs_t *dfs, struct dfs_journal *journal, void *const *records, size_t nr) MUST_CHECK;
+/** Call this after the replay, with each file that the earlier process had open. Its calls then report a loss as they did there. */
+MAY_YIELD int dfs_journal_adopt(dfs_obj_t *obj) MUST_CHECK;
 /** Stores the data of open files that have lost their name, which no batch does. */
 MAY_YIELD int dfs_leases_flush_unnamed(dfs_t *dfs) MUST_CHECK;
 /** Call this with each record before the session continues. A check then spares the objects whose names are still unsent. */

@@ -9,6 +9,8 @@
  */
 #include "dfs/writeback/wb_cache.h"
 
+#include "dfs/writeback/wb_journal.h"
+
 struct loss_record {
 	struct d_hash_node node; /* in wb_cache.losses */
 	daos_obj_id_t      oid;
@@ -207,6 +209,74 @@ record_report(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds)
 		(void)record_free(&record->node, &wb->losses);
 	return true;
 }
+
+/* ---- files: the struct wb_file reports a loss while it exists, and the journal passes that on to the next process ---- */
+
+void
+wb_file_lose(struct wb_cache *wb, struct wb_file *file)
+{
+	if (wb->is_replaying)
+		wb_loss_record(wb, file->oid, WB_LOSS_ORPHAN);
+	else
+		(void)wb_journal_loss(wb, NULL, file->oid, WB_LOSS_ORPHAN, 0);
+	wb_file_drop_data(wb, file, WB_DATA_LOST);
+}
+
+static void
+file_set_aside(struct wb_cache *wb, struct wb_file *file)
+{
+	file->is_aside = true;
+	file->aside_record = wb_journal_loss(wb, file->aside_record, file->oid, WB_LOSS_ASIDE, 0);
+}
+
+void
+wb_name_report_file(struct wb_cache *wb, const struct wb_name *name, enum wb_loss kind)
+{
+	if (wb->is_replaying && name->state == WB_NAME_PRESENT && S_ISREG(name->entry.mode))
+		wb_loss_record(wb, name->entry.oid, kind);
+	if (name->file != NULL && kind == WB_LOSS_ASIDE)
+		file_set_aside(wb, name->file);
+	else if (name->file != NULL)
+		wb_file_lose(wb, name->file);
+}
+
+static int
+file_adopt(struct wb_cache *wb, dfs_obj_t *obj, unsigned kinds)
+{
+	struct wb_file *file = wb_file_find(wb, obj->oid);
+
+	if (file != NULL)
+		file->refs++;
+	else if ((file = wb_file_new(wb, obj->oid, obj->mode)) == NULL)
+		return ENOMEM;
+	obj->wb_file = file;
+	wb_file_drop_data(wb, file, kinds & WB_LOSS_ORPHAN ? WB_DATA_LOST : WB_DATA_UNCACHED);
+	file->named = !(kinds & WB_LOSS_ORPHAN);
+	if (kinds & WB_LOSS_ASIDE)
+		file_set_aside(wb, file);
+	return 0;
+}
+
+MAY_YIELD int
+dfs_journal_adopt(dfs_obj_t *obj)
+{
+	struct wb_cache          *wb = obj->dfs->wb;
+	const struct loss_record *record;
+	int                       rc = 0;
+
+	if (wb == NULL || !S_ISREG(obj->mode) || obj->wb_file != NULL)
+		return 0;
+	wb_lock(wb);
+	record = record_find(wb, obj->oid);
+	if (record != NULL && (record->kinds & (WB_LOSS_ORPHAN | WB_LOSS_ASIDE)))
+		rc = file_adopt(wb, obj, record->kinds);
+	if (rc == 0)
+		(void)record_report(wb, obj->oid, WB_LOSS_ASIDE);
+	wb_unlock(wb);
+	return rc;
+}
+
+/* ---- reporting ---- */
 
 bool
 wb_loss_report(struct wb_cache *wb, const dfs_obj_t *obj)

@@ -239,7 +239,8 @@ data_finish(struct wb_cache *wb, struct wb_file *file)
 	int rc = file->data == WB_DATA_DIRTY && file->size > 0 ? wb_file_flush(wb, file) : 0;
 
 	if (rc == ENOSPC) {
-		wb_file_drop_data(wb, file, WB_DATA_LOST);
+		D_ERROR("lost: the data of a removed file that is still open, because the pool is full\n");
+		wb_file_lose(wb, file);
 		rc = 0;
 	}
 	if (rc == 0)
@@ -273,7 +274,9 @@ dfs_journal_start(dfs_t *dfs, struct dfs_journal *journal, void *const *records,
 	rc = records_replay(wb, records, nr);
 	if (rc != 0) /* the lock stays taken, so that no task stores a part of a change */
 		return rc;
+	wb->is_replaying = true;
 	rc = cache_flush(wb);
+	wb->is_replaying = false;
 	wb_unlock(wb);
 	return rc;
 }

@@ -410,6 +410,14 @@ node_mark_gone(struct dfuse *d, struct restart_record *record)
 	return dfs_unnamed_resume(inode->obj);
 }
 
+static MAY_YIELD int
+node_adopt_loss(struct dfuse *d, struct restart_record *record)
+{
+	const struct dfuse_inode *inode = record->live;
+
+	return inode == NULL || inode->obj == NULL || inode->open_nr == 0 ? 0 : dfs_journal_adopt(inode->obj);
+}
+
 static int
 node_release(struct dfuse *d, struct restart_record *record)
 {
@@ -576,6 +584,7 @@ restart_resume(struct dfuse *d)
 		{SAVED_CLIENT, false, sessions_continue},
 		{SAVED_CONT, false, read_leases_begin},
 		{SAVED_CONT, false, restart_journal_replay},
+		{SAVED_NODE, false, node_adopt_loss},
 		{SAVED_WRITE_ERROR, false, restart_write_error_restore},
 		{SAVED_EXTENT, false, restart_extent_replay},
 		{SAVED_INTENT, false, intent_restore},
