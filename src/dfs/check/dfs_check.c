@@ -444,9 +444,7 @@ cont_open(struct check *c, daos_handle_t poh, const char *cont, daos_handle_t *r
 	bool evicts = (c->flags & DFS_CHECK_EVICT_ALL) != 0, may_share = !(c->flags & DFS_CHECK_DROP_LOST);
 	int  rc = daos_cont_open(poh, cont, DAOS_COO_EX | (evicts ? DAOS_COO_EVICT_ALL : 0), ret_coh, NULL, NULL), err = 0;
 
-	if (rc == 0 && evicts)
-		err = clients_evict(*ret_coh);
-	else if (rc == 0 && may_share)
+	if (rc == 0 && may_share && !evicts)
 		err = client_find_any(*ret_coh, &(uint64_t){0}) ?: EBUSY;
 	if (err != 0 && err != ENOENT) {
 		(void)daos_cont_close(*ret_coh, NULL);
@@ -853,6 +851,8 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		rc = dfs_begin_maintenance(c.dfs);
 		if (rc == 0 && c.is_shared)
 			rc = sharing_begin(&c);
+		else if (rc == 0 && (flags & DFS_CHECK_EVICT_ALL))
+			rc = clients_evict(coh);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
 			rc = dfs_drop_check_relinked(c.dfs) ?: orphans_free(&c);
 		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))

@@ -22,6 +22,8 @@ struct dfs_journal {
 MAY_YIELD int dfs_journal_start(dfs_t *dfs, struct dfs_journal *journal, void *const *records, size_t nr) MUST_CHECK;
 /** Call this after the replay, with each file that the earlier process had open. Its calls then report a loss as they did there. */
 MAY_YIELD int dfs_journal_adopt(dfs_obj_t *obj) MUST_CHECK;
+/** Forgets the conflicts of all other files. A program that opens one later knows its new name. */
+MAY_YIELD void dfs_journal_adopt_end(dfs_t *dfs);
 /** Stores the data of open files that have lost their name, which no batch does. */
 MAY_YIELD int dfs_leases_flush_unnamed(dfs_t *dfs) MUST_CHECK;
 /** Call this with each record before the session continues. A check then spares the objects whose names are still unsent. */

@@ -270,10 +270,25 @@ dfs_journal_adopt(dfs_obj_t *obj)
 	record = record_find(wb, obj->oid);
 	if (record != NULL && (record->kinds & (WB_LOSS_ORPHAN | WB_LOSS_ASIDE)))
 		rc = file_adopt(wb, obj, record->kinds);
-	if (rc == 0)
-		(void)record_report(wb, obj->oid, WB_LOSS_ASIDE);
 	wb_unlock(wb);
 	return rc;
+}
+
+static int
+record_forget_aside(struct d_hash_node *node, void *wb)
+{
+	(void)record_report(wb, CONTAINER_OF(node, struct loss_record, node)->oid, WB_LOSS_ASIDE);
+	return 0;
+}
+
+MAY_YIELD void
+dfs_journal_adopt_end(dfs_t *dfs)
+{
+	if (dfs->wb == NULL)
+		return;
+	wb_lock(dfs->wb);
+	(void)d_hash_foreach(&dfs->wb->losses, record_forget_aside, dfs->wb);
+	wb_unlock(dfs->wb);
 }
 
 /* ---- reporting ---- */

@@ -418,6 +418,16 @@ node_adopt_loss(struct dfuse *d, struct restart_record *record)
 	return inode == NULL || inode->obj == NULL || inode->open_nr == 0 ? 0 : dfs_journal_adopt(inode->obj);
 }
 
+static MAY_YIELD int
+cont_end_adoptions(struct dfuse *d, struct restart_record *record)
+{
+	const struct dfuse_cont *cont = record->live;
+
+	if (cont != NULL && cont->dfs != NULL)
+		dfs_journal_adopt_end(cont->dfs);
+	return 0;
+}
+
 static int
 node_release(struct dfuse *d, struct restart_record *record)
 {
@@ -585,6 +595,7 @@ restart_resume(struct dfuse *d)
 		{SAVED_CONT, false, read_leases_begin},
 		{SAVED_CONT, false, restart_journal_replay},
 		{SAVED_NODE, false, node_adopt_loss},
+		{SAVED_CONT, false, cont_end_adoptions},
 		{SAVED_WRITE_ERROR, false, restart_write_error_restore},
 		{SAVED_EXTENT, false, restart_extent_replay},
 		{SAVED_INTENT, false, intent_restore},
