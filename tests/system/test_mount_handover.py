@@ -184,11 +184,13 @@ def test_the_next_daemon_reports_each_file_that_has_lost_a_conflict(c, there, ev
 def test_a_later_daemon_reports_no_conflict_of_a_file_that_was_closed(c, there, monkeypatch):
     monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
     with Supervised(c, 'supervised', 'tank', 'home') as m:
-        here = m.mnt / there.name
+        here, idle_nr = m.mnt / there.name, m.open_nr()
         (here / 'f').write_text('mine')
         with paused(m.supervisor.pid):
             daemon_kill(m)
             (there / 'f').write_text('theirs')
+        wait_until('the file is closed', lambda: m.open_nr() == idle_nr)  # The kernel tells dfuse later, perhaps only after the crash.
+        m.crash()
         kept, = here.glob('f.conflict-*')
         with open(kept, 'r+b', 0) as file:
             assert [outcome(os.fsync, file.fileno()) for _ in range(2)] == ['EIO', None], 'the directory reports it once'
