@@ -115,7 +115,8 @@ def test_writers_of_different_keys_do_not_conflict(service, s3, b, versions):
     for key in ('own', 'own', 'replaced', 'deleted'):
         s3.must('PUT', f'/{b}/folder/{key}', b'old')
     stalling = CountedGateway(service.c, f'stall-{b}', build / 'tests/system/daos_s3_planted', {'S3_PLANTED': 'stall'})
-    with contextlib.closing(stalling), contextlib.closing(Connection(stalling.url, service.keys)) as late:
+    with contextlib.closing(stalling), contextlib.closing(Connection(stalling.url, service.keys)) as late, \
+            service.mounted(b) as mount, open(mount / 'folder/own'):  # Otherwise the gateway frees that file, with a further commit.
         late.begin('PUT', f'/{b}/folder/own', b'late')
         wait_until('it stops before its commit', lambda: is_stopped(stalling.process))
         stalling.sent()
