@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What the fsspec file system promises beyond fsspec's own tests."""
-import contextlib
 import errno
 import itertools
 import os
@@ -221,9 +220,13 @@ def test_a_move_beside_appends_loses_none_that_it_can_have_seen(daos, pool, fold
         daos.pipe(source, b'')
         with daos.open(source, 'ab') as file, ThreadPoolExecutor(1) as thread:
             appender = thread.submit(append, file)
-            with contextlib.suppress(OSError):
+            try:
                 daos.mv(source, target)
-            assert appender.result() <= len(daos.cat(source if daos.exists(source) else target))
+                kept = target
+            except OSError as error:
+                assert error.errno == errno.ESTALE and 'was not removed' in str(error)
+                kept = source
+            assert appender.result() <= len(daos.cat(kept)) and daos.exists(source) == (kept == source)
 
 
 def test_a_pickled_reader_goes_on_in_the_same_file_or_fails(daos, folder):
