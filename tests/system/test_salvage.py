@@ -71,6 +71,7 @@ def accept_as_owner(c, name):
     found['accepted'] = outcome((m / name).read_bytes), status(c), damaged(c), c.daos(*backup).rc
     found['snapshot'] = c.daos(*backup, '--snap=damaged').rc
     c.umount(m)
+    c.wait_closed('tank', 'home')
     c.daos('cont', 'rollback', 'tank', 'home', '--snap=damaged', '--force', check=True)
     return {**found, 'rolled back': outcome((c.mount() / name).read_bytes)}
 
@@ -141,6 +142,7 @@ def seen():
         for n in range(30):
             (old_mount / f'empty{n}').touch()
         c.umount(old_mount)
+        c.wait_closed('tank', 'home')  # A handle that stays open would prevent the rollbacks.
         c.dmg('system', 'stop', check=True)
         c.dmg('system', 'start', check=True)
         s.kept, s.accepted = listed(c, 'file'), read_all(c)
