@@ -206,11 +206,16 @@ def test_a_move_does_not_remove_what_arrives_after_its_last_look(daos, pool, fol
 
 
 def test_a_move_beside_appends_loses_none_that_it_can_have_seen(daos, pool, folder, name):
-    """An append that comes after the removal goes to a file without a name, as on a local disk."""
+    """An append that ends after the removal is refused."""
     def append(file):
         for nr in itertools.count(1):
             file.write(b'x')
-            file.flush()
+            try:
+                file.flush()
+            except OSError as error:
+                assert error.errno == errno.ESTALE and not daos.exists(source)
+                file.discard()  # close() would repeat the error
+                return nr - 1
             if not daos.exists(source):
                 return nr - 1
             if nr == appends:
