@@ -4,7 +4,7 @@ SHOTS=dir only takes pictures for the documentation. REVIEW=dir saves a picture 
 import http.client, json, os, pathlib, ssl, subprocess, time, urllib.parse
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, daemon_of, wait_until
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
 modules = pathlib.Path(os.environ.get('BUILD', top / 'build')).resolve() / 'console-modules'
@@ -78,8 +78,14 @@ def browse(c, steps, **does):
 
 
 def pages_in_a_browser():
+    def umount():
+        """The browser destroys the container next, and dfuse closes it only after the unmount."""
+        pid = daemon_of(c.mounts[0])
+        c.umount(c.mounts[0])
+        wait_until('dfuse has ended', lambda: not os.path.exists(f'/proc/{pid}/fd/0'))
+
     with ConsoleCluster(secure=True).up() as c:
-        browse(c, 'use', mount=lambda pool, cont: c.mount(pool, cont, '--disable-caching'), umount=lambda: c.umount(c.mounts[0]))
+        browse(c, 'use', mount=lambda pool, cont: c.mount(pool, cont, '--disable-caching'), umount=umount)
 
 
 def pictures():

@@ -68,8 +68,9 @@ def test_three_servers_of_one_host():
             wait_until('all queries of the dashboard to be answered', answered, 90)
         except AssertionError:
             raise AssertionError(f'without an answer: {missing}')
-        ups = promtool(c, 'query', 'instant', 'http://localhost:9090', 'sum(up)', check=True).out
-        assert '=> 3 @' in ups, ups
+        # A scrape times out after its interval of 1 s, and its server then counts as down until the next one.
+        wait_until('all three servers are up',
+                   lambda: '=> 3 @' in promtool(c, 'query', 'instant', 'http://localhost:9090', 'sum(up)', check=True).out)
         c.stop('prometheus')
 
 
