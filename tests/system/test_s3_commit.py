@@ -74,6 +74,8 @@ def test_a_small_put_is_one_change_and_a_get_two_requests(service, s3, b, counte
     """Besides, a gateway renews its path lease every 0.75 s, and looks up a folder that it reads from every 5 s."""
     nr, body, depth = 50, noise(4096), folder.count('/')
     make_public(s3, b)
+    # A target's first transaction restarts if it began on another target. This one raises the fence, whose copies are on all targets.
+    s3.must('DELETE', f'/{b}', lifecycle='')
     s3.must('PUT', f'/{b}/{folder}first', body)
     with counted.holding(b), service.mounted(b) as mount, contextlib.ExitStack() as files:
         for read_nr in (1, 2):  # creating, and then replacing
