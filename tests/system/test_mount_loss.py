@@ -4,6 +4,7 @@ import contextlib, errno, mmap, os, pathlib, signal, subprocess, sys
 import pytest
 import cluster
 from cluster import Cluster, wait_until
+from defects import paused
 
 MIB = 1 << 20
 OLD = b'o' * (4 * MIB)
@@ -182,12 +183,11 @@ def test_sigterm_without_engines_ends_with_a_failure(c, holder):
     fd = os.open(dir / 'f', os.O_CREAT | os.O_WRONLY)
     os.fsync(fd)
     os.write(fd, b'x' * 100000)
-    os.kill(c.engine_pid(), signal.SIGSTOP)
     try:
-        process.terminate()
-        assert process.wait(60) == 1
+        with paused(c.engine_pid()):
+            process.terminate()
+            assert process.wait(60) == 1
     finally:
-        os.kill(c.engine_pid(), signal.SIGCONT)
         errno_of(os.close, fd)
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that share files, on one machine and on two, and what they do when an engine is away."""
 import errno, os, signal, sqlite3, subprocess, sys
-from cluster import wait_until
+from cluster import has_stopped, wait_until
 from configurations import OneHost, System
 
 
@@ -26,6 +26,7 @@ def test_programs_can_be_killed_while_an_engine_is_away():
         engines = c.engine_pids()
         for engine in engines:
             os.kill(engine, signal.SIGSTOP)
+        wait_until('the engines have stopped', lambda: all(map(has_stopped, engines)))
         # a signal that a program handles is no reason to fail
         patient = subprocess.Popen([sys.executable, '-c', f"""import signal
 signal.signal(signal.SIGALRM, lambda *a: None)
