@@ -116,7 +116,7 @@ def test_an_sqlite_commit_takes_eight_requests():
     with Cluster(disk='1200MiB') as c:
         c.up().pool('tank', '600MB', '--tier-ratio', '30')
         c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', check=True)
-        mount = c.mount('tank', 'home')
+        mount = c.mount('tank', 'home', env={'DFS_TEST_NO_FLUSH_TIMER': '1'})  # its requests follow the clock, and not the commits
         cost = cost_of(c, run)
         print(f'{cost / 101:.2f} requests for a commit')
         assert cost <= 8 * 101
