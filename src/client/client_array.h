@@ -152,11 +152,6 @@ int client_array_seek(daos_handle_t oh, uint64_t from, bool data, uint64_t *ret_
 int client_array_extend(daos_handle_t oh, uint64_t size) MUST_CHECK;
 /** How many cells of [from, from + len) have no data. */
 int client_array_missing(daos_handle_t oh, uint64_t from, uint64_t len, uint64_t *ret_cells) MUST_CHECK;
-/**
- * Write behind the last cell of an array of bytes. Of appends at the same time each gets a place of its own.
- * @param off  [in] the size of the array, if the caller is sure of it [out] where @buf was put
- */
-int client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *off) MUST_CHECK;
 #define CLIENT_ARRAY_END_UNKNOWN UINT64_MAX
 
 /** Epoch of the newest change that was made through an open array, 0: none. NO_HDL */

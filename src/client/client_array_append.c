@@ -272,7 +272,7 @@ append_try(struct append *a)
 }
 
 int
-client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *off)
+client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *off, int (*verify)(void *arg), void *arg)
 {
 	struct append a = {.array = client_array_get(client_current(), oh), .oh = oh, .buf = buf, .bytes = bytes, .off = *off};
 	int           rc;
@@ -286,7 +286,7 @@ client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_t *o
 	for (unsigned try_nr = 0; is_overtaken(rc); try_nr++) {
 		rc = try_nr < PAUSE_AFTER_NR ? 0 : wait_a_little(try_nr - PAUSE_AFTER_NR);
 		if (rc == 0)
-			rc = end_find(&a);
+			rc = end_find(&a) ?: verify(arg);
 		if (rc == 0)
 			rc = append_try(&a);
 	}

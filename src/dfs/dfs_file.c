@@ -18,6 +18,8 @@ struct file_io {
 	daos_array_iod_t iod;
 	daos_range_t     range;
 	daos_size_t     *ret_bytes; /* NULL: not wanted, or the caller is not there any more */
+
+	struct dfs_loss_mark examined; /* of a read; zeroed for a write */
 };
 
 static daos_size_t
@@ -51,14 +53,17 @@ io_done(void *arg, daos_event_t *ev, int rc)
 
 	(void)ev;
 	if (rc == 0 && io->ret_bytes != NULL)
+		rc = dfs_loss_check_since(&io->examined);
+	if (rc == 0 && io->ret_bytes != NULL)
 		*io->ret_bytes = io->iod.arr_nr_read;
 	free(io);
-	return 0;
+	return rc;
 }
 
+/** @param examined  of a read; NULL: a write */
 static int
 io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl,
-	 bool write, daos_size_t *ret_bytes, daos_event_t *ev)
+	 const struct dfs_loss_mark *examined, daos_size_t *ret_bytes, daos_event_t *ev)
 {
 	struct file_io *io = calloc(1, sizeof(*io));
 	int             rc;
@@ -67,6 +72,8 @@ io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range,
 		return ENOMEM;
 	io->iod       = *iod;
 	io->ret_bytes = ret_bytes;
+	if (examined != NULL)
+		io->examined = *examined;
 	if (range != NULL) {
 		io->range       = *range;
 		io->iod.arr_rgs = &io->range;
@@ -77,22 +84,19 @@ io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range,
 		return daos_der2errno(rc);
 	}
 	daos_event_errno_rc(ev);
-	rc = write ? daos_array_write(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev)
-		   : daos_array_read(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev);
+	rc = examined == NULL ? daos_array_write(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev)
+			      : daos_array_read(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev);
 	if (rc != 0)
 		io->ret_bytes = NULL; /* not started: the event frees @io at its next use */
 	return daos_der2errno(rc);
 }
 
-/** One range, or many: @range is copied when it has to outlive the call. */
+/** One range, or else those of @iod. */
 static int
-io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, bool write,
-       daos_size_t *ret_bytes, daos_event_t *ev)
+io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, bool write, daos_size_t *ret_bytes)
 {
 	int rc;
 
-	if (ev != NULL)
-		return io_start(obj, iod, range, sgl, write, ret_bytes, ev);
 	if (range != NULL)
 		iod->arr_rgs = (daos_range_t *)range;
 	rc = write ? daos_array_write(obj->oh, DAOS_TX_NONE, iod, sgl, NULL)
@@ -121,10 +125,13 @@ read_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_
 	uint64_t            hole_read_nr;
 	int                 rc;
 
-	if (ev != NULL)
-		return losses_check(obj, ranges, iod->arr_nr) ?: io_run(obj, iod, range, sgl, false, ret_bytes, ev);
+	if (ev != NULL) {
+		struct dfs_loss_mark examined = dfs_loss_mark_take(obj);
+
+		return losses_check(obj, ranges, iod->arr_nr) ?: io_start(obj, iod, range, sgl, &examined, ret_bytes, ev);
+	}
 	hole_read_nr = dfs_file_hole_read_nr(obj);
-	rc = io_run(obj, iod, range, sgl, false, ret_bytes, NULL);
+	rc = io_run(obj, iod, range, sgl, false, ret_bytes);
 	return rc != 0 ? rc : losses_check(obj, ranges, dfs_file_hole_read_nr(obj) != hole_read_nr ? iod->arr_nr : 0);
 }
 
@@ -184,11 +191,11 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 	dfs_loss_before_write(obj);
 	if (ev != NULL && dfs_hint_is_due(obj) && end > 0)
 		dfs_hint_store(obj);
-	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
-	if (ev != NULL) /* @obj may be gone */
-		return rc;
+	if (ev != NULL) /* @obj may be gone afterwards */
+		return io_start(obj, iod, range, sgl, NULL, NULL, ev);
+	rc = io_run(obj, iod, range, sgl, true, NULL);
 	if (rc == ENOSPC && dfs_reap_for_space(obj->dfs))
-		rc = io_run(obj, iod, range, sgl, true, NULL, NULL);
+		rc = io_run(obj, iod, range, sgl, true, NULL);
 	if (rc == ENOSPC)
 		dfs_file_note_no_space(obj);
 	dfs_charge_wrote(obj);
@@ -345,8 +352,8 @@ dfs_punch(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	rc = dfs_get_size(dfs, obj, &size);
 	if (rc != 0 || offset >= size)
 		return rc;
-	if (len >= size - offset)
-		return dfs_size_set(obj, offset);
+	if (len >= size - offset) /* A lost end may lie behind the range. */
+		return dfs_loss_check_end(obj) ?: dfs_size_set(obj, offset);
 	return punch_range(obj, offset, len);
 }
 
@@ -373,6 +380,13 @@ dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	return rc == 0 ? punch_range(obj, offset, size - 1 - offset) : rc;
 }
 
+/** The search for the end may have brought the news of a loss. */
+static int
+end_verify(void *file)
+{
+	return dfs_loss_check_end(file) == 0 ? 0 : -DER_DATA_LOSS;
+}
+
 /** A mount that is alone on a file knows where its last append has ended. */
 static int
 append_stored(dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off)
@@ -381,7 +395,7 @@ append_stored(dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off
 	int              rc;
 
 	*ret_off = read_memo_get_end(obj);
-	rc = client_array_append(obj->oh, buf, bytes, ret_off);
+	rc = client_array_append(obj->oh, buf, bytes, ret_off, end_verify, obj);
 	if (rc == 0)
 		read_memo_put_end(obj->dfs, &mark, *ret_off + bytes);
 	return daos_der2errno(rc);

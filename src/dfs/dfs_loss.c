@@ -507,6 +507,29 @@ dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range)
 	return losses_refuse(file, range, holes_examine);
 }
 
+struct dfs_loss_mark
+dfs_loss_mark_take(const dfs_obj_t *file)
+{
+	return (struct dfs_loss_mark){file->dfs->coh, file->oid, client_cont_losses(file->dfs->coh).accepted};
+}
+
+int
+dfs_loss_check_since(const struct dfs_loss_mark *mark)
+{
+	const struct accepted_loss *loss = client_cont_losses(mark->coh).accepted;
+	struct pl_layout           *hit = NULL;
+	int                         rc = 0;
+
+	for (; loss != NULL && loss != mark->newest && rc == 0 && hit == NULL; loss = loss->older) {
+		rc = dfs_loss_layout(loss, mark->oid, &hit);
+		if (rc == 0 && hit == NULL && client_array_is_head(mark->oid))
+			rc = dfs_loss_layout(loss, client_array_tail_of(mark->oid), &hit);
+	}
+	rc = rc == 0 && hit == NULL ? 0 : -DER_DATA_LOSS;
+	free(hit);
+	return rc;
+}
+
 int
 dfs_loss_check_names(dfs_obj_t *dir)
 {

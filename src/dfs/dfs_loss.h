@@ -6,12 +6,24 @@
 #include <daos_fs.h>
 #include "base/util.h"
 
+struct accepted_loss;
+
 /** EIO: the end of the file is lost, so a reader would take a part for the whole. */
 int dfs_loss_check_end(dfs_obj_t *file) MUST_CHECK;
 /** EIO: a hole in @range stands for lost data. */
 int dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range) MUST_CHECK;
 /** EIO: the directory may have lost names. */
 int dfs_loss_check_names(dfs_obj_t *dir) MUST_CHECK;
+
+/** The losses that a client knew when it examined a file. */
+struct dfs_loss_mark {
+	daos_handle_t               coh;
+	daos_obj_id_t               oid;
+	const struct accepted_loss *newest;
+};
+struct dfs_loss_mark dfs_loss_mark_take(const dfs_obj_t *file);
+/** For the completion of an event, which cannot send requests. DER_DATA_LOSS: a later loss has hit a group of the file */
+int dfs_loss_check_since(const struct dfs_loss_mark *mark) MUST_CHECK;
 
 /** An anchor of this type stands behind the last remaining name. The next call reports the loss in place of the end. */
 #define DFS_ANCHOR_TYPE_LOSS 0x100
@@ -32,7 +44,6 @@ enum dfs_loss { DFS_LOSS_NONE, DFS_LOSS_REVERTED, DFS_LOSS_UNREADABLE };
 /** Finds what is left of the accepted losses in a file or a directory. */
 int dfs_loss_find(dfs_obj_t *obj, enum dfs_loss *ret_loss) MUST_CHECK;
 
-struct accepted_loss;
 struct pl_layout;
 /** Leaves @ret_layout alone unless @loss has hit a group of @oid. The caller frees it. */
 int dfs_loss_layout(const struct accepted_loss *loss, daos_obj_id_t oid, struct pl_layout **ret_layout) MUST_CHECK;

@@ -433,6 +433,118 @@ test_errors_end_the_list(void **state)
 	wait_for_resync();
 }
 
+/* ---- calls of a client that has not yet heard of an accepted loss ---- */
+
+#define WHOLE_BYTES (8 * CHUNK_BYTES)
+
+/** A short exclusion of @rank shows a file that has its last chunk there, and its first one elsewhere. */
+static dfs_obj_t *
+file_find_ending_on(d_rank_t rank)
+{
+	dfs_obj_t    *found = NULL;
+	daos_obj_id_t oid;
+
+	map_change(POOL_MAP_EXCLUDE, rank);
+	for (uint32_t i = 0; i < DIR_NR * FILE_NR && found == NULL; i++) {
+		assert_int_equal(dfs_obj2id(world.files[i / FILE_NR][i % FILE_NR], &oid), 0);
+		if (chunk_is_readable(world.coh, oid, 0) && !chunk_is_readable(world.coh, oid, WHOLE_BYTES / CHUNK_BYTES - 1))
+			found = world.files[i / FILE_NR][i % FILE_NR];
+	}
+	map_change(POOL_MAP_REINTEGRATE, rank);
+	wait_for_resync();
+	assert_non_null(found);
+	return found;
+}
+
+/** Another pool handle, which has its own map, waits until all groups of @file continue on other ranks. */
+static void
+last_rank_give_up(dfs_obj_t *file)
+{
+	daos_prop_t  *props = tc_props("rd_fac:1"); /* A pool without any redundancy does not rebuild. */
+	daos_handle_t poh, coh;
+	daos_obj_id_t oid;
+	dfs_t        *fs;
+
+	assert_int_equal(daos_cont_create_with_label(world.poh, "redundant", props, NULL, NULL), 0);
+	daos_prop_free(props);
+	assert_int_equal(dfs_obj2id(file, &oid), 0);
+	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RO, &poh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_open(poh, "cont", DAOS_COO_RO, &coh, NULL, NULL), 0);
+	assert_int_equal(dfs_mount(poh, coh, O_RDONLY, &fs), 0);
+	map_change(POOL_MAP_EXCLUDE, RANK_NR - 1);
+	map_change(POOL_MAP_ACCEPT_LOSS, RANK_NR - 1);
+	map_change(POOL_MAP_REBUILD, RANK_NR - 1);
+	do
+		assert_int_equal(daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL), 0);
+	while (dfs_get_size_by_oid(fs, oid, CHUNK_BYTES, &(daos_size_t){0}) != 0);
+	assert_int_equal(dfs_umount(fs), 0);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
+}
+
+/** Returns a file whose end is lost. The client still has the pool map from before. */
+static dfs_obj_t *
+end_lose(void)
+{
+	static char data[WHOLE_BYTES];
+	dfs_obj_t  *file = file_find_ending_on(RANK_NR - 1);
+	d_iov_t     iov;
+
+	d_iov_set(&iov, memset(data, 'x', sizeof(data)), sizeof(data));
+	assert_int_equal(dfs_write(world.fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL), 0);
+	last_rank_give_up(file);
+	return file;
+}
+
+static int
+whole_read(dfs_obj_t *file, daos_event_t *ev)
+{
+	static char        data[WHOLE_BYTES];
+	static d_iov_t     iov = {data, sizeof(data), sizeof(data)};
+	static d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	static daos_size_t bytes;
+
+	return dfs_read(world.fs, file, &sgl, 0, &bytes, ev);
+}
+
+static void
+test_a_read_with_an_event_reports_a_new_loss(void **state)
+{
+	dfs_obj_t   *file = end_lose();
+	daos_event_t ev;
+	bool         is_done = false;
+	int          rc;
+
+	assert_int_equal(daos_event_init(&ev, DAOS_HDL_INVAL, NULL), 0);
+	rc = whole_read(file, &ev);
+	if (rc == 0)
+		assert_int_equal(daos_event_test(&ev, DAOS_EQ_WAIT, &is_done), 0);
+	assert_int_equal(rc ?: ev.ev_error, EIO);
+	assert_int_equal(daos_event_fini(&ev), 0);
+}
+
+static void
+test_an_append_does_not_cover_a_new_loss(void **state)
+{
+	dfs_obj_t *file = end_lose();
+
+	assert_int_equal(dfs_append(world.fs, file, "y", 1, &(daos_off_t){0}, &(size_t){0}), EIO);
+	assert_int_equal(whole_read(file, NULL), EIO);
+}
+
+/** The punch ends where the file now seems to end, so it says nothing about the lost bytes. */
+static void
+test_a_punch_does_not_give_up_a_lost_end(void **state)
+{
+	dfs_obj_t  *file = end_lose();
+	daos_size_t size;
+
+	assert_int_equal(dfs_get_size(world.fs, file, &size), 0);
+	assert_in_range(size, CHUNK_BYTES, WHOLE_BYTES - CHUNK_BYTES);
+	assert_int_equal(dfs_punch(world.fs, file, 1, size - 1), EIO);
+	assert_int_equal(whole_read(file, NULL), EIO);
+}
+
 int
 main(void)
 {
@@ -442,10 +554,16 @@ main(void)
 		cmocka_unit_test(test_errors_end_the_list),
 	};
 	const struct CMUnitTest split_tests[] = {cmocka_unit_test(test_a_split_directory_is_listed)};
-	int                     failed_nr;
+	const struct CMUnitTest loss_tests[] = {
+		cmocka_unit_test_setup_teardown(test_a_read_with_an_event_reports_a_new_loss, world_start, world_stop),
+		cmocka_unit_test_setup_teardown(test_an_append_does_not_cover_a_new_loss, world_start, world_stop),
+		cmocka_unit_test_setup_teardown(test_a_punch_does_not_give_up_a_lost_end, world_start, world_stop),
+	};
+	int failed_nr;
 
 	world.tgt_nr = 1;
 	failed_nr = cmocka_run_group_tests_name("dfs/damage", tests, world_start, world_stop);
+	failed_nr += cmocka_run_group_tests_name("dfs/damage, accepted", loss_tests, NULL, NULL);
 	world.tgt_nr = DFS_SPLIT_TARGET_NR_MIN / RANK_NR;
 	return failed_nr + cmocka_run_group_tests_name("dfs/damage, split", split_tests, world_start, world_stop);
 }
