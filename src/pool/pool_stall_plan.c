@@ -13,12 +13,16 @@
 
 #include "engine/engine.h"
 #include "placement/pool_history.h"
+#include "platform/platform.h"
 #include "pool/pool_rules.h"
 
 /* The parts of an end's blame. Lost packets break a tie, because a busy host is late too, but loses none. */
 #define BLAME_ISOLATED (1u << 31)
 #define BLAME_PER_RANK 2u
 #define BLAME_LOSS     1u
+
+#define ISOLATION_NS     (4 * NSEC_PER_SEC)
+#define ISOLATION_GAP_NS (2 * NSEC_PER_SEC) /**< A round of tests can take more than a second. */
 
 static uint32_t
 serving_nr(const struct pool_map *map, struct pool_end end)
@@ -166,4 +170,16 @@ pool_stall_next(const struct pool_stall_facts *facts)
 			consider(facts, (struct pool_stall_action){POOL_STALL_EXCLUDE, wide.from, *path}, from_blame, &best);
 	}
 	return best.action;
+}
+
+bool
+pool_stall_is_confirmed(const struct pool_stall_facts *facts, const struct pool_stall_action *action, struct pool_isolation *seen,
+			uint64_t now_ns)
+{
+	if (action->verb != POOL_STALL_EXCLUDE || !action->is_isolated || facts->lowest_fac > 0)
+		return true;
+	if (seen->last_ns == 0 || seen->rank != action->victim.rank || now_ns > seen->last_ns + ISOLATION_GAP_NS)
+		*seen = (struct pool_isolation){.rank = action->victim.rank, .first_ns = now_ns};
+	seen->last_ns = now_ns;
+	return now_ns >= seen->first_ns + ISOLATION_NS;
 }

@@ -38,6 +38,12 @@ struct pool_stall_action {
 	bool             is_isolated; /**< The victim works with no witness, so no detour leads to it. */
 };
 
+/** The rank that the last decisions have called isolated. It starts zeroed. */
+struct pool_isolation {
+	d_rank_t rank;
+	uint64_t first_ns, last_ns;
+};
+
 /** Is the end's target, or any target of the rank that it stands for, in service? */
 bool pool_end_serves(const struct pool_map *map, struct pool_end end);
 /** Do requests depend on the path? That holds between targets in service, and between them and the service's @leader. */
@@ -46,3 +52,9 @@ bool pool_path_matters(const struct pool_map *map, const struct pool_path *path,
 uint32_t pool_stall_limit(uint32_t lowest, uint32_t highest, bool is_isolated);
 /** Returns one step. The caller asks again under the new map. */
 struct pool_stall_action pool_stall_next(const struct pool_stall_facts *facts);
+/**
+ * A host that pauses for a second looks isolated too. So an exclusion that makes data unavailable must wait, until the decisions of
+ * several seconds have agreed on it. Returns true if @action may be taken now.
+ */
+bool pool_stall_is_confirmed(const struct pool_stall_facts *facts, const struct pool_stall_action *action,
+			     struct pool_isolation *seen, uint64_t now_ns);

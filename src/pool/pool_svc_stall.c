@@ -53,6 +53,8 @@ struct pool_stalls {
 	uint64_t         round_ns; /**< When the last round began. */
 	struct trial     trials[POOL_PATH_NR_MAX];
 	struct pool_path room[POOL_PATH_NR_MAX]; /**< The ULT's, for a request or for facts. */
+
+	struct pool_isolation isolation;
 };
 
 static d_rank_t
@@ -487,6 +489,8 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 	}
 	facts.may_resign = rdb_status(svc->ps_rsvc.rs_rdb).voter_nr > 1;
 	action = pool_stall_next(&facts);
+	if (!pool_stall_is_confirmed(&facts, &action, &svc->ps_stalls->isolation, plat_now_ns()))
+		return;
 	if (action.verb == POOL_STALL_RESIGN) {
 		rdb_resign(svc->ps_rsvc.rs_rdb);
 	} else if (action.verb == POOL_STALL_EXCLUDE && victim_exclude(svc, map, &action) == 0) {

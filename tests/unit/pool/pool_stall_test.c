@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "engine/engine.h"
+#include "platform/platform.h"
 #include "pool/pool_stall_plan.h"
 
 #define RANK_NR 6u
@@ -109,10 +110,28 @@ redundant_containers_stay_available(void **state)
 	assert_int_equal(pool_stall_limit(0, 0, true), 0);
 }
 
+static void
+a_pause_makes_no_data_unavailable(void **state)
+{
+	const struct pool_stall_facts  weak = {.highest_fac = 1}, redundant = {.lowest_fac = 1, .highest_fac = 1};
+	const struct pool_stall_action one = {POOL_STALL_EXCLUDE, {1}, .is_isolated = true};
+	const struct pool_stall_action two = {POOL_STALL_EXCLUDE, {2}, .is_isolated = true};
+	struct pool_isolation          seen = {0};
+
+	assert_true(pool_stall_is_confirmed(&redundant, &one, &seen, NSEC_PER_SEC));
+	for (uint64_t s = 1; s < 30; s += 3) /* pauses of one rank */
+		assert_false(pool_stall_is_confirmed(&weak, &one, &seen, s * NSEC_PER_SEC));
+	for (uint64_t s = 30; s < 40; s++) /* of two ranks in turn */
+		assert_false(pool_stall_is_confirmed(&weak, s % 2 ? &one : &two, &seen, s * NSEC_PER_SEC));
+	for (uint64_t s = 40; s < 50; s++)
+		assert_int_equal(pool_stall_is_confirmed(&weak, &two, &seen, s * NSEC_PER_SEC), s >= 44);
+}
+
 int
 main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(decisions), cmocka_unit_test(redundant_containers_stay_available)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(decisions), cmocka_unit_test(redundant_containers_stay_available),
+					   cmocka_unit_test(a_pause_makes_no_data_unavailable)};
 
 	return cmocka_run_group_tests_name("pool stalls", tests, NULL, NULL);
 }
