@@ -19,6 +19,7 @@
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
 #include "object/csum/csum_server.h"
+#include "vos/vos_lost.h"
 
 #define SEND_TIMEOUT_S  2              /**< After this timeout the cells are reconstructed, before the client retries. */
 #define SLICE_BYTES     (512ull << 10) /**< Bytes that are reconstructed at a time. */
@@ -149,6 +150,25 @@ cells_correct(struct obj_call *call, const struct obj_cells_in *in, const daos_i
 	return rc;
 }
 
+/**
+ * NONEXIST tells a rebuild that the cells were overwritten. Its target would then omit them, and a returning member would delete
+ * its own. So cells that may have been in a lost page count as corrupt, and their extent stays on all members.
+ */
+static int
+absence_explain(const struct obj_call *call, const struct obj_cells_in *in)
+{
+	struct vos_lost_list lost = {0};
+	struct vos_span      span;
+	int                  rc = vos_lost_get(call->hdl->sch_pool->spc_vos, in->hdr.cont.b, in->hdr.oid, &lost);
+
+	vos_span_of(in->hdr.oid, &in->dkey, &in->akey, &span);
+	for (size_t i = 0; i < lost.nr && rc == 0; i++)
+		if (in->hdr.epoch <= lost.v[i].epoch && vos_span_overlaps(&lost.v[i].span, &span))
+			rc = -DER_CSUM;
+	free(lost.v);
+	return rc ?: -DER_NONEXIST;
+}
+
 MAY_YIELD static int
 do_cells(struct obj_call *call, const struct obj_cells_in *in)
 {
@@ -166,7 +186,7 @@ do_cells(struct obj_call *call, const struct obj_cells_in *in)
 		return rc;
 	call->bytes = in->bytes;
 	if (!is_all_of(io, epoch))
-		rc = call->hdl->sch_pool->spc_pool->sp_map_version == in->hdr.map_version ? -DER_NONEXIST : -DER_AGAIN;
+		rc = call->hdl->sch_pool->spc_pool->sp_map_version == in->hdr.map_version ? absence_explain(call, in) : -DER_AGAIN;
 	else if (!(in->hdr.flags & OBJ_RF_REPAIR))
 		rc = cells_reply(call->rpc, vos_io_sgl(io, 0));
 	vos_fetch_end(io);
