@@ -71,5 +71,5 @@ void dc_event_complete(daos_event_t *ev, int rc);
 /** Of a libdfs call: ev_error is to be a positive errno. */
 void daos_event_errno_rc(daos_event_t *ev);
 /** As daos_event_register_comp_cb(), but run before the user's, who find the call's results in
- * place. */
+ * place. An error of @cb becomes the result of the call. */
 int dc_event_prepend_cb(daos_event_t *ev, daos_event_comp_cb_t cb, void *arg) MUST_CHECK;

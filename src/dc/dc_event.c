@@ -226,6 +226,7 @@ event_add_cb(struct daos_event *ev, daos_event_comp_cb_t cb, void *arg, bool fir
 		return -DER_NOMEM;
 	rec->cb = cb;
 	rec->arg = arg;
+	rec->is_of_call = first;
 	dc_ctx_lock(evx->dctx);
 	for (last = &evx->cbs; *last != NULL && !first; last = &(*last)->next)
 		;
@@ -332,6 +333,8 @@ event_run_cbs(struct dc_evx *evx, int call_rc)
 		cb_rc = rec->cb(rec->arg, dc_evx2ev(evx), call_rc);
 		if (rc == 0)
 			rc = cb_rc;
+		if (call_rc == 0 && rec->is_of_call)
+			call_rc = cb_rc;
 		free(rec);
 	}
 	return rc;

@@ -163,6 +163,7 @@ struct dc_ev_cb {
 	struct dc_ev_cb     *next;
 	daos_event_comp_cb_t cb;
 	void                *arg;
+	bool                 is_of_call; /**< dc_event_prepend_cb() */
 };
 #define DC_EVENT_MAGIC 0xdce7
 #define DC_EVENT_ENDED 0xdce0 /* by daos_event_fini(); a call that is given it makes it anew */

@@ -52,10 +52,10 @@ io_done(void *arg, daos_event_t *ev, int rc)
 	struct file_io *io = arg;
 
 	(void)ev;
-	if (rc == 0 && io->ret_bytes != NULL)
+	if (rc == 0 && io->ret_bytes != NULL) {
 		rc = dfs_loss_check_since(&io->examined);
-	if (rc == 0 && io->ret_bytes != NULL)
-		*io->ret_bytes = io->iod.arr_nr_read;
+		*io->ret_bytes = rc == 0 ? io->iod.arr_nr_read : 0;
+	}
 	free(io);
 	return rc;
 }
@@ -384,6 +384,7 @@ dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 static int
 end_verify(void *file)
 {
+	dfs_loss_before_write(file);
 	return dfs_loss_check_end(file) == 0 ? 0 : -DER_DATA_LOSS;
 }
 

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "dfs/dfs_ext.h"
+#include "dfs/dfs_loss.h"
 #include "dfs/dir/dfs_split.h"
 #include "pool/pool_internal.h"
 
@@ -435,9 +436,10 @@ test_errors_end_the_list(void **state)
 
 /* ---- calls of a client that has not yet heard of an accepted loss ---- */
 
-#define WHOLE_BYTES (8 * CHUNK_BYTES)
+#define LAST_CHUNK  6u
+#define WHOLE_BYTES ((LAST_CHUNK + 1) * CHUNK_BYTES)
 
-/** A short exclusion of @rank shows a file that has its last chunk there, and its first one elsewhere. */
+/** A short exclusion of @rank shows a file that has its last chunk there, and its first one and the one before the last elsewhere. */
 static dfs_obj_t *
 file_find_ending_on(d_rank_t rank)
 {
@@ -447,7 +449,8 @@ file_find_ending_on(d_rank_t rank)
 	map_change(POOL_MAP_EXCLUDE, rank);
 	for (uint32_t i = 0; i < DIR_NR * FILE_NR && found == NULL; i++) {
 		assert_int_equal(dfs_obj2id(world.files[i / FILE_NR][i % FILE_NR], &oid), 0);
-		if (chunk_is_readable(world.coh, oid, 0) && !chunk_is_readable(world.coh, oid, WHOLE_BYTES / CHUNK_BYTES - 1))
+		if (chunk_is_readable(world.coh, oid, 0) && chunk_is_readable(world.coh, oid, LAST_CHUNK - 1) &&
+		    !chunk_is_readable(world.coh, oid, LAST_CHUNK))
 			found = world.files[i / FILE_NR][i % FILE_NR];
 	}
 	map_change(POOL_MAP_REINTEGRATE, rank);
@@ -482,15 +485,15 @@ last_rank_give_up(dfs_obj_t *file)
 	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
 }
 
-/** Returns a file whose end is lost. The client still has the pool map from before. */
+/** Returns a file of @bytes that has lost the group of LAST_CHUNK. The client still has the pool map from before. */
 static dfs_obj_t *
-end_lose(void)
+last_chunk_lose(size_t bytes)
 {
 	static char data[WHOLE_BYTES];
 	dfs_obj_t  *file = file_find_ending_on(RANK_NR - 1);
 	d_iov_t     iov;
 
-	d_iov_set(&iov, memset(data, 'x', sizeof(data)), sizeof(data));
+	d_iov_set(&iov, memset(data, 'x', bytes), bytes);
 	assert_int_equal(dfs_write(world.fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL), 0);
 	last_rank_give_up(file);
 	return file;
@@ -507,36 +510,55 @@ whole_read(dfs_obj_t *file, daos_event_t *ev)
 	return dfs_read(world.fs, file, &sgl, 0, &bytes, ev);
 }
 
+static int
+result_keep(void *ret_rc, daos_event_t *ev, int rc)
+{
+	*(int *)ret_rc = rc;
+	return 0;
+}
+
 static void
 test_a_read_with_an_event_reports_a_new_loss(void **state)
 {
-	dfs_obj_t   *file = end_lose();
+	dfs_obj_t   *file = last_chunk_lose(WHOLE_BYTES);
 	daos_event_t ev;
 	bool         is_done = false;
-	int          rc;
+	int          heard_rc = 0;
 
 	assert_int_equal(daos_event_init(&ev, DAOS_HDL_INVAL, NULL), 0);
-	rc = whole_read(file, &ev);
-	if (rc == 0)
-		assert_int_equal(daos_event_test(&ev, DAOS_EQ_WAIT, &is_done), 0);
-	assert_int_equal(rc ?: ev.ev_error, EIO);
+	assert_int_equal(daos_event_register_comp_cb(&ev, result_keep, &heard_rc), 0);
+	assert_int_equal(whole_read(file, &ev), 0);
+	assert_int_equal(daos_event_test(&ev, DAOS_EQ_WAIT, &is_done), 0);
+	assert_int_equal(ev.ev_error, EIO);
+	assert_int_equal(heard_rc, -DER_DATA_LOSS);
 	assert_int_equal(daos_event_fini(&ev), 0);
 }
 
 static void
 test_an_append_does_not_cover_a_new_loss(void **state)
 {
-	dfs_obj_t *file = end_lose();
+	dfs_obj_t *file = last_chunk_lose(WHOLE_BYTES);
 
 	assert_int_equal(dfs_append(world.fs, file, "y", 1, &(daos_off_t){0}, &(size_t){0}), EIO);
 	assert_int_equal(whole_read(file, NULL), EIO);
+}
+
+static void
+test_an_append_into_a_lost_group_keeps_an_intact_end(void **state)
+{
+	dfs_obj_t *file = last_chunk_lose(LAST_CHUNK * CHUNK_BYTES - 1), *again;
+
+	assert_int_equal(dfs_append(world.fs, file, "yy", 2, &(daos_off_t){0}, &(size_t){0}), 0);
+	assert_int_equal(dfs_dup(world.fs, file, O_RDONLY, &again), 0);
+	assert_int_equal(dfs_loss_check_end(again), 0);
+	assert_int_equal(dfs_release(again), 0);
 }
 
 /** The punch ends where the file now seems to end, so it says nothing about the lost bytes. */
 static void
 test_a_punch_does_not_give_up_a_lost_end(void **state)
 {
-	dfs_obj_t  *file = end_lose();
+	dfs_obj_t  *file = last_chunk_lose(WHOLE_BYTES);
 	daos_size_t size;
 
 	assert_int_equal(dfs_get_size(world.fs, file, &size), 0);
@@ -557,6 +579,7 @@ main(void)
 	const struct CMUnitTest loss_tests[] = {
 		cmocka_unit_test_setup_teardown(test_a_read_with_an_event_reports_a_new_loss, world_start, world_stop),
 		cmocka_unit_test_setup_teardown(test_an_append_does_not_cover_a_new_loss, world_start, world_stop),
+		cmocka_unit_test_setup_teardown(test_an_append_into_a_lost_group_keeps_an_intact_end, world_start, world_stop),
 		cmocka_unit_test_setup_teardown(test_a_punch_does_not_give_up_a_lost_end, world_start, world_stop),
 	};
 	int failed_nr;
