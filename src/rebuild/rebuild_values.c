@@ -175,7 +175,8 @@ lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 	if (rc == 0)
 		rc = vos_lost_store(akey->copy->vos, w, stand_in);
 	free(stand_in);
-	return rc;
+	/* A pool without a data tier has no such mark. One stripe must not keep its whole rebuild from ending. */
+	return rc == -DER_CSUM && uoid_has_cells(w->oid.id_shard) ? cells_leave(akey->copy, w) : rc;
 }
 
 /** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least

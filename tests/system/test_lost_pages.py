@@ -2,7 +2,7 @@
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
 import os
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, expect_right, wait_until
 from defects import outcome
 from disk_images import places_of
 from file_trees import write_at
@@ -176,27 +176,49 @@ def test_a_drain_moves_the_end_of_a_write_that_begins_in_a_lost_page():
         assert start_and_end(mnt / str(n)) == ['EIO', b'x' * 100]
 
 
+def stripe_with_a_lost_and_an_absent_cell(c, *sizes):
+    """The cells lie in the metadata. Returns the mount, the right contents and the absent rank, when the rebuild has ended."""
+    c.up().dmg('pool', 'create', 'tank', *sizes, '--properties=rd_fac:1,data_thresh:8KiB', check=True)
+    c.cont('tank', 'home', '--file-oclass=EC_2P1G1', '--dir-oclass=RP_3G1', '--properties=ec_cell_sz:4KiB')
+    mnt = c.mount('tank', 'home', '--disable-caching')
+    marks = [[f'cell {slot} of file {n:02}'.encode() for slot in range(2)] for n in range(24)]
+    right = [b''.join(mark.center(BLOCK) for mark in stripe) for stripe in marks]
+    for n, data in enumerate(right):
+        write_at(mnt / str(n), 0, data)
+    (damaged,), (away,) = ([host for host in range(4) if holds(c.disks_of(host)[0], mark)] for mark in marks[14])
+    c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
+    c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
+    c.dmg('system', 'stop', check=True)
+    turn_bits_of_small_values(c.disks_of(damaged)[0], marks[14][0])
+    c.dmg('system', 'start', check=True)
+    wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
+    c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True)
+    wait_until('the lost range is filled', lambda: REPAIRED in events(c) and all_serve(c, 3))
+    return mnt, right, away
+
+
+def reintegrate(c, rank):
+    c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}', '--wait', check=True)
+    wait_until('the pool is healthy', lambda: c.dmg('status').rc == 0 and all_serve(c, 4))
+
+
+def contents(mnt):
+    return [outcome((mnt / str(n)).read_bytes) for n in range(24)]
+
+
 def test_a_returning_cell_restores_a_stripe_that_has_lost_another_one():
     """While the host is away, the stripe cannot be reconstructed. The rebuild must not take it for an overwritten one."""
     with Installed(hosts=4, targets=1, disk='512MiB') as c:
-        c.up().pool('tank', f'{4 * SHARD_MB}MB', '--properties=rd_fac:1,data_thresh:8KiB')  # The cells lie in the metadata.
-        c.cont('tank', 'home', '--file-oclass=EC_2P1G1', '--dir-oclass=RP_3G1', '--properties=ec_cell_sz:4KiB')
-        mnt = c.mount('tank', 'home', '--disable-caching')
-        cells = [[f'cell {slot} of file {n:02}'.encode().center(BLOCK) for slot in range(2)] for n in range(24)]
-        for n, stripe in enumerate(cells):
-            write_at(mnt / str(n), 0, b''.join(stripe))
-        marks = [cell.strip() for cell in cells[14]]
-        (damaged,), (away,) = ([host for host in range(4) if holds(c.disks_of(host)[0], mark)] for mark in marks)
-        c.dmg('pool', 'rebuild', 'stop', 'tank', check=True)
-        c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
-        c.dmg('system', 'stop', check=True)
-        turn_bits_of_small_values(c.disks_of(damaged)[0], marks[0])
-        c.dmg('system', 'start', check=True)
-        wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
-        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True)
-        wait_until('the lost range is filled', lambda: REPAIRED in events(c) and all_serve(c, 3))
+        mnt, right, away = stripe_with_a_lost_and_an_absent_cell(c, f'--size={4 * SHARD_MB}MB')
         assert outcome((mnt / '14').read_bytes) == 'EIO' and '/14' in c.daos('cont', 'list-damaged', 'tank', 'home').out
-        c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}', '--wait', check=True)
-        wait_until('the stripes are repaired', lambda: c.dmg('status').rc == 0 and all_serve(c, 4))
+        reintegrate(c, away)
         c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
-        assert [outcome((mnt / str(n)).read_bytes) for n in range(24)] == [b''.join(stripe) for stripe in cells]
+        assert contents(mnt) == right
+
+
+@pytest.mark.known_defect('pool-without-data-tier-drops-a-cell')
+def test_a_returning_cell_restores_a_stripe_without_a_data_tier():
+    with Installed(hosts=4, targets=1, disk='512MiB') as c:
+        mnt, right, away = stripe_with_a_lost_and_an_absent_cell(c, '--scm-size=64MiB')
+        reintegrate(c, away)
+        expect_right(contents(mnt) == right, 'the returning host has deleted its cell')
