@@ -439,7 +439,7 @@ test_errors_end_the_list(void **state)
 #define LAST_CHUNK  6u
 #define WHOLE_BYTES ((LAST_CHUNK + 1) * CHUNK_BYTES)
 
-/** A short exclusion of @rank shows a file that has its last chunk there, and its first one and the one before the last elsewhere. */
+/** A short exclusion of @rank shows a file that has LAST_CHUNK there, and the chunks 0 and LAST_CHUNK - 1 elsewhere. */
 static dfs_obj_t *
 file_find_ending_on(d_rank_t rank)
 {
