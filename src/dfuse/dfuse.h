@@ -221,7 +221,7 @@ struct dfuse_inode {
 	struct restart_record *record, *name_record; /* what the next daemon learns of it */
 	fuse_ino_t             node;                 /* with a record: its number for the kernel, */
 	uint32_t               generation;           /* and what tells it from earlier nodes of that number */
-	bool                   may_have_name;        /* it lost its name during a crash, perhaps by a rename: its data must stay */
+	bool                   may_have_name;        /* a crash or a conflict may have left it one: its data must stay */
 
 	_Atomic(_Atomic uint16_t *)    mark;   /* what it is counted in; NULL: nothing */
 };
@@ -477,6 +477,8 @@ MAY_YIELD void dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode)
 /** Reads for the kernel's pages. Fails with ESTALE where the kernel would show zeros beyond the end of the file. */
 MAY_YIELD int dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
 			       size_t *ret_bytes) MUST_CHECK;
+/** The kernel may have changed pages of it. A mapping of a direct descriptor has such pages too. */
+bool dfuse_pages_may_be_dirty(const struct dfuse_inode *inode);
 /** A lock was granted: make the kernel see the file as it is stored. */
 MAY_YIELD void dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode);
 /** Have the kernel ask for attributes the next time it needs them. */

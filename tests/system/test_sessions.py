@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client sessions on an installed system: locks, their queue, fencing, elections, and `daos filesystem clients`."""
-import concurrent.futures, contextlib, errno, fcntl, os, signal, sys
+import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sys
 import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
@@ -193,3 +193,15 @@ def test_a_program_ends_without_an_unmount(c, end):
     library = cluster.build.resolve() / 'src/dfs/libdaos.so.2'
     c.run(sys.executable, '-c', KEEPS_A_FILE + end, library, check=True)
     assert 'python' not in c.daos('filesystem', 'clients', 'tank', 'home', check=True).out
+
+
+@pytest.mark.skipif(cluster.kernel_version() < (6, 6), reason='the kernel cannot map direct descriptors')
+def test_an_unlock_stores_the_mapping_of_a_direct_descriptor(c, mount, file):
+    fd, rival = file(mount('--disable-caching')), file(c.one)
+    store(fd, b'old')
+    with mmap.mmap(fd, 3) as memory:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        memory[:] = b'new'
+        fcntl.flock(fd, fcntl.LOCK_UN)
+        fcntl.flock(rival, fcntl.LOCK_EX)
+        assert os.pread(rival, 3, 0) == b'new'

@@ -427,6 +427,13 @@ dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode)
 
 /* ---- locks ---- */
 
+bool
+dfuse_pages_may_be_dirty(const struct dfuse_inode *inode)
+{
+	return __atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0 ||
+	       (__atomic_load_n(&inode->writer_nr, __ATOMIC_RELAXED) > 0 && inode->may_be_mapped);
+}
+
 MAY_YIELD int
 dfuse_pages_follow(struct dfuse *d, struct dfuse_inode *inode)
 {
@@ -445,6 +452,8 @@ dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode) || inode->cont->live != NULL)
 		return;
 	dfuse_request_waits(true);
-	(void)!dfuse_pages_follow(d, inode); /* the next read gets the error */
+	if (dfuse_pages_follow(d, inode) != 0 &&
+	    dfuse_pages_exist(inode)) /* Then the next read gets the error, in a mapping too. */
+		dfuse_pages_drop(d, inode, 0);
 	dfuse_request_waits(false);
 }

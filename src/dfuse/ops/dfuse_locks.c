@@ -78,7 +78,7 @@ static MAY_YIELD void
 write_back(struct dfuse *d, struct dfuse_inode *inode)
 {
 	dfuse_behind_flush(inode);
-	if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0)
+	if (dfuse_pages_may_be_dirty(inode))
 		dfuse_pages_drop(d, inode, 0);
 }
 

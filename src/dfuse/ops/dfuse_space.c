@@ -258,7 +258,7 @@ dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fus
 	(void)fi;
 	if (inode->cont != NULL && (whence == SEEK_DATA || whence == SEEK_HOLE)) {
 		/* a page that is not sent yet is no hole */
-		if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0)
+		if (dfuse_pages_may_be_dirty(inode))
 			dfuse_pages_drop(d, inode, 0);
 		rc = off < 0 ? ENXIO : seek_in_file(inode, (daos_off_t)off, whence, &found);
 		if (off >= 0 && (rc == 0 || rc == ENXIO))
