@@ -825,6 +825,8 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		gone = inode->gone;
 		gone.bytes = (daos_size_t)inode->st.st_size;
 		inode->gone_set |= gone.found;
+		/* A cached removal can be lost, so only the list says what may be freed. The next daemon must not add to it. */
+		inode->may_have_name |= gone.found && gone.kind == DFS_ORPHAN_REMOVED;
 		inode->gone.found = false; /* what is destroyed now */
 		restart_node_save(inode);
 	}
