@@ -23,8 +23,6 @@ def pytest_cmdline_main():
     # The test hosts talk only to each other, and have OpenSSL's defaults, as a new Debian has. A build host may prefer a curve that
     # doubles the cost of each handshake.
     os.environ['OPENSSL_CONF'] = os.devnull
-    # libfabric zeroes 34 MB for each endpoint. Debian's kernel gives that huge pages, but a build host may do so only on request.
-    os.environ.setdefault('GLIBC_TUNABLES', 'glibc.malloc.hugetlb=1')
 
 
 def pytest_collection_modifyitems(items):
