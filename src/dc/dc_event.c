@@ -319,7 +319,7 @@ dc_event_launch(daos_event_t *ev)
 	return rc;
 }
 
-/** Each hears what the call returned; the first result that is not 0 becomes the event's. */
+/** Each callback gets the result of the call, which a prepended one can turn into an error. The event gets the first error. */
 static int
 event_run_cbs(struct dc_evx *evx, int call_rc)
 {

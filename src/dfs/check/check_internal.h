@@ -34,7 +34,7 @@ int check_mark_tail(struct check *c, daos_obj_id_t oid) MUST_CHECK;
 int check_mark(struct check *c, daos_obj_id_t oid) MUST_CHECK;
 /** Visits what is below @oid, if that can be a directory. It needs no entry. */
 int check_visit_below(struct check *c, daos_obj_id_t oid, dfs_tree_cb_t cb, void *arg) MUST_CHECK;
-/** What is below a directory comes back with it, and needs no name of its own. */
+/** A relinked directory keeps its contents, so they need no new names. */
 int check_mark_below(struct check *c, daos_obj_id_t oid) MUST_CHECK;
 int check_mark_below_damaged(struct check *c) MUST_CHECK;
 int check_mark_all(struct check *c) MUST_CHECK;
