@@ -64,7 +64,8 @@ int daos_cont_query_damage(daos_handle_t coh, enum daos_damage *damage);
 /**
  * After `dmg pool accept-loss`, reads of what a lost group lacks fail with DER_DATA_LOSS or EIO. This ends these errors for
  * the present and later states: lost keys are absent, and lost ranges are holes. With @only_old_copies, it only makes hidden
- * old copies readable. The user needs the right to write, and a pool handle that is not read-only.
+ * old copies readable. In a POSIX container, call dfs_settle_names() between these two steps: from the second one on, the
+ * removal of a restored name frees its file. The user needs the right to write, and a pool handle that is not read-only.
  * Errors: NO_PERM | NO_HDL | NOTSUPPORTED the pool service is of an earlier release | UNINIT
  */
 int daos_cont_accept_loss(daos_handle_t coh, bool only_old_copies);
@@ -148,6 +149,7 @@ struct dfs_findings {
 	uint64_t df_hidden_nr;   /**< files and directories with a part that readers do not see */
 	uint64_t df_entry_nr;    /**< entries that make no sense */
 	uint64_t df_mismatch_nr; /**< objects whose replicas differ, with DFS_CHECK_VERIFY */
+	uint64_t df_disputed_nr; /**< objects whose entries contradict each other, as after an old copy has restored a name */
 };
 
 /** As dfs_cont_check(), which returns 0 whatever it has found. After a success, @findings says what remains. */

@@ -4,6 +4,7 @@
 #define __DAOS_DFS_LIB_INT_H__
 
 #include <daos_fs.h>
+#include <stdio.h>
 
 #if defined(__cplusplus)
 extern "C" {
@@ -72,6 +73,14 @@ int dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail);
  * although all reads succeed. The result is as new as the client's pool map. Returns 0 or an errno.
  */
 int dfs_loss_is_open(daos_handle_t coh, daos_epoch_t epoch, bool *is_open);
+
+/**
+ * Repairs what old copies have done to the names of a file system, and prints each name that it removes to @out. It then frees
+ * the files that were removed since the loss. A container without files needs nothing.
+ * @param flags  O_RDWR, or O_RDONLY if @coh cannot write. EROFS: such a container needs a repair
+ * Returns 0 or an errno.
+ */
+int dfs_settle_names(daos_handle_t poh, daos_handle_t coh, int flags, FILE *out);
 
 /**
  * Lets the listings of this mount end without EIO in directories that may have lost names. It is for copies that ask

@@ -271,6 +271,8 @@ int  dfs_row_get(const struct dfs_row *row, daos_handle_t th, void *buf, size_t 
 int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, const void *buf, size_t bytes) MUST_CHECK;
 /** ENOENT */
 int  dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number) MUST_CHECK;
+/** The table that has the rows of @number. The numbers below DFS_TABLE_NR give each table once. */
+daos_obj_id_t dfs_table_oid(const dfs_t *dfs, uint64_t number);
 /** The parts of the list of orphans count as tables. */
 bool dfs_oid_is_table(daos_obj_id_t oid);
 

@@ -15,6 +15,7 @@
 #include "client/client_layout.h"
 #include "dfs/dfs_internal.h"
 #include "object/client/obj_client.h"
+#include "placement/pool_history.h"
 #include "pool/pool_losses.h"
 
 #define EXTENT_NR  64u
@@ -405,19 +406,25 @@ record_of(dfs_t *dfs, const struct client_losses *of_pool, const struct accepted
 	return record;
 }
 
+/** Was the object's number allocated before @oid_end? */
+static bool
+is_older(daos_obj_id_t oid, uint64_t oid_end)
+{
+	bool     is_packed = client_array_is_head(oid) || client_array_is_tail(oid) || obj_split_is_head(oid);
+	uint64_t number = is_packed ? (uint32_t)oid.lo : oid.lo;
+
+	return number == 0 || number < oid_end;
+}
+
 typedef int (*examine_fn)(struct victim *v);
 
 /** Takes the state of the loss from @record. Returns false if there is nothing to examine. */
 static bool
 victim_is_concerned(struct victim *v, struct cont_loss record, const struct client_losses *of_pool, examine_fn examine)
 {
-	daos_obj_id_t oid = v->obj->oid;
-	bool          is_packed = client_array_is_head(oid) || client_array_is_tail(oid) || obj_split_is_head(oid);
-	uint64_t      number = is_packed ? (uint32_t)oid.lo : oid.lo;
-
 	v->is_open = cont_loss_is_open(&record, of_pool->epoch);
 	v->hides_old = record.hides_old && !of_pool->salvages;
-	if (record.accepted_at == CONT_LOSS_EARLIER || (number != 0 && number >= record.oid_end))
+	if (record.accepted_at == CONT_LOSS_EARLIER || !is_older(v->obj->oid, record.oid_end))
 		return false;
 	return v->is_open || examine == file_examine; /* No acceptance completes a stripe. */
 }
@@ -538,6 +545,33 @@ dfs_loss_check_names(dfs_obj_t *dir)
 	if (LIKELY(losses.accepted == NULL) || losses.salvages || dir->dfs->ignores_lost_names || d_compat_d558e95())
 		return 0;
 	return losses_refuse(dir, (daos_range_t){.rg_len = UINT64_MAX}, dir_examine);
+}
+
+bool
+dfs_loss_may_hide_name(dfs_t *dfs, daos_obj_id_t oid, daos_epoch_t settled_at)
+{
+	struct client_losses of_pool = client_cont_losses(dfs->coh);
+
+	for (const struct accepted_loss *loss = of_pool.accepted; loss != NULL && loss->epoch > settled_at; loss = loss->older) {
+		struct cont_loss record = record_of(dfs, &of_pool, loss);
+		uint32_t         weakest;
+
+		pthread_mutex_lock(&dfs->lock);
+		weakest = record.epoch == 0 ? 0 : dfs->losses.weakest;
+		pthread_mutex_unlock(&dfs->lock);
+		if (record.accepted_at == 0 && is_older(oid, record.oid_end) &&
+		    pool_map_verdict(loss->map, weakest) != POOL_DATA_SERVED)
+			return true;
+	}
+	return false;
+}
+
+int
+dfs_loss_refresh(dfs_t *dfs)
+{
+	struct client_losses of_pool = client_cont_losses(dfs->coh);
+
+	return records_fetch(dfs, &of_pool);
 }
 
 void

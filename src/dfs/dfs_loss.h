@@ -15,6 +15,14 @@ int dfs_loss_check_holes(dfs_obj_t *file, daos_range_t range) MUST_CHECK;
 /** EIO: the directory may have lost names. */
 int dfs_loss_check_names(dfs_obj_t *dir) MUST_CHECK;
 
+/**
+ * May an old copy have given the object a name that its other entries do not count? Sends no request, and assumes the worst of
+ * what the mount has not fetched. @param settled_at  the epoch of a state that had no such name, or 0
+ */
+bool dfs_loss_may_hide_name(dfs_t *dfs, daos_obj_id_t oid, daos_epoch_t settled_at);
+/** Fetches the container's records of the losses. */
+int dfs_loss_refresh(dfs_t *dfs) MUST_CHECK;
+
 /** The losses that a client knew when it examined a file. */
 struct dfs_loss_mark {
 	daos_handle_t               coh;

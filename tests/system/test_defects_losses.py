@@ -6,7 +6,7 @@ from cluster import Cluster, build, expect_right, shared
 from defects import outcome
 from s3_clients import Boto
 from test_s3 import Gateway, code
-from test_shrinking import lose_two_disks_and_use_rank_3, pool_led_by_rank_0, retire_rank_3, write_files, wrong_files
+from test_shrinking import lose_two_disks_and_use_rank_3, pool_led_by_rank_0, retire_rank_3, write_files
 
 CHUNK = 4096
 
@@ -112,51 +112,3 @@ def test_copies_warn_until_the_container_accepts_the_loss():
         assert r.rc == 0, r
     r = c.daos(*backup, '--snap=doubted')
     assert r.rc == 1 and 'may lack names' in r.err, r
-
-
-@pytest.mark.known_defect('returned-name-frees-a-moved-file')
-def test_the_removal_of_a_returned_name_spares_the_moved_file():
-    with Cluster(engines=4, targets=1, disk='256MiB') as c:
-        pool_led_by_rank_0(c)
-        c.cont('tank', 'home', '--oclass=RP_4G1', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')
-        files = write_files(c, 'home', 40, 5000)
-        c.daos('fs', 'set-attr', 'tank', 'home', '--dfs-path=/', '--oclass=RP_2G1', check=True)
-        m = c.mount('tank', 'home', '--disable-caching')
-        for name in files:
-            (m / f'd{name}').mkdir()
-            (m / name).rename(m / f'd{name}/f')
-        retire_rank_3(c)
-        for name in files:
-            (m / f'd{name}/f').rename(m / name)
-        lose_two_disks_and_use_rank_3(c)
-        assert None in [outcome(os.unlink, m / f'd{name}/f') for name in files]
-        c.umount(m)
-        c.wait_closed('tank', 'home')
-        c.daos('fs', 'check', 'tank', 'home', '--flags=remove')  # frees the listed orphans
-        wrong = wrong_files(c, 'home', files)
-        expect_right(not wrong, f'{len(wrong)} intact files are empty')
-
-
-@pytest.mark.known_defect('copy-frees-a-named-file')
-def test_a_copy_keeps_files_that_had_no_name_in_an_old_copy():
-    with Cluster(engines=4, targets=1, disk='512MiB') as c:
-        pool_led_by_rank_0(c)
-        c.cont('tank', 'home', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')  # The list of orphans has two replicas.
-        mounts = [c.mount('tank', 'home', '--disable-caching', name=f'm{n}') for n in range(16)]  # Each uses one part of it.
-        fds = [os.open(m, os.O_TMPFILE | os.O_RDWR) for m in mounts]
-        for fd in fds:
-            os.write(fd, b'data')
-            os.fsync(fd)
-        retire_rank_3(c)
-        for m, fd in zip(mounts, fds):
-            c.run('ln', '-L', f'/proc/{os.getpid()}/fd/{fd}', m / m.name, check=True)
-            os.close(fd)
-            c.umount(m)
-        lose_two_disks_and_use_rank_3(c)
-        c.daos('cont', 'accept-loss', 'tank', 'home', '--force', check=True)
-        c.pool('other', '400MB')
-        c.daos('cont', 'clone', '--src=daos://tank/home', '--dst=daos://other/home', check=True)
-        c.daos('fs', 'check', 'other', 'home', '--flags=remove', check=True)
-        copy = c.mount('other', 'home')
-        contents = [(copy / m.name).read_bytes() for m in mounts]
-        expect_right(set(contents) == {b'data'}, f'{contents.count(b"")} intact files are empty')

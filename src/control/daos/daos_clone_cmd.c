@@ -113,10 +113,13 @@ static int
 copy_content(struct end *src, struct end *dst, struct obj_table *t)
 {
 	struct obj_copy c = {.src = src->coh, .th = t->th, .dst = dst->coh};
+	bool            has_open_loss = false;
 	int             rc = copy_attrs(src->coh, dst->coh);
 
 	if (rc == 0)
-		rc = table_each(t, copy_one, &c);
+		rc = table_each(t, copy_one, &c) ?: salvage_doubts_source(src->coh, t->epoch, &has_open_loss);
+	if (rc == 0 && has_open_loss)
+		salvage_settle_copy(dst->poh, dst->coh);
 	if (rc == 0 && dst->has_files)
 		rc = copy_times(src, dst, t->epoch);
 	return rc != 0 ? rc : unfinished_clear(dst->coh);

@@ -4,10 +4,12 @@
 #include <daos_changes.h>
 #include <daos_damage.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/errno_map.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_path_text.h"
 #include "control/daos/daos_reach.h"
@@ -212,6 +214,30 @@ cont_run_list_damaged(struct cli *cli)
 	return rc;
 }
 
+/** From the acceptance on, removals free old files again. So no file may keep a name that its other entries do not count. */
+static int
+names_settle(struct cli *cli)
+{
+	struct daos_cli *s = cli->data;
+	daos_handle_t    coh;
+	bool             is_open;
+	int              err = dfs_loss_is_open(s->coh, DAOS_EPOCH_MAX, &is_open);
+
+	if (err == 0 && is_open && daos_cont_open(s->poh, s->cont, DAOS_COO_RW | DAOS_COO_FORCE, &coh, NULL, NULL) == 0) {
+		err = dfs_settle_names(s->poh, coh, O_RDWR, stderr);
+		(void)daos_cont_close(coh, NULL);
+	} else if (err == 0 && is_open) { /* A follower's copy opens only for reading. */
+		err = dfs_settle_names(s->poh, s->coh, O_RDONLY, stderr);
+	}
+	if (err == 0)
+		return CLI_OK;
+	return cli_fail(cli, CLI_FAILED, daos_errno2der(err),
+			"container %s has not accepted the loss, because its names cannot be checked or repaired (%s). %s", s->cont,
+			strerror(err),
+			err == EROFS ? "If it is a follower's copy, make a new one"
+				     : "Repair what `daos container list-damaged` names, with `daos filesystem fix-sb` or `check`");
+}
+
 static int
 loss_accept(struct cli *cli)
 {
@@ -228,7 +254,16 @@ loss_accept(struct cli *cli)
 			only_old ? ""
 				 : "lost ranges read as zeros, files end where their remaining data ends, lost keys are absent, "
 				   "and ");
-	err = daos_cont_accept_loss(s->coh, only_old) ?: daos_cont_query_damage(s->coh, &damage);
+	err = daos_cont_accept_loss(s->coh, true);
+	if (err == 0 && !only_old) {
+		int rc = names_settle(cli);
+
+		if (rc != CLI_OK)
+			return rc;
+		err = daos_cont_accept_loss(s->coh, false);
+	}
+	if (err == 0)
+		err = daos_cont_query_damage(s->coh, &damage);
 	if (err != 0)
 		return daos_cli_error(cli, "container", s->cont, err);
 	if (damage == DAOS_DAMAGE_LOST)

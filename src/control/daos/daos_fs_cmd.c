@@ -540,6 +540,8 @@ check(struct cli *cli, const char **damage)
 		*damage = "replicas or parity differ; the log (D_LOG_FILE) names the ranks and keys";
 	else if (left.df_entry_nr > 0)
 		*damage = "the file system has damaged entries; repair them with `daos filesystem fix-entry`";
+	else if (left.df_disputed_nr > 0)
+		*damage = "old copies have restored former names or entries; repair that with --flags relink";
 	else if (left.df_hidden_nr > 0)
 		*damage = "readers do not see parts of some files or directories; recover them with --flags relink";
 	else if (left.df_orphan_nr > 0)

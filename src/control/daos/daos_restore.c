@@ -11,6 +11,7 @@
 #include "control/daos/daos_import.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_settings.h"
 #include "control/daos/daos_times.h"
 #include "control/daos/daos_unfinished.h"
@@ -237,6 +238,8 @@ fill_container(struct restoring *r, daos_handle_t coh, const json_t *chain)
 	r->importer = (struct importer){.coh = coh, .worker_nr = r->args->worker_nr};
 	for (size_t i = json_array_size(chain); rc == 0 && i > 0; i--)
 		rc = restore_one_backup(r, json_array_get(chain, i - 1));
+	if (rc == 0 && json_is_true(json_object_get(json_array_get(chain, 0), "incomplete")))
+		salvage_settle_copy(r->args->poh, coh);
 	if (rc == 0)
 		rc = restore_times(r) ?: unfinished_clear(coh);
 	free(r->importer.notes.v);

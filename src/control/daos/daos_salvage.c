@@ -5,6 +5,7 @@
 #include <daos/dfs_mtime.h>
 #include <daos_damage.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,4 +158,16 @@ int
 salvage_doubts_source(daos_handle_t coh, daos_epoch_t epoch, bool *ret_doubts)
 {
 	return daos_errno2der(dfs_loss_is_open(coh, epoch, ret_doubts));
+}
+
+void
+salvage_settle_copy(daos_handle_t poh, daos_handle_t coh)
+{
+	int err = dfs_settle_names(poh, coh, O_RDWR, stderr);
+
+	if (err != 0)
+		fprintf(stderr,
+			"Warning: the names of the copy cannot be checked (%s). Do not mount it for writing until `daos filesystem "
+			"check --flags relink` succeeds, or a removal can empty another file\n",
+			strerror(err));
 }

@@ -23,3 +23,8 @@ int salvage_check_source(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoc
 	"`daos container accept-loss` on it"
 /** Does SALVAGE_DOUBT_TEXT apply to a copy of the state at @epoch? Call this after the last read. */
 int salvage_doubts_source(daos_handle_t coh, daos_epoch_t epoch, bool *ret_doubts) MUST_CHECK;
+/**
+ * Removes from such a copy the names that old copies had restored. A failure only warns, because a damaged copy is of use too.
+ * Call it before setting the files' times, which hides which name is newer.
+ */
+void salvage_settle_copy(daos_handle_t poh, daos_handle_t coh);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "dfs/check/check_internal.h"
+#include "dfs/check/dfs_claims.h"
 #include "dfs/check/dfs_drop.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/session/dfs_session.h"
@@ -41,6 +42,20 @@ compare_copies(struct check *c)
 }
 
 /* ---- a check ---- */
+
+/** Only an old copy causes disputes, so other containers are spared the survey. A relink also serves their copies. */
+static int
+disputes_handle(struct check *c)
+{
+	bool is_open = false;
+	int  rc = c->flags & DFS_CHECK_RELINK ? 0 : dfs_loss_is_open(c->dfs->coh, DAOS_EPOCH_MAX, &is_open);
+
+	if (rc != 0 || !(is_open || (c->flags & DFS_CHECK_RELINK)))
+		return rc;
+	if (c->flags & (DFS_CHECK_RELINK | DFS_CHECK_REMOVE))
+		return dfs_claims_settle(c->dfs, stdout);
+	return dfs_claims_count(c->dfs, stdout, &c->left.df_disputed_nr);
+}
 
 static int
 run(struct check *c, const char *name)
@@ -127,11 +142,13 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		else if (rc == 0 && (flags & DFS_CHECK_EVICT_ALL))
 			rc = check_clients_evict(coh);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
-			rc = dfs_drop_check_relinked(c.dfs) ?: check_orphans_free(&c);
+			rc = dfs_drop_check_relinked(c.dfs) ?: disputes_handle(&c) ?: check_orphans_free(&c);
 		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))
 			rc = check_clients_await_end(&c) ?: dfs_drop_lost(c.dfs);
 		if (rc == 0)
 			rc = with_table(&c, name);
+		if (rc == 0 && !(flags & DFS_CHECK_REMOVE)) /* A relinked directory can bring further claims. */
+			rc = disputes_handle(&c);
 		if (rc == EAGAIN)
 			printf("DFS checker: a client does not respond; `daos filesystem clients` shows it. "
 			       "If its host is gone, run `dmg system cleanup HOST`, and evict that client\n");

@@ -8,8 +8,8 @@
 
 #include <inttypes.h>
 
-static daos_obj_id_t
-table_oid(const dfs_t *dfs, uint64_t number)
+daos_obj_id_t
+dfs_table_oid(const dfs_t *dfs, uint64_t number)
 {
 	uint64_t table = (number + (number >> 32)) % DFS_TABLE_NR;
 
@@ -23,14 +23,14 @@ dfs_obj_entry_oid(const dfs_obj_t *obj, daos_obj_id_t *ret_oid)
 		*ret_oid = dfs_orphan_part_oid(obj->dfs, dfs_orphan_part(dfs_oid2ino(obj->oid)));
 		return true;
 	}
-	*ret_oid = obj->in_table ? table_oid(obj->dfs, dfs_oid2ino(obj->oid)) : dfs_obj_place(obj).dir;
+	*ret_oid = obj->in_table ? dfs_table_oid(obj->dfs, dfs_oid2ino(obj->oid)) : dfs_obj_place(obj).dir;
 	return obj->in_table || !obj->displaced;
 }
 
 int
 dfs_row_open(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number, struct dfs_row *ret_row)
 {
-	daos_obj_id_t oid = table_oid(dfs, number);
+	daos_obj_id_t oid = dfs_table_oid(dfs, number);
 
 	snprintf(ret_row->key, sizeof(ret_row->key), "%c%" PRIx64, (char)kind, number);
 	return daos_der2errno(daos_obj_open(dfs->coh, oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO, &ret_row->oh, NULL));

@@ -3,13 +3,11 @@
 
 #include <inttypes.h>
 #include "client/client_layout.h"
-#include "dfs/dfs_loss.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/session/dfs_session.h"
 #include "object/client/obj_client.h"
 #include "object/session/obj_client_read_lease.h"
 #include "platform/platform.h"
-#include "pool/pool_losses.h"
 
 #define FULL_NS (5 * NSEC_PER_SEC)
 #define LIST_NR 256u
@@ -225,21 +223,6 @@ row_read(const struct dfs_row *row, struct dfs_gone *ret_orphan)
 	return daos_is_array(ret_orphan->oid) && strcmp(expected.key, row->key) == 0 ? 0 : ENOENT;
 }
 
-/** After an accepted loss, a part may continue with an old copy. That can list a new file which has long had a name. */
-static bool
-part_may_be_reverted(dfs_t *dfs, uint32_t part)
-{
-	for (const struct accepted_loss *loss = client_cont_losses(dfs->coh).accepted; loss != NULL; loss = loss->older) {
-		struct pl_layout *layout = NULL;
-
-		if (dfs_loss_layout(loss, dfs_orphan_part_oid(dfs, part), &layout) != 0 || layout != NULL) {
-			free(layout);
-			return true;
-		}
-	}
-	return false;
-}
-
 /** Returns a DER. */
 static int
 keys_list(daos_handle_t oh, int64_t timeout_us, uint32_t *nr, daos_key_desc_t *kds, d_sg_list_t *sgl, daos_anchor_t *anchor)
@@ -285,7 +268,7 @@ dfs_orphans_each(dfs_t *dfs, uint32_t part, int64_t timeout_us, dfs_orphan_cb_t 
 		for (uint32_t i = 0; rc == 0 && i < nr; at += kds[i].kd_key_len, i++) {
 			snprintf(row.key, sizeof(row.key), "%.*s", (int)kds[i].kd_key_len, at);
 			rc = row_read(&row, &orphan);
-			if (rc == 0 && (orphan.kind == DFS_ORPHAN_REMOVED || !part_may_be_reverted(dfs, part)))
+			if (rc == 0)
 				rc = cb(arg, &orphan);
 			else if (rc == ENOENT)
 				rc = 0;

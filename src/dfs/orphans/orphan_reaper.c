@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include "base/list.h"
 #include "client/client_array.h"
+#include "dfs/dfs_loss.h"
 #include "dfs/dir/dfs_listing.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
@@ -57,6 +58,7 @@ struct dfs_reaper {
 	uint64_t                 retry_ns, retry_pause_ns; /* when the kept ones are due */
 	_Atomic uint64_t         searched_ns;              /* 0: never */
 	_Atomic uint64_t         freed_nr;
+	_Atomic daos_epoch_t     settled_at; /* see dfs_reaper_trust_names() */
 };
 
 /* Callers wait in these two as in any call of libdaos. They are not inlined, so that scripts/check-yield finds that boundary. */
@@ -150,7 +152,33 @@ struct round {
 	int             part_rcs[DFS_ORPHAN_PART_NR + 1];
 };
 
-/** Returns an error if the sessions have not answered. */
+/** After a loss, a file can have a name although it has lost what looked like its last one (check/dfs_claims.c). */
+static bool
+may_have_name(struct dfs_reaper *r, daos_obj_id_t oid)
+{
+	return dfs_loss_may_hide_name(r->dfs, oid, r->settled_at);
+}
+
+/** The owner may have accepted the loss since the mount has last asked. */
+static int
+round_refresh_losses(struct dfs_reaper *r, const struct round *round)
+{
+	for (uint32_t i = 0; i < round->nr; i++)
+		if (may_have_name(r, round->orphans[i]->gone.oid))
+			return dfs_loss_refresh(r->dfs);
+	return 0;
+}
+
+/** The file leaves the queue even if it is open: only the stored list can show later that it has no name. */
+static void
+round_spare(struct dfs_reaper *r, struct round *round, uint32_t i)
+{
+	round->is_open[i] = false;
+	if (round->orphans[i]->gone.stays_charged)
+		dfs_charge_drop(r->dfs, round->orphans[i]->gone.oid);
+}
+
+/** Returns an error if the sessions or the service have not answered. */
 static int
 round_free(struct dfs_reaper *r, struct round *round)
 {
@@ -162,13 +190,20 @@ round_free(struct dfs_reaper *r, struct round *round)
 
 		round->numbers[i] = gone->kind == DFS_ORPHAN_UNNAMED ? dfs_creator_of(ino) : ino;
 	}
-	rc = dfs_session_find_open(r->dfs, round->numbers, round->nr, round->is_open);
+	rc = dfs_session_find_open(r->dfs, round->numbers, round->nr, round->is_open) ?: round_refresh_losses(r, round);
 	for (uint32_t part = 0; rc == 0 && part < ARRAY_NR(round->part_rcs); part++) {
 		uint32_t nr = 0;
 
-		for (uint32_t i = 0; i < round->nr; i++)
-			if (!round->is_open[i] && part_of(&round->orphans[i]->gone) == part)
-				round->files[nr++] = round->orphans[i]->gone;
+		for (uint32_t i = 0; i < round->nr; i++) {
+			const struct dfs_gone *gone = &round->orphans[i]->gone;
+
+			if (part_of(gone) != part)
+				continue;
+			if (may_have_name(r, gone->oid))
+				round_spare(r, round, i);
+			else if (!round->is_open[i])
+				round->files[nr++] = *gone;
+		}
 		round->part_rcs[part] = nr == 0 ? 0 : part_free(r, round->files, nr);
 	}
 	return rc;
@@ -362,6 +397,12 @@ dfs_reaper_stop(dfs_t *dfs)
 }
 
 void
+dfs_reaper_trust_names(dfs_t *dfs, daos_epoch_t epoch)
+{
+	dfs->reaper->settled_at = epoch;
+}
+
+void
 dfs_reaper_search_soon(dfs_t *dfs)
 {
 	struct dfs_reaper *r = dfs->reaper;
@@ -457,7 +498,7 @@ dfs_reaper_add_exempt(dfs_t *dfs, const struct dfs_entry *entry, daos_epoch_t de
 
 	D_ASSERT(dfs->reaper->exemption == EXEMPTION_GRANTED);
 	gone.decided_at = decided_at;
-	if (*dfs->notice == 0 && object_free(dfs, &gone) == 0)
+	if (*dfs->notice == 0 && !may_have_name(dfs->reaper, gone.oid) && object_free(dfs, &gone) == 0)
 		return 0;
 	if (dfs_orphan_add_late(dfs, entry, decided_at) != 0)
 		gone.kind = DFS_ORPHAN_NONE;

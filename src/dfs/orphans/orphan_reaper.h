@@ -16,6 +16,8 @@ void dfs_reaper_destroy(struct dfs_reaper *reaper);
 void dfs_reaper_start(dfs_t *dfs, dfs_spawn_t spawn);
 /** Makes that task end soon. */
 void dfs_reaper_stop(dfs_t *dfs);
+/** The state at @epoch had no disputed object (check/dfs_claims.h). So earlier losses keep no file from being freed. */
+void dfs_reaper_trust_names(dfs_t *dfs, daos_epoch_t epoch);
 /** The mount is in use. The task searches the list for what other clients have left, unless it has done so lately. */
 void dfs_reaper_search_soon(dfs_t *dfs);
 /** If the list is empty, that counts as a search. A new mount is then idle from its first moment. */

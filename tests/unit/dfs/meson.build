@@ -16,7 +16,8 @@ if is_variable('testcluster_dep')
       test('dfs/cluster_sealed', program, env: sealed_env, suite: 'dfs', protocol: 'exitcode', timeout: 300)
     endif
   endforeach
-  foreach name : ['answers', 'diff', 'holes', 'links', 'mounts', 'objects', 'paths', 'pins', 'repair', 'sorted', 'tree', 'undo', 'xattrs']
+  foreach name : ['answers', 'claims', 'diff', 'holes', 'links', 'mounts', 'objects', 'paths', 'pins', 'repair', 'sorted', 'tree', 'undo',
+                  'xattrs']
     program = executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', 'dfs_mounted.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep])
     test('dfs/' + name, program, suite: 'dfs', protocol: 'exitcode', timeout: 120)

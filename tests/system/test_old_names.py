@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""After an accepted loss, old copies bring back the former names of files, and rows of the list of orphans."""
+import os
+from cluster import Cluster, shared
+from defects import outcome
+from test_shrinking import lose_two_disks_and_use_rank_3, pool_led_by_rank_0, retire_rank_3, write_files, wrong_files
+
+MOVED = 'removed', 'checked', 'accepted', 'copied'
+
+
+@shared
+def after_a_loss():
+    """In each container of MOVED, all files went from dNAME/f to NAME after the old copies were made."""
+    c = Cluster(engines=4, targets=1, disk='512MiB')
+    pool_led_by_rank_0(c)
+    c.roots = {}
+    for cont in MOVED:
+        c.cont('tank', cont, '--oclass=RP_4G1', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')
+        c.files = write_files(c, cont, 40, 5000)
+        c.daos('fs', 'set-attr', 'tank', cont, '--dfs-path=/', '--oclass=RP_2G1', check=True)
+        m = c.roots[cont] = c.mount('tank', cont, '--disable-caching', name=cont)
+        for name in c.files:
+            (m / f'd{name}').mkdir()
+            (m / name).rename(m / f'd{name}/f')
+    c.cont('tank', 'unnamed', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')  # The list of orphans has two replicas.
+    mounts = [c.mount('tank', 'unnamed', '--disable-caching', name=f'm{n}') for n in range(16)]  # Each uses one part of it.
+    fds = [os.open(m, os.O_TMPFILE | os.O_RDWR) for m in mounts]
+    for fd in fds:
+        os.write(fd, b'data')
+        os.fsync(fd)
+    retire_rank_3(c)
+    for m in c.roots.values():
+        for name in c.files:
+            (m / f'd{name}/f').rename(m / name)
+    for m, fd in zip(mounts, fds):
+        c.run('ln', '-L', f'/proc/{os.getpid()}/fd/{fd}', m / m.name, check=True)
+        os.close(fd)
+        c.umount(m)
+    lose_two_disks_and_use_rank_3(c)
+    c.pool('other', '400MB')
+    return c
+
+
+def former_names(c, root):
+    return [path for name in c.files if (path := root / f'd{name}/f').exists()]
+
+
+def test_the_removal_of_a_returned_name_spares_the_moved_file():
+    c = after_a_loss()
+    assert None in [outcome(os.unlink, c.roots['removed'] / f'd{name}/f') for name in c.files]
+    c.umount(c.roots['removed'])
+    assert wrong_files(c, 'removed', c.files) == []
+    c.daos('fs', 'check', 'tank', 'removed', '--flags=remove', check=True)  # frees the listed orphans
+    assert wrong_files(c, 'removed', c.files) == []
+
+
+def test_a_check_names_and_removes_returned_names():
+    c = after_a_loss()
+    root = c.roots['checked']
+    returned = former_names(c, root)
+    for path in returned:
+        os.utime(path)  # The former name now has the newer ctime.
+    r = c.daos('fs', 'check', 'tank', 'checked')
+    assert returned and r.rc == 1 and 'former names' in r.err, r
+    assert all(f' /{path.relative_to(root)} ' in r.out for path in returned), r
+    c.daos('fs', 'check', 'tank', 'checked', '--flags=relink', check=True)
+    assert former_names(c, root) == [] and wrong_files(c, 'checked', c.files) == []
+
+
+def test_the_acceptance_removes_returned_names_and_frees_removed_files():
+    c = after_a_loss()
+    root = c.roots['accepted']
+    returned = former_names(c, root)
+    removed = next(name for name in c.files if root / f'd{name}/f' not in returned)
+    oid = c.daos('-j', 'fs', 'get-attr', f'--path={root / removed}', check=True).json['response']['oid']
+    (root / removed).unlink()
+
+    def is_stored():
+        return oid in c.daos('cont', 'list-objects', 'tank', 'accepted', check=True).out
+    assert returned and is_stored()
+    r = c.daos('cont', 'accept-loss', 'tank', 'accepted', '--force', check=True)
+    assert r.err.count('Removed the name') == len(returned), r
+    assert former_names(c, root) == [] and not is_stored()
+    assert wrong_files(c, 'accepted', {name: data for name, data in c.files.items() if name != removed}) == []
+
+
+def copies_of(c, cont):
+    """Both are in a pool that does not know of the loss."""
+    r = c.daos('cont', 'clone', f'--src=daos://tank/{cont}', f'--dst=daos://other/{cont}-clone')
+    assert 'was written' in r.err and 'Warning' not in r.err, r
+    assert 'was written' in c.daos('cont', 'backup', 'tank', cont, f'--to={c.dir}/{cont}-backups').err
+    c.daos('cont', 'restore', 'other', f'{cont}-restored', f'--from={c.dir}/{cont}-backups', check=True)
+    for copy in f'{cont}-clone', f'{cont}-restored':
+        c.daos('fs', 'check', 'other', copy, '--flags=remove', check=True)
+        yield c.mount('other', copy, name=copy)
+
+
+def test_a_copy_has_no_returned_names():
+    c = after_a_loss()
+    assert former_names(c, c.roots['copied'])
+    for root in copies_of(c, 'copied'):
+        assert former_names(c, root) == []
+        assert all((root / name).read_bytes() == data for name, data in c.files.items())
+
+
+def test_a_copy_keeps_files_that_had_no_name_in_an_old_copy():
+    c = after_a_loss()
+    roots = list(copies_of(c, 'unnamed'))
+    c.daos('cont', 'accept-loss', 'tank', 'unnamed', '--force', check=True)
+    c.daos('cont', 'clone', '--src=daos://tank/unnamed', '--dst=daos://other/unnamed', check=True)
+    c.daos('fs', 'check', 'other', 'unnamed', '--flags=remove', check=True)
+    for root in *roots, c.mount('other', 'unnamed', name='unnamed'):
+        assert {(root / f'm{n}').read_bytes() for n in range(16)} == {b'data'}
