@@ -74,13 +74,18 @@ int dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail);
  */
 int dfs_loss_is_open(daos_handle_t coh, daos_epoch_t epoch, bool *is_open);
 
+enum dfs_settling {
+	DFS_SETTLE_ORIGINAL, /**< the container that had the loss */
+	DFS_SETTLE_COPY,     /**< a new copy of it */
+	DFS_SETTLE_NOTHING,  /**< only look, through a handle that cannot write */
+};
+
 /**
  * Repairs what old copies have done to the names of a file system, and prints each name that it removes to @out. It then frees
  * the files that were removed since the loss. A container without files needs nothing.
- * @param flags  O_RDWR, or O_RDONLY if @coh cannot write. EROFS: such a container needs a repair
- * Returns 0 or an errno.
+ * Returns 0 or an errno. EROFS: a repair is needed, but the handle or an object lock does not allow it
  */
-int dfs_settle_names(daos_handle_t poh, daos_handle_t coh, int flags, FILE *out);
+int dfs_settle_names(daos_handle_t poh, daos_handle_t coh, enum dfs_settling how, FILE *out);
 
 /**
  * Lets the listings of this mount end without EIO in directories that may have lost names. It is for copies that ask

@@ -566,6 +566,20 @@ dfs_loss_may_hide_name(dfs_t *dfs, daos_obj_id_t oid, daos_epoch_t settled_at)
 	return false;
 }
 
+bool
+dfs_loss_has_hit(dfs_t *dfs, daos_obj_id_t oid)
+{
+	struct pl_layout *hit = NULL;
+	int               rc = 0;
+
+	for (const struct accepted_loss *loss = client_cont_losses(dfs->coh).accepted; loss != NULL && rc == 0 && hit == NULL;
+	     loss = loss->older)
+		rc = dfs_loss_layout(loss, oid, &hit);
+	rc = rc ?: hit != NULL;
+	free(hit);
+	return rc != 0;
+}
+
 int
 dfs_loss_refresh(dfs_t *dfs)
 {

@@ -20,6 +20,8 @@ int dfs_loss_check_names(dfs_obj_t *dir) MUST_CHECK;
  * what the mount has not fetched. @param settled_at  the epoch of a state that had no such name, or 0
  */
 bool dfs_loss_may_hide_name(dfs_t *dfs, daos_obj_id_t oid, daos_epoch_t settled_at);
+/** Has any loss hit a group of the object? Sends no request, and says yes if it cannot tell. */
+bool dfs_loss_has_hit(dfs_t *dfs, daos_obj_id_t oid);
 /** Fetches the container's records of the losses. */
 int dfs_loss_refresh(dfs_t *dfs) MUST_CHECK;
 

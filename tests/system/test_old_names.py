@@ -15,7 +15,8 @@ def after_a_loss():
     pool_led_by_rank_0(c)
     c.roots = {}
     for cont in MOVED:
-        c.cont('tank', cont, '--oclass=RP_4G1', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')
+        limit = ['--properties=max_snapshot:1'] * (cont == 'accepted')
+        c.cont('tank', cont, '--oclass=RP_4G1', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1', *limit)
         c.files = write_files(c, cont, 40, 5000)
         c.daos('fs', 'set-attr', 'tank', cont, '--dfs-path=/', '--oclass=RP_2G1', check=True)
         m = c.roots[cont] = c.mount('tank', cont, '--disable-caching', name=cont)
@@ -78,6 +79,10 @@ def test_the_acceptance_removes_returned_names_and_frees_removed_files():
     def is_stored():
         return oid in c.daos('cont', 'list-objects', 'tank', 'accepted', check=True).out
     assert returned and is_stored()
+    c.daos('cont', 'create-snap', 'tank', 'accepted', '--snap=only', check=True)
+    r = c.daos('cont', 'accept-loss', 'tank', 'accepted', '--force')
+    assert r.rc == 1 and 'one more snapshot' in r.err and '--skip-names' in r.err, r
+    c.daos('cont', 'destroy-snap', 'tank', 'accepted', '--snap=only', check=True)
     r = c.daos('cont', 'accept-loss', 'tank', 'accepted', '--force', check=True)
     assert r.err.count('Removed the name') == len(returned), r
     assert former_names(c, root) == [] and not is_stored()
@@ -101,6 +106,8 @@ def test_a_copy_has_no_returned_names():
     for root in copies_of(c, 'copied'):
         assert former_names(c, root) == []
         assert all((root / name).read_bytes() == data for name, data in c.files.items())
+    c.daos('cont', 'accept-loss', 'tank', 'copied', '--force', '--skip-names', check=True)
+    assert former_names(c, c.roots['copied'])
 
 
 def test_a_copy_keeps_files_that_had_no_name_in_an_old_copy():

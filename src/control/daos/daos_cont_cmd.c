@@ -763,6 +763,7 @@ static const struct cli_opt damaged_opts[] = {
 };
 static const struct cli_opt accept_loss_opts[] = {
 	{"old-copies", 0, CLI_FLAG, NULL, "only make hidden old copies readable"},
+	{"skip-names", 0, CLI_FLAG, NULL, "do not look for names that old copies have restored"},
 	{"force", 'f', CLI_FLAG, NULL, "accept the loss; without this option the command only explains it"},
 	POOL_CONT_OPTS,
 	{0},

@@ -4,7 +4,6 @@
 #include <daos_changes.h>
 #include <daos_damage.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -214,6 +213,20 @@ cont_run_list_damaged(struct cli *cli)
 	return rc;
 }
 
+static const char *
+settle_advice(daos_handle_t coh, int err)
+{
+	enum daos_damage damage = DAOS_DAMAGE_NONE;
+
+	if (daos_cont_query_damage(coh, &damage) == 0 && damage != DAOS_DAMAGE_NONE)
+		return "An administrator must first bring the excluded ranks back, or run `dmg pool accept-loss`";
+	if (err == EROFS)
+		return "A follower's copy must be made anew, and a bucket with object lock needs the right to set its ACL";
+	if (err == ENOSPC)
+		return "That needs free space, and room for one more snapshot";
+	return "Repair what `daos container list-damaged` names, with `daos filesystem fix-sb` or `check`";
+}
+
 /** From the acceptance on, removals free old files again. So no file may keep a name that its other entries do not count. */
 static int
 names_settle(struct cli *cli)
@@ -224,18 +237,17 @@ names_settle(struct cli *cli)
 	int              err = dfs_loss_is_open(s->coh, DAOS_EPOCH_MAX, &is_open);
 
 	if (err == 0 && is_open && daos_cont_open(s->poh, s->cont, DAOS_COO_RW | DAOS_COO_FORCE, &coh, NULL, NULL) == 0) {
-		err = dfs_settle_names(s->poh, coh, O_RDWR, stderr);
+		err = dfs_settle_names(s->poh, coh, DFS_SETTLE_ORIGINAL, stderr);
 		(void)daos_cont_close(coh, NULL);
 	} else if (err == 0 && is_open) { /* A follower's copy opens only for reading. */
-		err = dfs_settle_names(s->poh, s->coh, O_RDONLY, stderr);
+		err = dfs_settle_names(s->poh, s->coh, DFS_SETTLE_NOTHING, stderr);
 	}
 	if (err == 0)
 		return CLI_OK;
 	return cli_fail(cli, CLI_FAILED, daos_errno2der(err),
-			"container %s has not accepted the loss, because its names cannot be checked or repaired (%s). %s", s->cont,
-			strerror(err),
-			err == EROFS ? "If it is a follower's copy, make a new one"
-				     : "Repair what `daos container list-damaged` names, with `daos filesystem fix-sb` or `check`");
+			"container %s shows its old copies, but has not accepted the loss: its names cannot be checked or repaired "
+			"(%s). %s. The option --skip-names accepts the loss anyway, and a removal can then empty a moved file",
+			s->cont, strerror(err), settle_advice(s->coh, err));
 }
 
 static int
@@ -256,7 +268,7 @@ loss_accept(struct cli *cli)
 				   "and ");
 	err = daos_cont_accept_loss(s->coh, true);
 	if (err == 0 && !only_old) {
-		int rc = names_settle(cli);
+		int rc = cli_has(cli, "skip-names") ? CLI_OK : names_settle(cli);
 
 		if (rc != CLI_OK)
 			return rc;

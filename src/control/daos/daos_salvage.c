@@ -5,7 +5,6 @@
 #include <daos/dfs_mtime.h>
 #include <daos_damage.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,7 +162,7 @@ salvage_doubts_source(daos_handle_t coh, daos_epoch_t epoch, bool *ret_doubts)
 void
 salvage_settle_copy(daos_handle_t poh, daos_handle_t coh)
 {
-	int err = dfs_settle_names(poh, coh, O_RDWR, stderr);
+	int err = dfs_settle_names(poh, coh, DFS_SETTLE_COPY, stderr);
 
 	if (err != 0)
 		fprintf(stderr,

@@ -43,18 +43,26 @@ compare_copies(struct check *c)
 
 /* ---- a check ---- */
 
-/** Only an old copy causes disputes, so other containers are spared the survey. A relink also serves their copies. */
+/** Damage does not end the check. While the loss is open, reapers go on sparing the files that may be disputed. */
 static int
 disputes_handle(struct check *c)
 {
-	bool is_open = false;
-	int  rc = c->flags & DFS_CHECK_RELINK ? 0 : dfs_loss_is_open(c->dfs->coh, DAOS_EPOCH_MAX, &is_open);
+	bool repairs = (c->flags & (DFS_CHECK_RELINK | DFS_CHECK_REMOVE)) != 0;
+	int  rc = repairs ? dfs_claims_settle(c->dfs, false, stdout) : dfs_claims_count(c->dfs, stdout, &c->left.df_disputed_nr);
 
-	if (rc != 0 || !(is_open || (c->flags & DFS_CHECK_RELINK)))
-		return rc;
-	if (c->flags & (DFS_CHECK_RELINK | DFS_CHECK_REMOVE))
-		return dfs_claims_settle(c->dfs, stdout);
-	return dfs_claims_count(c->dfs, stdout, &c->left.df_disputed_nr);
+	if (rc == EIO)
+		printf("DFS checker: damage prevents the search for names that old copies have restored\n");
+	return rc == EIO ? 0 : rc;
+}
+
+/** Only an old copy causes disputes, so other containers are spared the survey. */
+static int
+disputes_handle_after_loss(struct check *c)
+{
+	bool is_open = false;
+	int  rc = dfs_loss_is_open(c->dfs->coh, DAOS_EPOCH_MAX, &is_open);
+
+	return rc != 0 || !is_open ? rc : disputes_handle(c);
 }
 
 static int
@@ -142,12 +150,14 @@ dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, con
 		else if (rc == 0 && (flags & DFS_CHECK_EVICT_ALL))
 			rc = check_clients_evict(coh);
 		if (rc == 0 && (flags & DFS_CHECK_REMOVE))
-			rc = dfs_drop_check_relinked(c.dfs) ?: disputes_handle(&c) ?: check_orphans_free(&c);
+			rc = dfs_drop_check_relinked(c.dfs) ?: disputes_handle_after_loss(&c) ?: check_orphans_free(&c);
 		if (rc == 0 && (flags & DFS_CHECK_DROP_LOST))
 			rc = check_clients_await_end(&c) ?: dfs_drop_lost(c.dfs);
+		if (rc == 0 && !(flags & DFS_CHECK_REMOVE))
+			rc = disputes_handle_after_loss(&c);
 		if (rc == 0)
 			rc = with_table(&c, name);
-		if (rc == 0 && !(flags & DFS_CHECK_REMOVE)) /* A relinked directory can bring further claims. */
+		if (rc == 0 && (flags & DFS_CHECK_RELINK)) /* A relinked directory can bring further claims, and so can a copy. */
 			rc = disputes_handle(&c);
 		if (rc == EAGAIN)
 			printf("DFS checker: a client does not respond; `daos filesystem clients` shows it. "

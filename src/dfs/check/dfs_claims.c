@@ -10,10 +10,12 @@
 #include "dfs/check/dfs_claims.h"
 
 #include <daos/dfs_lib_int.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <search.h>
 
 #include "base/grow.h"
+#include "client/client_layout.h"
 #include "dfs/check/dfs_tree.h"
 #include "dfs/dfs_loss.h"
 #include "dfs/names/dfs_record.h"
@@ -21,6 +23,7 @@
 #include "dfs/orphans/orphan_reaper.h"
 #include "platform/platform.h"
 
+#define EXCHANGE_PREFIX ".dfs-exchange-"
 #define SURVEY_NR_MAX 10
 #define LIST_NR       256u
 
@@ -53,10 +56,13 @@ struct claim {
 	mode_t               mode;
 	uint32_t             link_nr;
 	bool                 is_dropped; /**< another name of the object is to stay */
+	bool                 may_be_old; /**< the row of a new file, which may have got a name since, and lost it */
 };
 
 struct survey {
 	dfs_t         *view;
+	daos_epoch_t   epoch; /**< of its snapshot, or 0 */
+	bool           is_of_copy;
 	void          *folders; /**< of tsearch() */
 	struct folder *current;
 	struct claim  *v; /**< sorted by claim_cmp() in the end */
@@ -68,7 +74,7 @@ struct dispute {
 	dfs_t        *dfs;
 	struct claim *v;
 	size_t        nr;
-	uint32_t      name_nr, pointer_nr, orphan_nr;
+	uint32_t      name_nr, pointer_nr, orphan_nr, old_row_nr;
 	struct claim *kept; /**< the name that stays, unless the object has hard links */
 };
 
@@ -76,6 +82,13 @@ static int
 oid_cmp(const void *a, const void *b)
 {
 	return memcmp(a, b, sizeof(daos_obj_id_t));
+}
+
+/** An interrupted exchange of the first release could leave such a second name. */
+static bool
+is_temporary(const struct claim *name)
+{
+	return strncmp(name->name, EXCHANGE_PREFIX, strlen(EXCHANGE_PREFIX)) == 0;
 }
 
 /** The present name of an object precedes its former ones: those can only be in old copies, and a rename sets the ctime. */
@@ -86,7 +99,7 @@ claim_cmp(const void *a, const void *b)
 	int                 order = oid_cmp(&x->oid, &y->oid) ?: (int)x->kind - (int)y->kind;
 
 	if (order == 0 && x->kind == CLAIM_NAME)
-		order = (int)x->folder->loss - (int)y->folder->loss;
+		order = (int)is_temporary(x) - (int)is_temporary(y) ?: (int)x->folder->loss - (int)y->folder->loss;
 	return order ?: (x->ctime_ns < y->ctime_ns) - (x->ctime_ns > y->ctime_ns);
 }
 
@@ -142,7 +155,7 @@ folder_read(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t visit, v
 		free(s->current);
 		return ENOMEM;
 	}
-	return dfs_loss_find(dir, &s->current->loss) ?: keys_each(dfs, dir, visit, visit_arg);
+	return keys_each(dfs, dir, visit, visit_arg) ?: dfs_loss_find(dir, &s->current->loss); /* The listing finds a split. */
 }
 
 static int
@@ -187,11 +200,20 @@ table_read(struct survey *s, uint32_t number)
 	return rc;
 }
 
+static bool
+row_may_be_old(const struct survey *s, daos_obj_id_t file)
+{
+	daos_obj_id_t part = dfs_orphan_part_oid(s->view, dfs_orphan_part(dfs_oid2ino(file)));
+
+	return s->is_of_copy || (dfs_loss_may_hide_name(s->view, file, 0) && dfs_loss_has_hit(s->view, part));
+}
+
 static int
 orphan_note(void *survey, const struct dfs_gone *orphan)
 {
 	struct survey   *s = survey;
 	struct dfs_entry entry;
+	struct claim     claim = {.list = orphan->kind};
 	struct dfs_row   row;
 	int              rc = dfs_orphan_row_open(s->view, orphan->kind, dfs_oid2ino(orphan->oid), &row);
 
@@ -203,7 +225,9 @@ orphan_note(void *survey, const struct dfs_gone *orphan)
 		entry = (struct dfs_entry){.oid = orphan->oid};
 	else if (rc != 0)
 		return rc;
-	return claim_add(s, (struct claim){.kind = rc == 0 ? CLAIM_ORPHAN : CLAIM_FREEING, .list = orphan->kind}, &entry, NULL);
+	claim.kind = rc == 0 ? CLAIM_ORPHAN : CLAIM_FREEING;
+	claim.may_be_old = orphan->kind == DFS_ORPHAN_UNNAMED && row_may_be_old(s, orphan->oid);
+	return claim_add(s, claim, &entry, NULL);
 }
 
 static int
@@ -212,6 +236,8 @@ survey_read(struct survey *s)
 	static const struct dfs_tree_reader reader = {.list = folder_read, .find = entry_read};
 	int                                 rc = dfs_tree_read(s->view, &s->view->root, &reader, name_note, s);
 
+	if (rc == 0 && client_cont_losses(s->view->coh).accepted != NULL)
+		rc = dfs_loss_refresh(s->view);
 	for (uint32_t number = 0; rc == 0 && number < DFS_TABLE_NR; number++)
 		rc = table_read(s, number);
 	for (uint32_t part = 0; rc == 0 && part < DFS_ORPHAN_PART_NR; part++)
@@ -221,26 +247,25 @@ survey_read(struct survey *s)
 	return rc;
 }
 
-/** @ret_epoch is that of the snapshot, or 0 for a read-only mount. The caller ends @s, also after an error. */
+/** A read-only mount cannot make a snapshot, and is read as it is. The caller ends @s, also after an error. */
 static int
-survey_take(dfs_t *dfs, struct survey *s, daos_epoch_t *ret_epoch)
+survey_take(dfs_t *dfs, struct survey *s)
 {
 	struct daos_prop_co_roots roots = {.cr_oids = {dfs->super_oid, dfs->root.oid}};
 	int                       rc;
 
-	*s = (struct survey){.view = dfs};
-	*ret_epoch = 0;
+	s->view = dfs;
 	if (!dfs->writable)
 		return survey_read(s);
-	rc = daos_der2errno(daos_cont_create_snap(dfs->coh, ret_epoch, NULL, NULL));
+	rc = daos_der2errno(daos_cont_create_snap(dfs->coh, &s->epoch, NULL, NULL));
 	if (rc != 0)
 		return rc;
-	rc = dfs_mount_at(dfs->poh, dfs->coh, *ret_epoch, &roots, &s->view);
+	rc = dfs_mount_at(dfs->poh, dfs->coh, s->epoch, &roots, &s->view);
 	if (rc == 0) {
 		rc = survey_read(s);
 		(void)dfs_umount(s->view);
 	}
-	(void)daos_cont_destroy_snap(dfs->coh, (daos_epoch_range_t){.epr_lo = *ret_epoch, .epr_hi = *ret_epoch}, NULL);
+	(void)daos_cont_destroy_snap(dfs->coh, (daos_epoch_range_t){.epr_lo = s->epoch, .epr_hi = s->epoch}, NULL);
 	return rc;
 }
 
@@ -265,8 +290,8 @@ has_hard_links(const struct dispute *d)
 static bool
 is_disputed(const struct dispute *d)
 {
-	if (d->name_nr + d->pointer_nr == 0)
-		return false;
+	if (d->name_nr + d->pointer_nr == 0) /* Without its row, the file stays until a check relinks or removes it. */
+		return d->old_row_nr > 0;
 	if (d->v->kind == CLAIM_TABLE)
 		return d->name_nr + d->orphan_nr > 0 || d->v->link_nr < d->pointer_nr;
 	return d->nr > 1 && d->v->kind <= CLAIM_ORPHAN;
@@ -280,6 +305,7 @@ dispute_next(const struct survey *s, size_t *at, struct dispute *d)
 		*d = (struct dispute){.dfs = d->dfs, .v = &s->v[*at]};
 		for (; *at < s->nr && dfs_same_oid(s->v[*at].oid, d->v->oid); ++*at, d->nr++) {
 			d->name_nr += s->v[*at].kind == CLAIM_NAME;
+			d->old_row_nr += s->v[*at].may_be_old;
 			d->pointer_nr += s->v[*at].kind == CLAIM_POINTER;
 			d->orphan_nr += s->v[*at].kind == CLAIM_ORPHAN || s->v[*at].kind == CLAIM_FREEING;
 		}
@@ -343,10 +369,27 @@ leads_to_root(const struct survey *s, const struct claim *name)
 	return false;
 }
 
+/** The S3 gateway moves versions without setting their ctime, but it notes their place. */
+static struct claim *
+tie_break(const struct dispute *d)
+{
+	struct dfs_place noted = {0};
+	struct dfs_row   row;
+
+	if (S_ISREG(d->v->mode) && dfs_row_open(d->dfs, DFS_ROW_PLACE, dfs_oid2ino(d->v->oid), &row) == 0) {
+		(void)!dfs_place_get(row.oh, DAOS_TX_NONE, row.key, &noted);
+		dfs_row_close(&row);
+	}
+	for (struct claim *name = d->v; name < d->v + d->name_nr && claim_cmp(name, d->v) == 0; name++)
+		if (dfs_same_oid(name->folder->oid, noted.dir) && strcmp(name->name, noted.name) == 0)
+			return name;
+	return d->v;
+}
+
 static void
 name_choose(const struct survey *s, struct dispute *d)
 {
-	d->kept = d->v;
+	d->kept = tie_break(d);
 	while (S_ISDIR(d->kept->mode) && !leads_to_root(s, d->kept))
 		d->kept++;
 	D_ASSERT(d->kept < d->v + d->name_nr); /* Each earlier choice has left a path to every directory. */
@@ -440,14 +483,16 @@ static int
 dispute_settle(const struct survey *s, struct dispute *d, FILE *out)
 {
 	char dropped[PATH_MAX], kept[PATH_MAX];
-	int  rc = dfs_begin_maintenance(d->dfs);
+	int  rc = has_hard_links(d) ? dfs_super_raise(d->dfs) : 0;
 
-	if (rc == 0 && has_hard_links(d))
-		rc = dfs_super_raise(d->dfs);
-	else if (rc == 0)
+	if (!has_hard_links(d) && d->name_nr > 0)
 		name_choose(s, d);
 	if (rc == 0)
 		rc = dfs_tx_run(d->dfs, settle_tx, d);
+	if (rc == 0 && d->name_nr + d->pointer_nr == 0)
+		fprintf(out,
+			"The file %" PRIu64 ".%" PRIu64 " may have lost its name; a check with --flags relink gives it a new one\n",
+			d->v->oid.hi, d->v->oid.lo);
 	for (size_t i = 0; rc == 0 && i < d->nr; i++)
 		if (d->v[i].is_dropped)
 			fprintf(out, "Removed the name %s, which an old copy had restored. The present name is %s\n",
@@ -459,9 +504,9 @@ int
 dfs_claims_count(dfs_t *dfs, FILE *out, uint64_t *ret_nr)
 {
 	struct dispute d = {0};
-	struct survey  s;
+	struct survey  s = {0};
 	char           path[PATH_MAX];
-	int            rc = survey_take(dfs, &s, &(daos_epoch_t){0});
+	int            rc = survey_take(dfs, &s);
 
 	*ret_nr = 0;
 	for (size_t at = 0; rc == 0 && dispute_next(&s, &at, &d); ++*ret_nr)
@@ -473,23 +518,35 @@ dfs_claims_count(dfs_t *dfs, FILE *out, uint64_t *ret_nr)
 	return rc;
 }
 
+/** Asks whether the pool has accepted a further loss since @before. */
+static int
+loss_is_new(dfs_t *dfs, const struct accepted_loss *before, bool *ret_is_new)
+{
+	int rc = daos_pool_query(dfs->poh, NULL, &(daos_pool_info_t){0}, NULL, NULL);
+
+	*ret_is_new = client_cont_losses(dfs->coh).accepted != before;
+	return daos_der2errno(rc);
+}
+
 int
-dfs_claims_settle(dfs_t *dfs, FILE *out)
+dfs_claims_settle(dfs_t *dfs, bool is_copy, FILE *out)
 {
 	for (uint32_t survey_nr = 0; survey_nr < SURVEY_NR_MAX; survey_nr++) {
-		struct dispute d = {.dfs = dfs};
-		struct survey  s;
-		daos_epoch_t   epoch;
-		bool           has_disputes = false;
-		int            rc = survey_take(dfs, &s, &epoch);
+		const struct accepted_loss *newest = client_cont_losses(dfs->coh).accepted;
+		struct dispute              d = {.dfs = dfs};
+		struct survey               s = {.is_of_copy = is_copy};
+		bool                        is_outdated = false;
+		int                         rc = survey_take(dfs, &s);
 
-		for (size_t at = 0; rc == 0 && dispute_next(&s, &at, &d); has_disputes = true)
+		for (size_t at = 0; rc == 0 && dispute_next(&s, &at, &d); is_outdated = true)
 			rc = dfs->writable ? dispute_settle(&s, &d, out) : EROFS;
 		survey_end(&s);
+		if (rc == 0 && !is_outdated)
+			rc = loss_is_new(dfs, newest, &is_outdated);
 		if (rc != 0)
 			return rc;
-		if (!has_disputes) {
-			dfs_reaper_trust_names(dfs, epoch);
+		if (!is_outdated) {
+			dfs_reaper_trust_names(dfs, s.epoch);
 			return 0;
 		}
 	}
@@ -497,21 +554,22 @@ dfs_claims_settle(dfs_t *dfs, FILE *out)
 }
 
 int
-dfs_settle_names(daos_handle_t poh, daos_handle_t coh, int flags, FILE *out)
+dfs_settle_names(daos_handle_t poh, daos_handle_t coh, enum dfs_settling how, FILE *out)
 {
 	struct daos_prop_co_roots roots;
 	dfs_t                    *dfs;
 	int                       rc;
 
-	if (out == NULL || !daos_handle_is_valid(coh))
+	if (out == NULL || !daos_handle_is_valid(coh) || how > DFS_SETTLE_NOTHING)
 		return EINVAL;
 	rc = dfs_roots_query(coh, &roots);
 	if (rc != 0)
 		return rc == ENOENT || rc == EINVAL ? 0 : rc;
-	rc = dfs_mount(poh, coh, flags | DFS_BALANCED, &dfs);
+	rc = dfs_mount(poh, coh, (how == DFS_SETTLE_NOTHING ? O_RDONLY : O_RDWR) | DFS_BALANCED, &dfs);
 	if (rc != 0)
 		return rc;
-	rc = dfs_claims_settle(dfs, out);
+	(void)!dfs_begin_maintenance(dfs); /* If this fails, a bucket with object lock stays read-only. */
+	rc = dfs_claims_settle(dfs, how == DFS_SETTLE_COPY, out);
 	if (rc == 0 && dfs->writable)
 		(void)!dfs_reap_all(dfs); /* A later search frees what this one cannot. */
 	(void)dfs_umount(dfs);

@@ -107,6 +107,13 @@ object_free(dfs_t *dfs, const struct dfs_gone *gone)
 	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
 }
 
+/** After a loss, a file can have a name although it has lost what looked like its last one (check/dfs_claims.c). */
+static bool
+may_have_name(struct dfs_reaper *r, daos_obj_id_t oid)
+{
+	return dfs_loss_may_hide_name(r->dfs, oid, r->settled_at);
+}
+
 /** Frees closed orphans of one part. One that has left the list stays: it may have a name, even by a rollback. */
 static int
 part_free(struct dfs_reaper *r, struct dfs_gone *files, uint32_t nr)
@@ -124,8 +131,11 @@ part_free(struct dfs_reaper *r, struct dfs_gone *files, uint32_t nr)
 	if (r->mode != REAPER_BACKGROUND && nr > 1) /* one survey replaces a punch for each file that was never written */
 		dfs_gone_find_unwritten(r->dfs, files, nr);
 	for (uint32_t i = 0; i < nr && rc != ETIMEDOUT; i++) {
-		int one = object_free(r->dfs, &files[i]);
+		int one;
 
+		if (may_have_name(r, files[i].oid)) /* An idle mount learns of a loss only through the claim. */
+			continue;
+		one = object_free(r->dfs, &files[i]);
 		if (one == 0)
 			files[freed_nr++] = files[i];
 		else
@@ -151,13 +161,6 @@ struct round {
 	struct dfs_gone files[ROUND_NR];
 	int             part_rcs[DFS_ORPHAN_PART_NR + 1];
 };
-
-/** After a loss, a file can have a name although it has lost what looked like its last one (check/dfs_claims.c). */
-static bool
-may_have_name(struct dfs_reaper *r, daos_obj_id_t oid)
-{
-	return dfs_loss_may_hide_name(r->dfs, oid, r->settled_at);
-}
 
 /** The owner may have accepted the loss since the mount has last asked. */
 static int

@@ -110,7 +110,7 @@ settle(uint64_t dispute_nr)
 
 	OK(dfs_claims_count(m.fs, stdout, &nr));
 	assert_int_equal(nr, dispute_nr);
-	OK(dfs_claims_settle(m.fs, out));
+	OK(dfs_claims_settle(m.fs, false, out));
 	OK(fclose(out));
 	OK(dfs_reap_all(m.fs));
 	return text;
@@ -129,6 +129,40 @@ a_moved_file_keeps_its_newest_name(void **state)
 	assert_string_equal(settle(1), "Removed the name /inbox/mail, which an old copy had restored. The present name is /mail\n");
 	assert_int_equal(link_nr("/inbox/mail"), 0);
 	assert_string_equal(mounted_read("/mail"), "data");
+}
+
+/** The S3 gateway moves versions so. */
+static void
+the_noted_place_decides_between_equal_times(void **state)
+{
+	for (const char *const *name = (const char *[]){"left", "right", NULL}; *name != NULL; name++) {
+		struct dfs_place place = dfs_place_of(m.fs->root.oid, *name);
+		struct dfs_entry entry;
+
+		file_make("/left");
+		OK(dfs_entry_fetch(m.fs->root.oh, "left", false, &entry));
+		OK(dfs_entry_insert(m.fs->root.oh, "right", &entry));
+		OK(dfs_place_moved(m.fs, DAOS_TX_NONE, &entry, &place));
+		settle(1);
+		OK(dfs_remove(m.fs, NULL, *name, false, NULL));
+	}
+}
+
+/** The file may have got a name in a directory that was then lost. */
+static void
+a_copy_keeps_a_file_that_is_listed_as_new(void **state)
+{
+	daos_size_t bytes;
+	dfs_obj_t  *file;
+
+	OK(dfs_open_unnamed(m.fs, NULL, S_IFREG | 0600, &file, &(struct stat){0}));
+	OK(dfs_write(m.fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &(d_iov_t){"data", 4, 4}}, 0, NULL));
+	settle(0);
+	OK(dfs_claims_settle(m.fs, true, stdout));
+	assert_int_equal(dfs_orphans_claim(m.fs, &(struct dfs_gone){.oid = file->oid, .kind = DFS_ORPHAN_UNNAMED}, 1), ENOENT);
+	OK(dfs_get_size(m.fs, file, &bytes));
+	assert_int_equal(bytes, 4);
+	OK(dfs_release(file));
 }
 
 /** The newest name of `a` is below `b`, whose only remaining name is below `a`. */
@@ -243,6 +277,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_moved_file_keeps_its_newest_name),
+		cmocka_unit_test(the_noted_place_decides_between_equal_times),
+		cmocka_unit_test(a_copy_keeps_a_file_that_is_listed_as_new),
 		cmocka_unit_test(directories_that_changed_places_stay_reachable),
 		cmocka_unit_test(the_names_in_a_moved_directory_count_once),
 		cmocka_unit_test(a_first_name_becomes_a_link_again),
