@@ -20,6 +20,7 @@ svc_session_check_invariants(const struct svc_roster *roster, const struct svc_s
 	D_ASSERT((session->token != 0) == (session->state == SVC_SESSION_RECLAIMING || session->state == SVC_SESSION_ACTIVE));
 	D_ASSERT(session->state != SVC_SESSION_FENCED || session->df.standing == SVC_FENCED);
 	D_ASSERT(session->state != SVC_SESSION_ACTIVE || session->df.standing == SVC_TRUSTED);
+	D_ASSERT(!session->is_outdated || session->token == 0);
 	D_ASSERT(!session->has_unknown_locks || (roster->unknown_nr > 0 && session->df.standing != SVC_FENCED));
 }
 
@@ -104,6 +105,8 @@ state_set(struct svc_roster *roster, struct svc_session *session, enum svc_sessi
 	session->state = state;
 	if (state != SVC_SESSION_ACTIVE)
 		session->token = state == SVC_SESSION_RECLAIMING ? plat_random() | 1 : 0;
+	if (session->token != 0)
+		session->is_outdated = false;
 	if (state == SVC_SESSION_ACTIVE || state == SVC_SESSION_FENCED)
 		unknown_locks_set(roster, session, false);
 	svc_session_wake(roster, session);
@@ -355,7 +358,10 @@ generation_raise(struct pool_svc *svc, const uuid_t uuid)
 	return pool_tx_end(svc, tx, true, rc != 0 ? rc : cont_hdl_put(tx, uuid, &hdl));
 }
 
-/** The session loses its token first, so that its client cannot learn the new generation without a reclaim. */
+/**
+ * The session loses its token first, so that its client cannot learn the new generation without a reclaim. So one raise serves all
+ * attempts. Further ones would use up CONT_SESSION_RECOVERY_STEP while an engine is away.
+ */
 MAY_YIELD static int
 session_fence(struct svc_roster *roster, struct svc_session *session)
 {
@@ -365,7 +371,8 @@ session_fence(struct svc_roster *roster, struct svc_session *session)
 	if (session->state == SVC_SESSION_FENCED)
 		return 0;
 	state_set(roster, session, SVC_SESSION_ABSENT);
-	rc = D_PLANTED(D_PLANTED_NO_FENCE) ? 0 : generation_raise(roster->svc, df.hdl);
+	rc = session->is_outdated || D_PLANTED(D_PLANTED_NO_FENCE) ? 0 : generation_raise(roster->svc, df.hdl);
+	session->is_outdated = rc == 0;
 	if (rc == 0 || rc == -DER_NO_HDL)
 		rc = cont_holders_drain(roster->svc);
 	df.standing = SVC_FENCED;

@@ -435,6 +435,26 @@ a_recovery_fences_each_handle_that_knows_sessions(void)
 	assert_true(flags_of(0) == DAOS_COO_RW && holder_nr(0) == 2); /* an earlier client would misread a notice */
 }
 
+/** A recovery from a copy that has missed all these attempts must still overtake the generation. */
+static void
+failed_attempts_to_fence_raise_the_generation_once(void)
+{
+	begin_with_current_clients();
+	for (int round = 0; round < 2; round++) {
+		uint64_t known = session_join(2)->generation;
+
+		fetch_hdl(1, 2, NULL);
+		e.fails[1] = -DER_UNREACH;
+		for (int i = 0; i < 3; i++) {
+			assert_int_equal(session_step(3, CONT_SESSION_EVICT, 0)->rc, -DER_UNREACH);
+			assert_int_equal(cont_hdl_generation(flags_of(2)), known + 1);
+		}
+	}
+	e.fails[1] = 0;
+	assert_int_equal(session_step(3, CONT_SESSION_EVICT, 0)->rc, 0);
+	assert_int_equal(holder_nr(2), 0);
+}
+
 /** The lost leader may have given handle 3 a lock or an exemption. It has also opened handle 0. */
 static void
 no_session_joins_before_the_engines_know_of_a_recovery(void)
@@ -567,6 +587,7 @@ main(void)
 		CASE(pool_properties_come_on_request),
 		CASE(the_service_limits_the_timeout_of_a_session),
 		CASE(a_recovery_fences_each_handle_that_knows_sessions),
+		CASE(failed_attempts_to_fence_raise_the_generation_once),
 		CASE(no_session_joins_before_the_engines_know_of_a_recovery),
 		CASE(a_recovery_from_a_copy_ends_the_locks_once_and_keeps_open_files),
 		CASE(a_new_leader_completes_the_end_of_an_exemption),
