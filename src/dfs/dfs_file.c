@@ -13,6 +13,8 @@
 
 #define PUNCH_CHUNK_NR 16 /* at a time */
 
+enum io_kind { IO_READ, IO_WRITE };
+
 /** A read or write under way: what the array call points to, until it is done. */
 struct file_io {
 	daos_array_iod_t iod;
@@ -33,15 +35,15 @@ sgl_bytes(const d_sg_list_t *sgl)
 }
 
 static int
-io_check(const dfs_t *dfs, dfs_obj_t *obj, const d_sg_list_t *sgl, bool write)
+io_check(const dfs_t *dfs, dfs_obj_t *obj, const d_sg_list_t *sgl, enum io_kind kind)
 {
 	if (dfs == NULL || obj == NULL || sgl == NULL || (sgl->sg_nr > 0 && sgl->sg_iovs == NULL))
 		return EINVAL;
 	if (!S_ISREG(obj->mode))
 		return EINVAL;
-	if (write && (!dfs->writable || obj->flags == O_RDONLY))
+	if (kind == IO_WRITE && (!dfs->writable || obj->flags == O_RDONLY))
 		return EPERM;
-	if (!write && obj->flags == O_WRONLY)
+	if (kind == IO_READ && obj->flags == O_WRONLY)
 		return EPERM;
 	return obj->is_kept ? dfs_session_confirm_pin(obj) : 0;
 }
@@ -60,9 +62,9 @@ io_done(void *arg, daos_event_t *ev, int rc)
 	return rc;
 }
 
-/** @param examined  of a read; NULL: a write */
+/** @param examined, ret_bytes  only of a read */
 static int
-io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl,
+io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, enum io_kind kind,
 	 const struct dfs_loss_mark *examined, daos_size_t *ret_bytes, daos_event_t *ev)
 {
 	struct file_io *io = calloc(1, sizeof(*io));
@@ -72,7 +74,7 @@ io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range,
 		return ENOMEM;
 	io->iod       = *iod;
 	io->ret_bytes = ret_bytes;
-	if (examined != NULL)
+	if (kind == IO_READ)
 		io->examined = *examined;
 	if (range != NULL) {
 		io->range       = *range;
@@ -84,7 +86,7 @@ io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range,
 		return daos_der2errno(rc);
 	}
 	daos_event_errno_rc(ev);
-	rc = examined == NULL ? daos_array_write(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev)
+	rc = kind == IO_WRITE ? daos_array_write(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev)
 			      : daos_array_read(obj->oh, DAOS_TX_NONE, &io->iod, sgl, ev);
 	if (rc != 0)
 		io->ret_bytes = NULL; /* not started: the event frees @io at its next use */
@@ -93,14 +95,15 @@ io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range,
 
 /** One range, or else those of @iod. */
 static int
-io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, bool write, daos_size_t *ret_bytes)
+io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, enum io_kind kind,
+       daos_size_t *ret_bytes)
 {
 	int rc;
 
 	if (range != NULL)
 		iod->arr_rgs = (daos_range_t *)range;
-	rc = write ? daos_array_write(obj->oh, DAOS_TX_NONE, iod, sgl, NULL)
-		   : daos_array_read(obj->oh, DAOS_TX_NONE, iod, sgl, NULL);
+	rc = kind == IO_WRITE ? daos_array_write(obj->oh, DAOS_TX_NONE, iod, sgl, NULL)
+			      : daos_array_read(obj->oh, DAOS_TX_NONE, iod, sgl, NULL);
 	if (rc == 0 && ret_bytes != NULL)
 		*ret_bytes = iod->arr_nr_read;
 	return daos_der2errno(rc);
@@ -128,10 +131,10 @@ read_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_
 	if (ev != NULL) {
 		struct dfs_loss_mark examined = dfs_loss_mark_take(obj);
 
-		return losses_check(obj, ranges, iod->arr_nr) ?: io_start(obj, iod, range, sgl, &examined, ret_bytes, ev);
+		return losses_check(obj, ranges, iod->arr_nr) ?: io_start(obj, iod, range, sgl, IO_READ, &examined, ret_bytes, ev);
 	}
 	hole_read_nr = dfs_file_hole_read_nr(obj);
-	rc = io_run(obj, iod, range, sgl, false, ret_bytes);
+	rc = io_run(obj, iod, range, sgl, IO_READ, ret_bytes);
 	return rc != 0 ? rc : losses_check(obj, ranges, dfs_file_hole_read_nr(obj) != hole_read_nr ? iod->arr_nr : 0);
 }
 
@@ -143,7 +146,7 @@ dfs_read(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size
 	daos_range_t     range;
 	int              rc;
 
-	rc = read_size == NULL ? EINVAL : io_check(dfs, obj, sgl, false);
+	rc = read_size == NULL ? EINVAL : io_check(dfs, obj, sgl, IO_READ);
 	if (rc != 0)
 		return rc;
 	rc = wb_read(obj, ev == NULL ? sgl : NULL, off, read_size);
@@ -162,7 +165,7 @@ dfs_readx(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_siz
 	daos_array_iod_t aiod;
 	int              rc;
 
-	rc = iod == NULL || read_size == NULL ? EINVAL : io_check(dfs, obj, sgl, false);
+	rc = iod == NULL || read_size == NULL ? EINVAL : io_check(dfs, obj, sgl, IO_READ);
 	if (rc == 0)
 		rc = wb_obj_uncache(obj);
 	if (rc != 0)
@@ -192,10 +195,10 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 	if (ev != NULL && dfs_hint_is_due(obj) && end > 0)
 		dfs_hint_store(obj);
 	if (ev != NULL) /* @obj may be gone afterwards */
-		return io_start(obj, iod, range, sgl, NULL, NULL, ev);
-	rc = io_run(obj, iod, range, sgl, true, NULL);
+		return io_start(obj, iod, range, sgl, IO_WRITE, NULL, NULL, ev);
+	rc = io_run(obj, iod, range, sgl, IO_WRITE, NULL);
 	if (rc == ENOSPC && dfs_reap_for_space(obj->dfs))
-		rc = io_run(obj, iod, range, sgl, true, NULL);
+		rc = io_run(obj, iod, range, sgl, IO_WRITE, NULL);
 	if (rc == ENOSPC)
 		dfs_file_note_no_space(obj);
 	dfs_charge_wrote(obj);
@@ -215,7 +218,7 @@ dfs_write(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_eve
 	daos_range_t     range;
 	int              rc;
 
-	rc = io_check(dfs, obj, sgl, true);
+	rc = io_check(dfs, obj, sgl, IO_WRITE);
 	if (rc != 0)
 		return rc;
 	range = (daos_range_t){.rg_idx = off, .rg_len = sgl_bytes(sgl)};
@@ -237,7 +240,7 @@ dfs_writex(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_ev
 	daos_size_t      end = 0;
 	int              rc;
 
-	rc = iod == NULL ? EINVAL : io_check(dfs, obj, sgl, true);
+	rc = iod == NULL ? EINVAL : io_check(dfs, obj, sgl, IO_WRITE);
 	for (daos_size_t i = 0; rc == 0 && iod->iod_rgs != NULL && i < iod->iod_nr; i++) {
 		rc = is_too_far(&iod->iod_rgs[i]) ? EFBIG : 0;
 		end = MAX_OF(end, end_of(&iod->iod_rgs[i]));
@@ -344,7 +347,7 @@ dfs_punch(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	daos_size_t              size;
 	int                      rc;
 
-	rc = io_check(dfs, obj, &none, true);
+	rc = io_check(dfs, obj, &none, IO_WRITE);
 	if (rc != 0)
 		return rc;
 	if (len == DFS_MAX_FSIZE)
@@ -368,7 +371,7 @@ dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	daos_size_t              size;
 	int                      rc;
 
-	rc = io_check(dfs, obj, &none, true);
+	rc = io_check(dfs, obj, &none, IO_WRITE);
 	if (rc == 0)
 		rc = dfs_get_size(dfs, obj, &size);
 	if (rc != 0 || offset >= size || len == 0)
@@ -380,12 +383,20 @@ dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	return rc == 0 ? punch_range(obj, offset, size - 1 - offset) : rc;
 }
 
+struct end_check {
+	dfs_obj_t *file;
+	int        error; /* As a DER, it could pass for a reason to try again. */
+};
+
 /** The search for the end may have brought the news of a loss. */
 static int
-end_verify(void *file)
+end_verify(void *arg)
 {
-	dfs_loss_before_write(file);
-	return dfs_loss_check_end(file) == 0 ? 0 : -DER_DATA_LOSS;
+	struct end_check *check = arg;
+
+	dfs_loss_before_write(check->file);
+	check->error = dfs_loss_check_end(check->file);
+	return check->error == 0 ? 0 : -DER_CANCELED;
 }
 
 /** A mount that is alone on a file knows where its last append has ended. */
@@ -393,13 +404,14 @@ static int
 append_stored(dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off)
 {
 	struct read_mark mark = read_mark_take(obj->dfs, obj->oid);
+	struct end_check check = {obj};
 	int              rc;
 
 	*ret_off = read_memo_get_end(obj);
-	rc = client_array_append(obj->oh, buf, bytes, ret_off, end_verify, obj);
+	rc = client_array_append(obj->oh, buf, bytes, ret_off, end_verify, &check);
 	if (rc == 0)
 		read_memo_put_end(obj->dfs, &mark, *ret_off + bytes);
-	return daos_der2errno(rc);
+	return check.error ?: daos_der2errno(rc);
 }
 
 int
@@ -408,7 +420,7 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 	static const d_sg_list_t none;
 	daos_size_t              size = 0;
 	d_iov_t                  iov;
-	int                      rc = io_check(dfs, obj, &none, true);
+	int                      rc = io_check(dfs, obj, &none, IO_WRITE);
 
 	d_iov_set(&iov, (void *)buf, bytes);
 	*ret_off = WB_AT_END;
@@ -460,7 +472,7 @@ int
 dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size)
 {
 	static const d_sg_list_t none;
-	int                      rc = io_check(dfs, obj, &none, true);
+	int                      rc = io_check(dfs, obj, &none, IO_WRITE);
 
 	if (rc == 0 && size > INT64_MAX)
 		rc = EFBIG;
