@@ -16,6 +16,7 @@ extern "C" {
 /**
  * Keeps the data of a regular file until dfs_release() of \a file, even if a client removes or replaces it. The first call
  * starts the mount's session, which has a thread until dfs_umount(). Further calls normally send no request.
+ * If the file is freed after an eviction, reads and writes fail with ESTALE. They wait for that check, also with an event.
  * ESTALE: the file has already lost its name | EEXIST: another mount of this container handle has a session
  * EPROTONOSUPPORT: a client of an earlier release writes to the container | EAGAIN: the pool service has not replied yet
  */

@@ -119,6 +119,27 @@ losses_check(dfs_obj_t *obj, const daos_range_t *ranges, daos_size_t nr)
 	return rc;
 }
 
+/** A kept file is checked after its I/O, with requests that a callback cannot wait for. So the call waits, and ends @ev itself. */
+static int
+event_end(daos_event_t *ev, int error)
+{
+	int rc;
+
+	if (ev == NULL || error != 0)
+		return error;
+	rc = dc_event_launch(ev);
+	if (rc == 0)
+		dc_event_complete(ev, 0);
+	return daos_der2errno(rc);
+}
+
+/** The engines hold back the change of an evicted client until it has joined again. The file may have been freed by then. */
+static int
+change_confirm(dfs_obj_t *obj, int rc)
+{
+	return rc == 0 && obj->is_kept ? dfs_session_confirm_pin(obj) : rc;
+}
+
 /** A read that waits looks for lost data afterwards, when it knows whether it has met a hole, and has the newest pool map. */
 static int
 read_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, daos_size_t *ret_bytes,
@@ -126,16 +147,22 @@ read_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_
 {
 	const daos_range_t *ranges = range != NULL ? range : iod->arr_rgs;
 	uint64_t            hole_read_nr;
+	bool                has_hole;
 	int                 rc;
 
-	if (ev != NULL) {
+	if (ev != NULL && !obj->is_kept) {
 		struct dfs_loss_mark examined = dfs_loss_mark_take(obj);
 
 		return losses_check(obj, ranges, iod->arr_nr) ?: io_start(obj, iod, range, sgl, IO_READ, &examined, ret_bytes, ev);
 	}
 	hole_read_nr = dfs_file_hole_read_nr(obj);
 	rc = io_run(obj, iod, range, sgl, IO_READ, ret_bytes);
-	return rc != 0 ? rc : losses_check(obj, ranges, dfs_file_hole_read_nr(obj) != hole_read_nr ? iod->arr_nr : 0);
+	has_hole = dfs_file_hole_read_nr(obj) != hole_read_nr;
+	if (rc == 0)
+		rc = losses_check(obj, ranges, has_hole ? iod->arr_nr : 0);
+	if (rc == 0 && obj->is_kept && (has_hole || iod->arr_nr_short_read > 0))
+		rc = dfs_session_confirm_data(obj);
+	return event_end(ev, rc);
 }
 
 int
@@ -192,17 +219,18 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 	if (rc != 0)
 		return rc;
 	dfs_loss_before_write(obj);
-	if (ev != NULL && dfs_hint_is_due(obj) && end > 0)
-		dfs_hint_store(obj);
-	if (ev != NULL) /* @obj may be gone afterwards */
-		return io_start(obj, iod, range, sgl, IO_WRITE, NULL, NULL, ev);
+	if (ev != NULL && !obj->is_kept) {
+		if (dfs_hint_is_due(obj) && end > 0)
+			dfs_hint_store(obj);
+		return io_start(obj, iod, range, sgl, IO_WRITE, NULL, NULL, ev); /* @obj may be gone afterwards */
+	}
 	rc = io_run(obj, iod, range, sgl, IO_WRITE, NULL);
 	if (rc == ENOSPC && dfs_reap_for_space(obj->dfs))
 		rc = io_run(obj, iod, range, sgl, IO_WRITE, NULL);
 	if (rc == ENOSPC)
 		dfs_file_note_no_space(obj);
 	dfs_charge_wrote(obj);
-	return dfs_hint_after(obj, rc);
+	return event_end(ev, change_confirm(obj, dfs_hint_after(obj, rc)));
 }
 
 static daos_size_t
@@ -263,9 +291,10 @@ dfs_get_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t *size)
 	if (rc != 0)
 		return rc;
 	if (end == CLIENT_ARRAY_END_UNKNOWN)
-		return daos_der2errno(daos_array_get_size(obj->oh, DAOS_TX_NONE, size, NULL));
-	*size = end;
-	return 0;
+		rc = daos_der2errno(daos_array_get_size(obj->oh, DAOS_TX_NONE, size, NULL));
+	else
+		*size = end;
+	return rc == 0 && obj->is_kept ? dfs_session_confirm_data(obj) : rc;
 }
 
 int
@@ -300,7 +329,8 @@ dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 	if (size == 0 && !client_array_is_head(obj->oid) && obj->findable_ns == DFS_HINT_STORED) /* This punches the hint, too. */
 		obj->findable_ns = 0;
 	dfs_loss_before_write(obj);
-	return dfs_hint_after(obj, dfs_charge_resize(obj, size, array_size_set) ?: dfs_loss_punched(obj, size, UINT64_MAX));
+	rc = dfs_charge_resize(obj, size, array_size_set) ?: dfs_loss_punched(obj, size, UINT64_MAX);
+	return change_confirm(obj, dfs_hint_after(obj, rc));
 }
 
 static int
@@ -337,7 +367,7 @@ static int
 punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 {
 	dfs_loss_before_write(obj);
-	return punch_data(obj, offset, len) ?: dfs_loss_punched(obj, offset, offset + len);
+	return change_confirm(obj, punch_data(obj, offset, len) ?: dfs_loss_punched(obj, offset, offset + len));
 }
 
 int

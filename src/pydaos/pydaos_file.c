@@ -23,6 +23,7 @@ struct pydaos_file {
 	dfs_obj_t      *obj;
 	struct stat     st;
 	enum file_state state;
+	bool            is_kept; /**< by dfs_keep_open(), so libdfs checks each read */
 	/* The rest describes a file that pydaos_file_create() made. */
 	dfs_obj_t  *parent;
 	char       *name;
@@ -66,8 +67,12 @@ lookup_and_keep(const struct pydaos_mount *fs, const char *path, struct pydaos_f
 	for (;;) {
 		int rc = dfs_lookup(fs->dfs, path, O_RDONLY, &file->obj, NULL, &file->st);
 
-		if (rc != 0 || !daos_handle_is_valid(fs->coh) || dfs_keep_open(file->obj) != ESTALE)
+		if (rc != 0 || !daos_handle_is_valid(fs->coh))
 			return rc;
+		rc = dfs_keep_open(file->obj);
+		file->is_kept = rc == 0;
+		if (rc != ESTALE)
+			return 0;
 		(void)dfs_release(file->obj);
 		file->obj = NULL;
 	}
@@ -296,7 +301,7 @@ pydaos_file_read(struct pydaos_file *file, uint64_t offset, void *buf, uint64_t 
 	if (rc == 0 && got < bytes)
 		return ESTALE;
 	/* The data of a file that is being removed reads as a hole. */
-	if (rc == 0 && dfs_file_hole_read_nr(file->obj) != holes_before)
+	if (rc == 0 && !file->is_kept && dfs_file_hole_read_nr(file->obj) != holes_before)
 		rc = dfs_obj_confirm(file->obj);
 	return rc == ENOENT ? ESTALE : rc;
 }

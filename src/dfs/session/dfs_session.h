@@ -65,6 +65,8 @@ int dfs_session_pin_number(dfs_t *dfs, uint64_t number) MUST_CHECK;
 bool dfs_session_is_pinned(dfs_t *dfs, ino_t ino);
 /** Call this before a write to a pinned file. ESTALE: it was freed while the session was fenced */
 int dfs_session_confirm_pin(dfs_obj_t *file) MUST_CHECK;
+/** The same after a read that has found no bytes somewhere. It sends a request, because the session may not know of its fence. */
+int dfs_session_confirm_data(dfs_obj_t *file) MUST_CHECK;
 /**
  * Which of these orphans has any session pinned, this one included? The others can never be pinned again. The caller needs no
  * session, and asks only after the removals are committed. EAGAIN: a client or the service is silent; ask again later

@@ -14,6 +14,8 @@
 
 _Static_assert(DFS_SESSION_ASK_NR_MAX == CONT_SESSION_ASK_NR_MAX, "one call is one request");
 
+#define NO_FILE UINT64_MAX /* see dfs_creator_of() */
+
 struct session_pin {
 	struct session_item item;
 	uint32_t            nr;
@@ -208,6 +210,27 @@ dfs_session_confirm_pin(dfs_obj_t *file)
 	if (rc == 0)
 		file->named_at = from;
 	return rc == ENOENT ? ESTALE : rc;
+}
+
+/** The service checks the token of an empty claim, and has nothing else to do. A join moves complete_from before the token. */
+static bool
+pin_has_lasted(struct dfs_session *session, const dfs_obj_t *file)
+{
+	struct cont_session_in in = {.step = CONT_SESSION_CLAIM, .flags = CONT_CLAIM_ENDS, .file = NO_FILE};
+
+	return session_call(session->dfs, &in, NULL, NULL) == 0 && file->named_at >= session->complete_from;
+}
+
+/** The entry answers without the pool service. But a file that was removed from a full pool has none, and can still be intact. */
+int
+dfs_session_confirm_data(dfs_obj_t *file)
+{
+	struct dfs_session *session = file->dfs->session;
+	int                 rc = session == NULL || session->state == SESSION_LOCAL ? 0 : dfs_obj_confirm(file);
+
+	if (rc == ENOENT)
+		rc = pin_has_lasted(session, file) ? 0 : ESTALE;
+	return rc;
 }
 
 /** Returns whether the file is pinned. The caller holds the lock. */

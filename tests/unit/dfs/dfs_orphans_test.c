@@ -32,7 +32,7 @@ __wrap_dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool
 	return is_silent ? EAGAIN : __real_dfs_session_find_open(dfs, inos, nr, ret_is_open);
 }
 
-static _Atomic bool           has_no_leader;
+static _Atomic bool           has_no_leader, loses_joins;
 static _Thread_local uint32_t own_request_nr;
 
 typeof(dc_cont_session) __wrap_dc_cont_session, __real_dc_cont_session;
@@ -40,8 +40,10 @@ typeof(dc_cont_session) __wrap_dc_cont_session, __real_dc_cont_session;
 int
 __wrap_dc_cont_session(tse_task_t *task)
 {
+	const struct dc_cont_session_args *args = dc_task_get_args(task);
+
 	own_request_nr++;
-	if (!has_no_leader)
+	if (!has_no_leader && !(loses_joins && args->in->step == CONT_SESSION_JOIN))
 		return __real_dc_cont_session(task);
 	dfs_pause(100 * NSEC_PER_MSEC);
 	tse_task_complete(task, -DER_TIMEDOUT);
@@ -468,6 +470,84 @@ a_kept_file_gives_errors_if_it_was_freed_during_a_silence(void **state)
 	user_stop();
 }
 
+typeof(daos_array_write) __wrap_daos_array_write, __real_daos_array_write;
+
+/** The engines refuse the write of an evicted client until it has joined again. */
+int
+__wrap_daos_array_write(daos_handle_t oh, daos_handle_t th, daos_array_iod_t *iod, d_sg_list_t *sgl, daos_event_t *ev)
+{
+	loses_joins = false;
+	return __real_daos_array_write(oh, th, iod, sgl, ev);
+}
+
+/** Reads or writes the first 8 bytes of the user's file. */
+static int
+kept_io(bool writes, bool has_event, daos_size_t *ret_bytes)
+{
+	d_iov_t       iov = {(char[8]){0}, 8, 8};
+	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_event_t  event;
+	daos_event_t *ev = has_event ? &event : NULL;
+	bool          is_done;
+	int           rc;
+
+	OK(daos_event_init(&event, DAOS_HDL_INVAL, NULL));
+	rc = writes ? dfs_write(user, file, &sgl, 0, ev) : dfs_read(user, file, &sgl, 0, ret_bytes, ev);
+	if (rc == 0 && has_event) {
+		OK(daos_event_test(ev, DAOS_EQ_WAIT, &is_done));
+		assert_true(is_done);
+		rc = ev->ev_error;
+	}
+	OK(daos_event_fini(&event));
+	return rc;
+}
+
+static void
+kept_open(void)
+{
+	file_make("kept", 4);
+	user_start();
+	OK(dfs_lookup_rel(user, NULL, "kept", O_RDWR, &file, NULL, NULL));
+	OK(dfs_keep_open(file));
+}
+
+static void
+a_kept_file_gives_errors_before_its_client_knows_of_an_eviction(void **state)
+{
+	for (int has_event = 0; has_event < 2; has_event++) {
+		daos_size_t bytes = 0;
+
+		kept_open();
+		loses_joins = true;
+		OK(dfs_client_evict(m.fs->coh, user->session->id));
+		OK(kept_io(false, has_event, &bytes));
+		assert_int_equal(bytes, 4);
+		OK(dfs_remove(m.fs, NULL, "kept", false, NULL));
+		assert_int_equal(orphan_nr_after_search(), 0);
+		assert_int_equal(kept_io(false, has_event, &bytes), ESTALE);
+		assert_int_equal(dfs_get_size(user, file, &bytes), ESTALE);
+		assert_int_equal(dfs_punch(user, file, 1, 1), ESTALE);
+		assert_int_equal(kept_io(true, has_event, NULL), ESTALE);
+		user_stop();
+	}
+}
+
+/** In a full pool, a removed file gets no row in the list of orphans. */
+static void
+a_kept_file_needs_no_entry_while_its_session_lasts(void **state)
+{
+	daos_size_t bytes = 0;
+
+	kept_open();
+	OK(dfs_entry_remove(m.fs->root.oh, DAOS_TX_NONE, "kept"));
+	OK(kept_io(false, false, &bytes));
+	assert_int_equal(bytes, 4);
+	OK(kept_io(true, true, NULL));
+	OK(dfs_get_size(user, file, &bytes));
+	assert_int_equal(bytes, 8);
+	user_stop();
+}
+
 static int
 change_root_and_file(daos_handle_t th, void *oh)
 {
@@ -626,6 +706,8 @@ main(void)
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
 		cmocka_unit_test(a_copy_of_a_freed_file_cannot_be_kept),
 		cmocka_unit_test(a_kept_file_gives_errors_if_it_was_freed_during_a_silence),
+		cmocka_unit_test(a_kept_file_gives_errors_before_its_client_knows_of_an_eviction),
+		cmocka_unit_test(a_kept_file_needs_no_entry_while_its_session_lasts),
 		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
 		cmocka_unit_test(a_transaction_ends_when_a_request_has_given_up),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
