@@ -305,12 +305,12 @@ CLEARING_CALLS = {'write': lambda fd: os.write(fd, b'x'), 'truncate': lambda fd:
                   'chgrp': OWNERS_CALLS['chgrp']}
 
 
-def mode_after(top, call, old_mode, new_mode):
+def mode_after(top, call, old_mode, new_mode, mnt=None):
     """Ann has her file open, while root on another host takes it and changes its mode."""
     c = system()
     path = c.plain / top / f'{new_mode:o}'
     make(path, ANN, old_mode)
-    with open(c.uncached / top / path.name, 'r+b', 0) as f:
+    with open((mnt or c.uncached) / top / path.name, 'r+b', 0) as f:
         os.chown(path, 0, 0)
         path.chmod(new_mode)
         as_user(ANN, '/', lambda: CLEARING_CALLS[call](f.fileno()))
@@ -323,6 +323,24 @@ def test_clearing_set_user_id_restores_no_old_permissions(top, call):
     assert mode_after(top, call, 0o4777, 0o600) == 0o600
     if call != 'chgrp':  # That one is refused.
         assert mode_after(top, call, 0o4777, 0o6750) == 0o750
+
+
+@needs_users
+@pytest.mark.parametrize('caching', [(), ('--disable-caching',), ('-o', 'no_read_leases')], ids=['leased', 'uncached', 'timed'])
+def test_a_mount_with_allow_suid_clears_the_privileges_that_another_host_has_set(top, caching):
+    c = system()
+    mnt = c.mount('tank', 'home', '--multi-user', '-o', 'allow_suid', *caching, name='suid')
+    try:
+        for call in 'write', 'truncate':
+            assert mode_after(top, call, 0o755, 0o6755, mnt) == 0o755, call
+        make(c.plain / top / 'capable', ANN)
+        with open(mnt / top / 'capable', 'r+b', 0) as f:
+            for _ in range(2):
+                os.setxattr(c.plain / top / 'capable', 'security.capability', struct.pack('<5I', 0x2000001, 1, 0, 0, 0))
+                assert as_user(ANN, '/', lambda: os.write(f.fileno(), b'x')) == 1
+                assert not os.listxattr(c.plain / top / 'capable')
+    finally:
+        c.umount(mnt)
 
 
 @needs_users

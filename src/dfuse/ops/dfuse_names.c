@@ -242,15 +242,29 @@ set_attr(struct dfuse_inode *inode, struct stat *st, int flags, uid_t caller)
 	return rc;
 }
 
+/** Another host may have given privileges to the open file. After an error, the cached ones are all that is known. */
+static MAY_YIELD void
+privs_renew(struct dfuse_inode *inode)
+{
+	ult_rwlock_wrlock(&inode->lock);
+	if (!inode->gone_set && (inode->cont->readlease == NULL || readlease_attrs_state(inode) == READLEASE_ATTRS_UNLEASED))
+		(void)!dfuse_inode_ask(inode);
+	inode->lacks_caps = false;
+	ult_rwlock_unlock(&inode->lock);
+}
+
 MAY_YIELD void
 dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_ctx *who)
 {
-	mode_t      mode = inode->st.st_mode;
+	mode_t      mode;
 	struct stat st;
 	int         rc;
 
-	if (inode->cont == NULL || S_ISDIR(mode) || inode->cont->read_only)
+	if (inode->cont == NULL || S_ISDIR(inode->st.st_mode) || inode->cont->read_only)
 		return;
+	if (d->args.suid) /* Without a lease, this costs each write a request. So only mounts that honour the bits pay. */
+		privs_renew(inode);
+	mode = inode->st.st_mode;
 	if ((mode & S_IXGRP) || dfuse_loses_sgid(who, &inode->st))
 		mode &= ~(mode_t)S_ISGID;
 	mode &= ~(mode_t)S_ISUID;
