@@ -90,7 +90,7 @@ object_free(dfs_t *dfs, const struct dfs_gone *gone)
 	daos_handle_t oh;
 	int           rc;
 
-	dfs_charge_drop(dfs, gone->oid);
+	dfs_charge_drop_decided(dfs, gone->oid, gone->decided_at);
 	if (!S_ISREG(gone->mode) && !S_ISDIR(gone->mode))
 		return 0;
 	rc = gone->is_placed ? dfs_place_forget(dfs, gone) : 0;
@@ -461,7 +461,7 @@ dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone)
 	if (gone->kind == DFS_ORPHAN_UNNAMED) /* no other client can have opened it */
 		return part_free(r, &own, 1);
 	if (!gone->stays_charged)
-		dfs_charge_drop(dfs, gone->oid);
+		dfs_charge_drop_decided(dfs, gone->oid, gone->decided_at);
 	is_due = is_urgent(r, &own);
 	reaper_lock(r);
 	rc = orphan_queue(r, &own, SOURCE_REMOVED);
@@ -475,7 +475,7 @@ dfs_reaper_add(dfs_t *dfs, const struct dfs_gone *gone)
 	own.stays_charged &= r->has_failed;
 	ult_mutex_unlock(&r->lock);
 	if (own.stays_charged) /* a silent client must not keep a user from making room */
-		dfs_charge_drop(dfs, gone->oid);
+		dfs_charge_drop_decided(dfs, gone->oid, gone->decided_at);
 	return rc;
 }
 

@@ -125,6 +125,7 @@ struct charge_update {
 	bool                    is_recount;   /**< a recount trusts nothing in the stored charge */
 	bool                    has_quota;    /**< the recount found that this directory has a quota */
 	daos_size_t             chunk_size;   /**< of a file whose size is repaired */
+	daos_epoch_t            decided_at;   /**< of a removal, as in struct dfs_gone */
 	enum intent_step        step;
 
 	bool               is_full;     /**< the pool has no space for further rows */
@@ -142,7 +143,7 @@ intent_step_tx(struct charge_update *j, daos_handle_t th)
 
 	j->size_intent = 0;
 	if (j->step == INTENT_END_DROP)
-		return dfs_ledger_punch(j->dfs, th, (struct dfs_account_id){DFS_ROW_DOOMED, dfs_oid2ino(j->oid)});
+		return dfs_ledger_end_doom(j->dfs, th, dfs_oid2ino(j->oid), j->decided_at);
 	if (j->step == INTENT_END_SIZE && obj->size_intent != 0)
 		return dfs_ledger_punch(j->dfs, th, (struct dfs_account_id){DFS_ROW_INTENT, obj->size_intent});
 	if (j->step != INTENT_BEGIN_SIZE || j->is_full ||
@@ -335,17 +336,23 @@ edit_remove(const struct charge_update *j, struct dfs_charge *c)
 }
 
 void
-dfs_charge_drop(dfs_t *dfs, daos_obj_id_t oid)
+dfs_charge_drop_decided(dfs_t *dfs, daos_obj_id_t oid, daos_epoch_t decided_at)
 {
-	struct charge_update j = {.dfs = dfs, .oid = oid, .edit = edit_remove, .step = INTENT_END_DROP};
+	struct charge_update j = {.dfs = dfs, .oid = oid, .edit = edit_remove, .decided_at = decided_at, .step = INTENT_END_DROP};
 	int        rc;
 
 	update_or_log(&j);
 	if (j.old.dir != dfs_oid2ino(oid))
 		return;
-	rc = dfs_account_set(dfs, &(struct dfs_account_setting){.id = {DFS_ROW_DIR, j.old.dir}});
+	rc = dfs_account_set(dfs, &(struct dfs_account_setting){.id = {DFS_ROW_DIR, j.old.dir}, .removed_at = decided_at});
 	if (rc != 0)
 		D_WARN("the quota of a directory that is removed stays in reports: %s\n", strerror(rc));
+}
+
+void
+dfs_charge_drop(dfs_t *dfs, daos_obj_id_t oid)
+{
+	dfs_charge_drop_decided(dfs, oid, 0);
 }
 
 /* ---- intents ---- */

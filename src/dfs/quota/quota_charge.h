@@ -44,6 +44,8 @@ void dfs_charge_moved(dfs_obj_t *parent, const char *name, daos_obj_id_t oid, st
 void dfs_charge_chown(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_delta *reservation);
 /** Removes the charge of a deleted file. For a directory it also removes the quota. */
 void dfs_charge_drop(dfs_t *dfs, daos_obj_id_t oid);
+/** The same, unless the container has been rolled back since @decided_at. */
+void dfs_charge_drop_decided(dfs_t *dfs, daos_obj_id_t oid, daos_epoch_t decided_at);
 
 /** Charges for a write that will end at @end. May return EDQUOT. */
 int  dfs_charge_write(dfs_obj_t *obj, daos_size_t end) MUST_CHECK;

@@ -28,6 +28,7 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 #include "base/hash.h"
+#include "object/client/obj_client.h"
 #include "base/invariants.h"
 #include "base/list.h"
 #include "platform/platform.h"
@@ -179,14 +180,36 @@ dfs_ledger_row(const dfs_t *dfs, struct dfs_account_id id)
 	return row;
 }
 
+static int
+row_punch(struct dfs_row *row, daos_handle_t th)
+{
+	d_iov_t dkey;
+
+	d_iov_set(&dkey, row->key, strlen(row->key));
+	return daos_der2errno(daos_obj_punch_dkeys(row->oh, th, 0, 1, &dkey, NULL));
+}
+
 int
 dfs_ledger_punch(dfs_t *dfs, daos_handle_t th, struct dfs_account_id id)
 {
 	struct dfs_row row = dfs_ledger_row(dfs, id);
-	d_iov_t        dkey;
 
-	d_iov_set(&dkey, row.key, strlen(row.key));
-	return daos_der2errno(daos_obj_punch_dkeys(row.oh, th, 0, 1, &dkey, NULL));
+	return row_punch(&row, th);
+}
+
+/** The engines take the condition from the handle of a transaction's first change, and all calls share dfs->super_oh. */
+int
+dfs_ledger_end_doom(dfs_t *dfs, daos_handle_t th, uint64_t ino, daos_epoch_t decided_at)
+{
+	struct dfs_row row = dfs_ledger_row(dfs, (struct dfs_account_id){DFS_ROW_DOOMED, ino});
+	int            rc = daos_der2errno(daos_obj_open(dfs->coh, dfs->super_oid, DAOS_OO_RW, &row.oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	dc_obj_set_decided_at(client_current(), row.oh, decided_at);
+	rc = row_punch(&row, th);
+	dfs_row_close(&row);
+	return rc;
 }
 
 int
@@ -269,7 +292,8 @@ setting_tx(daos_handle_t th, void *arg)
 			account.limit[r] = s->to->limit[r];
 	if (s->to->above != 0)
 		account.above = s->to->above;
-	return account_put(s->dfs, th, s->to->id, head.round, &account);
+	rc = s->to->removed_at == 0 ? 0 : dfs_ledger_end_doom(s->dfs, th, s->to->id.number, s->to->removed_at);
+	return rc != 0 ? rc : account_put(s->dfs, th, s->to->id, head.round, &account);
 }
 
 int

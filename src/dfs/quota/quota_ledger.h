@@ -61,7 +61,10 @@ struct dfs_account_setting {
 	struct dfs_account_id id;
 	uint64_t              limit[DFS_RESOURCE_NR]; /**< DFS_QUOTA_KEEP: the limit does not change */
 	uint64_t              above;                  /**< 0: the link does not change */
+	daos_epoch_t          removed_at; /**< not 0: the directory was removed then, and a rollback since cancels this */
 };
+/** Removes the intent to drop the charge of @ino. As the first change of @th, it cancels @th after a rollback since @decided_at. */
+int dfs_ledger_end_doom(dfs_t *dfs, daos_handle_t th, uint64_t ino, daos_epoch_t decided_at) MUST_CHECK;
 int dfs_account_set(dfs_t *dfs, const struct dfs_account_setting *setting) MUST_CHECK;
 /** Returns the next account up the chain, in which @dir is at position @depth. Returns 0 after the root. */
 uint64_t dfs_account_above(uint64_t dir, const struct dfs_account *account, unsigned depth);

@@ -2,6 +2,7 @@
 /** Files without a name stay while a session has them open, and are freed afterwards. */
 #include "dfs_mounted.h"
 
+#include <daos_fs_quota.h>
 #include <daos_fs_session.h>
 #include "client/client_array.h"
 #include "container/cont_notice.h"
@@ -345,6 +346,46 @@ user_file_make(dfs_obj_t *dir, const char *name, daos_size_t bytes)
 	OK(dfs_release(file));
 }
 
+static bool has_quota;
+
+/** The report also has the directories above, which have no limit. */
+static int
+quota_copy(const dfs_quota_t *quota, void *ret_quota)
+{
+	if (quota->dq_files_limit != DFS_QUOTA_NONE)
+		*(dfs_quota_t *)ret_quota = *quota;
+	return 0;
+}
+
+/** A directory has a quota of its own, which its removal ends. */
+static dfs_quota_owner_t
+quota_owner_of(enum removal how)
+{
+	return (dfs_quota_owner_t){.dqo_kind = DFS_QUOTA_DIR, .dqo_path = how == REMOVAL_OF_DIRECTORY ? "/kept" : "/"};
+}
+
+static dfs_quota_t
+quota_of(enum removal how)
+{
+	dfs_quota_owner_t owner = quota_owner_of(how);
+	dfs_quota_t       quota = {0};
+
+	OK(dfs_quota_report(user, &owner, quota_copy, &quota));
+	return quota;
+}
+
+static void
+quota_check(enum removal how, uint32_t step)
+{
+	dfs_quota_t kept = quota_of(how), counted;
+
+	OK(dfs_quota_recount(user));
+	counted = quota_of(how);
+	if (kept.dq_files != counted.dq_files || kept.dq_bytes != counted.dq_bytes || kept.dq_files_limit != 100)
+		fail_msg("removal %d, step %u: the quota has %ju of %ju files, and the limit %ju", how, step,
+			 (uintmax_t)kept.dq_files, (uintmax_t)counted.dq_files, (uintmax_t)kept.dq_files_limit);
+}
+
 /** The snapshot has "kept". Afterwards that is named "f", in place of another file, and is empty if it is a directory. */
 static void
 removal_prepare(enum removal how, daos_size_t bytes)
@@ -356,6 +397,11 @@ removal_prepare(enum removal how, daos_size_t bytes)
 	user_file_make(dir, "kept", bytes);
 	user_file_make(NULL, "f", 1);
 	user_file_make(NULL, "g", 1);
+	if (has_quota) {
+		dfs_quota_owner_t owner = quota_owner_of(how);
+
+		OK(dfs_quota_set(user, &owner, DFS_QUOTA_NONE, 100));
+	}
 	OK(daos_cont_create_snap(user->coh, &snapshot, NULL, NULL));
 	OK(dfs_move(user, NULL, "f", NULL, "aside", NULL));
 	OK(dfs_move(user, NULL, "kept", NULL, "f", NULL));
@@ -392,6 +438,8 @@ removal_roll_back(enum removal how, daos_size_t bytes, uint32_t step)
 	OK(dfs_lookup(user, how == REMOVAL_OF_DIRECTORY ? "/kept/kept" : "/kept", O_RDONLY, &file, NULL, &st));
 	if ((daos_size_t)st.st_size != bytes)
 		fail_msg("removal %d, step %u: %jd of %ju bytes are left", how, step, (intmax_t)st.st_size, (uintmax_t)bytes);
+	if (has_quota)
+		quota_check(how, step);
 	OK(dfs_remove(user, NULL, "kept", true, NULL)); /* A removal after the rollback frees its file. */
 	OK(dfs_reap_all(user));
 	OK(dfs_get_size_by_oid(user, file->oid, 0, &bytes));
@@ -411,6 +459,18 @@ a_rollback_at_any_step_of_a_removal_restores_the_whole_file(void **state)
 			(void)removal_roll_back(how, 1u << 30, step++);
 		assert_true(step > 2);
 	}
+}
+
+static void
+a_rollback_at_any_step_of_a_removal_restores_the_quota(void **state)
+{
+	static const enum removal removals[] = {REMOVAL_LISTED, REMOVAL_UNLISTED, REMOVAL_BY_RENAME, REMOVAL_OF_DIRECTORY};
+
+	has_quota = true;
+	for (size_t i = 0; i < ARRAY_NR(removals); i++) /* Quotas need a notice, so nothing is exempt. */
+		for (uint32_t step = 1; removal_roll_back(removals[i], 4, step); step++)
+			;
+	has_quota = false;
 }
 
 /* ---- sessions ---- */
@@ -703,6 +763,7 @@ main(void)
 		cmocka_unit_test(a_late_write_to_an_empty_orphan_is_freed),
 		cmocka_unit_test(an_exempt_job_asks_again_once_a_session_begins),
 		cmocka_unit_test(a_rollback_at_any_step_of_a_removal_restores_the_whole_file),
+		cmocka_unit_test(a_rollback_at_any_step_of_a_removal_restores_the_quota),
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
 		cmocka_unit_test(a_copy_of_a_freed_file_cannot_be_kept),
 		cmocka_unit_test(a_kept_file_gives_errors_if_it_was_freed_during_a_silence),
