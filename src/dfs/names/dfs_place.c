@@ -145,9 +145,11 @@ dfs_obj_relocate(dfs_obj_t *obj)
 	return true;
 }
 
-int
-dfs_place_note(dfs_obj_t *obj)
+/** Another client may have renamed the file since it was opened. So a note that is true stays. */
+static int
+note_tx(daos_handle_t th, void *arg)
 {
+	dfs_obj_t       *obj = arg;
 	struct dfs_place now = dfs_obj_place(obj), noted;
 	struct dfs_row   row;
 	int              rc;
@@ -157,11 +159,19 @@ dfs_place_note(dfs_obj_t *obj)
 	rc = dfs_row_open(obj->dfs, DFS_ROW_PLACE, dfs_oid2ino(obj->oid), &row);
 	if (rc != 0)
 		return rc;
-	rc = dfs_place_get(row.oh, DAOS_TX_NONE, row.key, &noted);
-	if (rc == ENOENT || (rc == 0 && memcmp(&now, &noted, sizeof(now)) != 0))
-		rc = dfs_place_put(row.oh, DAOS_TX_NONE, row.key, &now);
+	rc = dfs_place_get(row.oh, th, row.key, &noted);
+	if (rc == 0 && memcmp(&now, &noted, sizeof(now)) != 0)
+		rc = dfs_place_confirm(obj->dfs, DAOS_TX_NONE, &noted, obj->oid);
+	if (rc == ENOENT)
+		rc = dfs_place_put(row.oh, th, row.key, &now);
 	dfs_row_close(&row);
 	return rc;
+}
+
+int
+dfs_place_note(dfs_obj_t *obj)
+{
+	return dfs_tx_run(obj->dfs, note_tx, obj);
 }
 
 int

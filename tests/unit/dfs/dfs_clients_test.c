@@ -473,10 +473,25 @@ a_listing_begins_at_any_position(void **state)
 	held_drop();
 }
 
+static void
+an_export_keeps_the_note_of_a_later_rename(void **state)
+{
+	dfs_obj_t *file, *found;
+
+	mounted_make("/exported", S_IFREG | 0644, NULL);
+	file = mounted_open("/exported", O_RDWR);
+	assert_int_equal(dfs_move(m.fs, NULL, "exported", NULL, "exported-moved", NULL), 0);
+	assert_int_equal(dfs_place_note(file), 0);
+	assert_int_equal(dfs_open_by_number(m.fs, dfs_oid2ino(file->oid), &found), 0);
+	assert_int_equal(dfs_release(found), 0);
+	assert_int_equal(dfs_release(file), 0);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_export_keeps_the_note_of_a_later_rename),
 		cmocka_unit_test(no_name_gets_into_a_removed_directory),
 		cmocka_unit_test(no_first_name_gets_into_a_removed_wide_directory),
 		cmocka_unit_test(the_widest_directory_fits_a_transaction),
