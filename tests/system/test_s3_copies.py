@@ -231,6 +231,23 @@ def test_an_undo_does_not_break_versions(site):
     assert [(v[1], v[-1]) for v in all_versions(site, b) if v[0] == 'folder/k'] == [(first, b'one')]
 
 
+@pytest.mark.parametrize('options', [['--keep-new'], []], ids=['keep-new', 'whole'])
+def test_an_undo_leaves_unfinished_uploads_alone(site, options):
+    b = site.bucket()
+    path, pieces = f'/{b}/k', [bytes([n]) * (5 << 20) for n in (1, 2)] + [LARGE]
+    upload_id = re.search('<UploadId>(.*?)<', site.must('POST', path, b'', uploads='').body.decode())[1]
+
+    def send(nr):
+        return site.must('PUT', path, pieces[nr - 1], partNumber=nr, uploadId=upload_id).headers['ETag']
+    etags = {1: send(1)}
+    snapshot(site, b, 'begun')
+    etags[2] = send(2)
+    site.c.daos('fs', 'undo', f'daos://tank/{b}/', '--to', 'begun', *options, check=True)
+    etags[3] = send(3)
+    site.must('POST', path, part_list(etags), uploadId=upload_id)
+    assert site.must('GET', path).body == b''.join(pieces)
+
+
 # ---- versions and mounts ----
 
 def overwrite(path, offset=0):

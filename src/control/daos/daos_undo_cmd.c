@@ -248,6 +248,8 @@ explain_errno(int err)
 		return "one of its parents is or was not a directory; restore that parent";
 	case EISDIR:
 		return "a directory with new files has taken the place of a file; move that directory away";
+	case EEXIST:
+		return "a new file has taken the place of a directory; move that file away";
 	case EINVAL:
 		return "a path in a container must not contain '.' or '..'";
 	default:

@@ -178,7 +178,7 @@ round_spare(struct dfs_reaper *r, struct round *round, uint32_t i)
 {
 	round->is_open[i] = false;
 	if (round->orphans[i]->gone.stays_charged)
-		dfs_charge_drop(r->dfs, round->orphans[i]->gone.oid);
+		dfs_charge_drop_decided(r->dfs, round->orphans[i]->gone.oid, round->orphans[i]->gone.decided_at);
 }
 
 /** Returns an error if the sessions or the service have not answered. */

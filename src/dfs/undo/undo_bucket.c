@@ -9,6 +9,12 @@
 #define VERSIONS_DIR "/" HIDDEN_DIR "/versions/"
 #define TRIAL_FLAGS  (DAOS_UNDO_DRY_RUN | DAOS_UNDO_MAY_REMOVE | DAOS_UNDO_FORCE)
 
+bool
+undo_is_work_area(const char *dir_path, const char *name)
+{
+	return strcmp(dir_path, "/" HIDDEN_DIR) == 0 && (strcmp(name, "new") == 0 || strcmp(name, "uploads") == 0);
+}
+
 int
 undo_check_bucket(dfs_t *dfs, const char *path, const struct daos_undo *undo)
 {

@@ -12,9 +12,9 @@
 #define NAMES_AT_ONCE 64
 
 enum undo_pass {
-	PASS_RESTORE, /* leaves out files for which a quota is too small */
+	PASS_RESTORE, /* leaves out files for which a quota is too small, or whose name a later directory has */
 	PASS_REMOVE,
-	PASS_RESTORE_AGAIN, /* for those files, after the removals have freed quota */
+	PASS_RESTORE_AGAIN, /* for those files */
 };
 
 struct tree_walk {
@@ -24,7 +24,8 @@ struct tree_walk {
 	struct undo_links links;
 	enum undo_pass    pass;
 	uint32_t          depth;
-	uint64_t          postponed_nr; /* files that PASS_RESTORE has left out */
+	uint64_t          postponed_nr; /* files that PASS_RESTORE has left out for their quota */
+	uint64_t          blocked_nr;   /* and for a directory */
 	int               first_error;  /* of the files that were reported as failed */
 };
 
@@ -78,7 +79,8 @@ absorb_error(struct tree_walk *w, const char *path, int rc)
 		w->postponed_nr++;
 		return 0;
 	}
-	if (rc != EIO && rc != EDQUOT && rc != ENOENT && rc != ENOTEMPTY && rc != EISDIR && rc != ELOOP && rc != EMLINK)
+	if (rc != EIO && rc != EDQUOT && rc != ENOENT && rc != ENOTEMPTY && rc != EISDIR && rc != EEXIST && rc != ELOOP &&
+	    rc != EMLINK)
 		return rc;
 	undo_report(w->undo, DAOS_UNDO_FAILED, path, strlen(path), rc);
 	if (w->first_error == 0)
@@ -96,6 +98,8 @@ was_file(const struct undo_name *parent, const char *name)
 	return dir != NULL && dfs_entry_fetch(dir->oh, name, false, &entry) == 0 && !S_ISDIR(entry.mode);
 }
 
+static int remove_tree(struct tree_walk *w, struct undo_name *at);
+
 static int
 visit_child(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 {
@@ -106,6 +110,8 @@ visit_child(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 	if (undo_is_stopped(v->walk->undo))
 		return ECANCELED;
 	if (v->walk->pass == PASS_REMOVE && was_file(v->dir, name))
+		return 0;
+	if (v->visit != remove_tree && undo_is_work_area(v->dir->path, name))
 		return 0;
 	rc = name_open(v->dir, name, &at);
 	if (rc == 0)
@@ -230,20 +236,45 @@ restore_file(struct tree_walk *w, const struct undo_name *at)
 	return rc;
 }
 
+static int
+past_read_all(const struct undo_node *past)
+{
+	char        *buf = malloc(UNDO_PIECE_BYTES);
+	daos_range_t piece = {0};
+	int          rc = buf == NULL ? ENOMEM : 0;
+
+	while (rc == 0 && S_ISREG(past->st.st_mode) && (rc = undo_next_piece(past, &piece)) == 0 && piece.rg_len > 0)
+		rc = undo_read_piece(past, piece, buf);
+	free(buf);
+	return rc;
+}
+
+/** The later tree goes only after all else is restored, and the file has proved readable. */
+static int
+restore_file_over_dir(struct tree_walk *w, struct undo_name *at)
+{
+	if ((w->undo->du_flags & DAOS_UNDO_KEEP_NEW) || (w->pass == PASS_RESTORE_AGAIN && w->first_error != 0))
+		return EISDIR;
+	if (w->pass == PASS_RESTORE && !undo_is_dry(w->undo)) {
+		w->blocked_nr++;
+		return past_read_all(&at->past);
+	}
+	return remove_tree(w, at) ?: restore_file(w, at);
+}
+
 /** A directory gets its permissions before its files, so that private files do not appear in a public directory. */
 static int
 restore_name(struct tree_walk *w, struct undo_name *at)
 {
 	struct timespec mtime;
-	int             rc = 0;
+	int             rc;
 
 	if (at->past.obj == NULL)
 		return 0;
-	if (dir_of(&at->past) == NULL) {
-		if (dir_of(&at->now) != NULL)
-			rc = w->undo->du_flags & DAOS_UNDO_KEEP_NEW ? EISDIR : remove_tree(w, at);
-		return rc != 0 ? rc : restore_file(w, at);
-	}
+	if (dir_of(&at->past) == NULL)
+		return dir_of(&at->now) != NULL ? restore_file_over_dir(w, at) : restore_file(w, at);
+	if (at->now.obj != dir_of(&at->now) && (w->undo->du_flags & DAOS_UNDO_KEEP_NEW))
+		return EEXIST;
 	mtime = dir_of(&at->now) != NULL && undo_same_mtime(&at->past, &at->now) ? at->now.st.st_mtim : at->past.st.st_mtim;
 	rc = dir_of(&at->now) == NULL ? recreate_dir(w, at) : restore_dir_attrs(w, at);
 	if (rc == 0)
@@ -320,7 +351,7 @@ run_passes(struct tree_walk *w, dfs_t *past, const char *path)
 	if (rc == 0 && w->first_error == 0 && !(w->undo->du_flags & DAOS_UNDO_KEEP_NEW))
 		rc = visit_path(w, past, path, false, remove_new_names);
 	w->pass = PASS_RESTORE_AGAIN;
-	if (rc == 0 && w->postponed_nr > 0)
+	if (rc == 0 && (w->postponed_nr > 0 || (w->blocked_nr > 0 && w->first_error == 0)))
 		rc = visit_path(w, past, path, true, restore_name);
 	return rc != 0 ? rc : w->first_error;
 }

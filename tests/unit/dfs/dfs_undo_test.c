@@ -2,6 +2,7 @@
 /** <daos_undo.h>. tests/system/test_undo.py compares whole trees. */
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 #include <daos_undo.h>
 #include "dfs_mounted.h"
 
@@ -20,6 +21,12 @@ static void
 stop_at_a_file(enum daos_undo_action action, const void *name, size_t name_len, int error, void *stop)
 {
 	*(int *)stop = action == DAOS_UNDO_REPLACED;
+}
+
+static void
+stop_at_a_removal(enum daos_undo_action action, const void *name, size_t name_len, int error, void *stop)
+{
+	*(int *)stop |= action == DAOS_UNDO_REMOVED;
 }
 
 static void
@@ -46,6 +53,42 @@ a_canceled_undo_continues(void **state)
 	assert_int_equal(dfs_undo(m.fs, "/a", &(struct daos_undo){.du_epoch = undo.du_before.dm_epoch}), 0);
 	assert_string_equal(mounted_read("/a"), "new");
 	assert_string_equal(mounted_read("/b"), "old");
+}
+
+static void
+a_name_that_changed_its_type_loses_no_later_data(void **state)
+{
+	struct daos_undo undo;
+	int              stop = 0;
+
+	mounted_make("/types", S_IFDIR | 0700, NULL);
+	mounted_make("/types/was-dir", S_IFDIR | 0700, NULL);
+	mounted_make("/types/was-file", S_IFREG | 0600, NULL);
+	mounted_make("/types/changed", S_IFREG | 0600, NULL);
+	undo = undo_to_present();
+	mounted_remove("/types/was-dir");
+	mounted_remove("/types/was-file");
+	mounted_make("/types/was-dir", S_IFREG | 0600, NULL);
+	mounted_write("/types/was-dir", "later");
+	mounted_make("/types/was-file", S_IFDIR | 0700, NULL);
+	mounted_make("/types/was-file/later", S_IFREG | 0600, NULL);
+	mounted_write("/types/changed", "new");
+
+	undo.du_flags = DAOS_UNDO_KEEP_NEW;
+	assert_int_equal(dfs_undo(m.fs, "/types/was-dir", &undo), EEXIST);
+	assert_string_equal(mounted_read("/types/was-dir"), "later");
+	mounted_remove("/types/was-dir");
+
+	undo.du_flags = 0;
+	undo.du_report = stop_at_a_removal;
+	undo.du_stop = undo.du_arg = &stop;
+	(void)!dfs_undo(m.fs, "/types", &undo);
+	assert_true(stop);
+	assert_string_equal(mounted_read("/types/changed"), ""); /* Removals come last. */
+	assert_int_equal(dfs_sys_access(m.sys, "/types/was-dir", F_OK, 0), 0);
+	undo.du_stop = NULL;
+	assert_int_equal(dfs_undo(m.fs, "/types", &undo), 0);
+	assert_string_equal(mounted_read("/types/was-file"), "");
 }
 
 static void
@@ -138,9 +181,8 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_canceled_undo_continues),
-		cmocka_unit_test(bad_arguments_are_refused),
-		cmocka_unit_test(a_state_that_is_gone_removes_nothing),
+		cmocka_unit_test(a_canceled_undo_continues),  cmocka_unit_test(a_name_that_changed_its_type_loses_no_later_data),
+		cmocka_unit_test(bad_arguments_are_refused),  cmocka_unit_test(a_state_that_is_gone_removes_nothing),
 		cmocka_unit_test(akeys_get_their_shape_back),
 	};
 
