@@ -10,9 +10,10 @@
 #define TRIAL_FLAGS  (DAOS_UNDO_DRY_RUN | DAOS_UNDO_MAY_REMOVE | DAOS_UNDO_FORCE)
 
 bool
-undo_is_work_area(const char *dir_path, const char *name)
+undo_is_unfinished(const struct undo_name *parent, const struct undo_name *at)
 {
-	return strcmp(dir_path, "/" HIDDEN_DIR) == 0 && (strcmp(name, "new") == 0 || strcmp(name, "uploads") == 0);
+	return strcmp(at->path, "/" HIDDEN_DIR "/new") == 0 ||
+	       (strcmp(parent->path, "/" HIDDEN_DIR "/uploads") == 0 && at->now.obj != NULL);
 }
 
 int

@@ -111,10 +111,8 @@ visit_child(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 		return ECANCELED;
 	if (v->walk->pass == PASS_REMOVE && was_file(v->dir, name))
 		return 0;
-	if (v->visit != remove_tree && undo_is_work_area(v->dir->path, name))
-		return 0;
 	rc = name_open(v->dir, name, &at);
-	if (rc == 0)
+	if (rc == 0 && (v->visit == remove_tree || !undo_is_unfinished(v->dir, &at)))
 		rc = v->visit(v->walk, &at);
 	rc = absorb_error(v->walk, at.path != NULL ? at.path : name, rc);
 	name_close(&at);
