@@ -5,7 +5,8 @@
  *
  * A read of an array of bytes asks for the extents that were found. When all was found nothing more
  * is to be done; else the array's size tells how much of what is missing lies beyond the end: that
- * memory stays as it was, holes before it are zeroed.
+ * memory stays as it was, holes before it are zeroed. The size is newer than the fetch, so what looks like a hole may have
+ * been appended in between. A piece that found nothing behind such a gap is therefore fetched again.
  *
  * Before the first piece goes to the tail of a progressive array, a write stores the spread mark. A read or a punch looks for
  * the mark, and leaves the tail alone if there is none.
@@ -17,6 +18,7 @@
 #include "object/client/obj_client.h"
 
 #define FOUND_NR_MIN 8 /* room for the extents found, beside one an extent asked for */
+#define SIZE_NR_MAX  16 /* queries of one read, while others keep truncating and filling the array */
 
 enum array_io_kind { ARRAY_READ, ARRAY_WRITE, ARRAY_PUNCH };
 
@@ -44,6 +46,7 @@ struct array_io {
 	bool		      holes; /* some cells were not found */
 	bool                  uses_tail; /* the array is known to be spread */
 	uint64_t	      size;
+	uint32_t              size_nr; /* the queries for it so far */
 };
 
 /** From the first piece to the last: all pieces have a part, and somebody ends the operation. */
@@ -107,20 +110,64 @@ array_io_zero_holes(struct array_io *io)
 	return found;
 }
 
+/** Returns where the cells of a piece end that lie before the array's end, but behind all that the fetch has found. Or 0. */
+static uint64_t
+array_io_gap_end(const struct array_io_part *part)
+{
+	uint64_t           begin = (part->dkey - 1) * part->io->array->chunk_cells, size = part->io->size, end = 0;
+	const daos_recx_t *asked = array_piece_recxs(&part->io->plan, part->piece);
+
+	for (uint32_t i = 0; i < part->piece->recx_nr; i++)
+		if (begin + asked[i].rx_idx < size)
+			end = MAX_OF(end, MIN_OF(size, begin + asked[i].rx_idx + asked[i].rx_nr));
+	for (uint32_t i = 0; i < part->iom.iom_nr_out; i++)
+		if (begin + part->iom.iom_recxs[i].rx_idx + part->iom.iom_recxs[i].rx_nr >= end)
+			return 0;
+	return end;
+}
+
+/** The last cell of an array always has data. So the array has changed again if a fetch has missed it. */
+static bool
+array_io_lacks_last_cell(const struct array_io *io)
+{
+	for (uint32_t i = 0; io->size > 0 && i < io->plan.piece_nr; i++)
+		if (array_io_gap_end(&io->parts[i]) == io->size)
+			return true;
+	return false;
+}
+
+static int  array_io_part_start(struct array_io_part *part);
+static void array_io_pending_drop(struct array_io *io);
+
 static void
 array_io_size_found(void *arg, int rc)
 {
 	struct array_io *io = arg;
 
-	if (rc == 0) {
-		uint64_t found = array_io_zero_holes(io);
-
-		array_io_report(
-		    io, array_cells_beyond(io->args.iod->arr_rgs, io->args.iod->arr_nr, io->size));
-		if (found < io->args.iod->arr_nr_read)
-			io->array->hole_read_nr++;
+	io->rc = rc;
+	io->pending_nr = 1;
+	for (uint32_t i = 0; i < io->plan.piece_nr && io->rc == 0 && daos_handle_is_inval(io->args.th); i++) {
+		if (array_io_gap_end(&io->parts[i]) == 0)
+			continue;
+		io->pending_nr++;
+		rc = array_io_part_start(&io->parts[i]);
+		if (rc != 0) {
+			io->pending_nr--;
+			io->rc = rc;
+		}
 	}
-	array_io_end(io, rc);
+	array_io_pending_drop(io);
+}
+
+static void
+array_io_end_with_holes(struct array_io *io)
+{
+	uint64_t found = array_io_zero_holes(io);
+
+	array_io_report(io, array_cells_beyond(io->args.iod->arr_rgs, io->args.iod->arr_nr, io->size));
+	if (found < io->args.iod->arr_nr_read)
+		io->array->hole_read_nr++;
+	array_io_end(io, 0);
 }
 
 /** All pieces are done. */
@@ -138,8 +185,12 @@ array_io_done(struct array_io *io)
 		array_io_end(io, 0);
 		return;
 	}
-	rc = client_array_size_find(io->task, io->array, io->args.th, &io->size, NULL,
-				    array_io_size_found, io);
+	if (io->size_nr > 0 && (io->size_nr == SIZE_NR_MAX || daos_handle_is_valid(io->args.th) || !array_io_lacks_last_cell(io))) {
+		array_io_end_with_holes(io);
+		return;
+	}
+	io->size_nr++;
+	rc = client_array_size_find(io->task, io->array, io->args.th, &io->size, NULL, array_io_size_found, io);
 	if (rc != 0)
 		array_io_end(io, rc);
 }
@@ -151,8 +202,6 @@ array_io_pending_drop(struct array_io *io)
 	if (--io->pending_nr == 0)
 		array_io_done(io);
 }
-
-static int array_io_part_start(struct array_io_part *part);
 
 /** 0: looked at; 1: the piece was started again since there was no room for what was found. */
 static int

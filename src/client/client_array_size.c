@@ -217,6 +217,13 @@ size_set_rw(struct size_set *set, tse_task_func_t func, uint64_t cell_bytes, boo
 	return client_part_start(set->task, func, &args, sizeof(args), done, set);
 }
 
+static void
+size_set_extended(void *set, int rc)
+{
+	size_set_end(set, rc == -DER_EXIST ? 0 : rc);
+}
+
+/** Another client may write that cell meanwhile, and the zero must not replace it. */
 static int
 size_set_write_last(struct size_set *set)
 {
@@ -228,6 +235,8 @@ size_set_write_last(struct size_set *set)
 		return -DER_NOMEM;
 	d_iov_set(&set->iov, set->zeroes, bytes);
 	set->sgl = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &set->iov};
+	if (daos_handle_is_inval(set->th) && client_array_is_bytes(set->array))
+		return size_set_rw(set, dc_obj_update_beyond_task, bytes, true, size_set_extended);
 	return size_set_rw(set, dc_obj_update_task, bytes, true, size_set_end);
 }
 

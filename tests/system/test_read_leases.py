@@ -434,10 +434,11 @@ def meanwhile(work, *loops):
         future.result()
 
 
-def test_following_a_growing_file_reads_no_zeros():
-    c = system()
-    (c.plain / 'follow').mkdir()
-    with open(c.one / 'follow/log', 'wb', buffering=0) as writer, open(c.two / 'follow/log', 'rb', buffering=0) as reader:
+@pytest.mark.parametrize('mount', ['two', 'plain'])
+def test_following_a_growing_file_reads_no_zeros(mount):
+    c, folder = system(), f'follow-{mount}'
+    (c.plain / folder).mkdir()
+    with open(c.one / folder / 'log', 'wb', buffering=0) as writer, open(getattr(c, mount) / folder / 'log', 'rb', buffering=0) as reader:
         def write():
             for i in range(200):
                 writer.write(b'x' * (1 + i * 997 % 3000))
@@ -446,7 +447,7 @@ def test_following_a_growing_file_reads_no_zeros():
         def follow():
             assert b'\0' not in reader.read(1 << 20)
 
-        meanwhile(write, follow, lambda: (os.listdir(c.two / 'follow'), os.stat(c.two / 'follow/log')))
+        meanwhile(write, follow, lambda: (os.listdir(c.two / folder), os.stat(c.two / folder / 'log')))
 
 
 def test_a_name_that_is_replaced_again_and_again_never_seems_missing():
