@@ -10,7 +10,7 @@ from test_quota import usage
 from test_read_leases import cost_of
 
 ROUNDS = int(os.environ.get('RESTART_ROUNDS', 3))
-IOCTL_EVICT, MNT_FORCE, MNT_DETACH = 0x8030a3cc, 1, 2
+IOCTL_IL, IOCTL_EVICT, MNT_FORCE, MNT_DETACH = 0x8040a3c1, 0x8030a3cc, 1, 2
 needs_resend = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 
 
@@ -398,3 +398,15 @@ def test_a_daemon_that_is_killed_while_it_drops_pages_ends(c, there, has_abort_f
             daemon.kill()
         assert c.procs.pop(mnt.name).wait(60) == -signal.SIGKILL
         assert evicted.result(60) in (errno.ENOTCONN, errno.ECONNABORTED)
+
+
+def test_an_intercepted_file_stays_unbuffered_after_an_upgrade(c, there):
+    """The library reads from the engines, and tells dfuse so only once."""
+    mnt = c.mount('tank', 'home', '-o', 'no_io_uring', name='intercepted')
+    with open(mnt / there.name / 'file', 'w+b', 0) as file:
+        fcntl.ioctl(file, IOCTL_IL, bytes(64))
+        c.run('dfuse', '--upgrade', mnt, check=True)
+        for data in b'one', b'two':
+            os.pwrite(file.fileno(), data, 0)
+            assert (there / 'file').read_bytes() == data
+    c.umount(mnt)

@@ -4,7 +4,7 @@ The kernel's part in this differs between versions, so scripts/soak also runs th
 import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, random, signal, subprocess, sys, threading
 import pytest
 import cluster
-from cluster import wait_until
+from cluster import expect_right, wait_until
 from configurations import System
 from defects import attempts
 
@@ -189,6 +189,32 @@ def test_o_append_can_be_set_later(mode, way, name):
             if mode == 'default' and nr % 4 == 3:
                 assert (mount_of(mode) / name).read_bytes() == records
     assert theirs.read_bytes() == records
+
+
+def test_setting_the_size_keeps_a_last_byte_that_another_host_writes(name):
+    """The ranks of a parallel program each size a shared file, and then write their part."""
+    c = system()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for nr in range(60):
+            theirs = c.other / f'{name}.{nr}'
+            theirs.write_bytes(b'head')
+            with opened(mount_of('uncached') / theirs.name, os.O_WRONLY) as fd, opened(theirs, os.O_WRONLY) as their_fd:
+                sizing = pool.submit(os.ftruncate, fd, 100)
+                for _ in range(nr % 12):
+                    os.fstat(their_fd)
+                os.pwrite(their_fd, b'x', 99)
+                sizing.result()
+            assert theirs.read_bytes()[99:] == b'x'
+
+
+@pytest.mark.known_defect('kernel-hides-an-append')
+def test_a_single_write_can_ask_to_be_appended(name):
+    theirs = system().other / name
+    theirs.touch()
+    with opened(mount_of('default') / name, WAYS['write-only']) as fd, opened(theirs, WAYS['append']) as their_fd:
+        os.write(their_fd, b'theirs')
+        os.pwritev(fd, [b'ours'], 0, os.RWF_APPEND)
+    expect_right(theirs.read_bytes() == b'theirsours', 'one append has overwritten the other')
 
 
 @pytest.mark.known_defect('unseen-writer-waits', under='pod')

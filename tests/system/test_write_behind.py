@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The write-behind buffer of a default mount: what it saves, who sees the buffered bytes, and who learns that they were lost."""
-import contextlib, errno, fcntl, os, random, signal
+import contextlib, errno, fcntl, mmap, os, random, signal
 import pytest
 import cluster
 from cluster import Cluster, wait_until
@@ -92,6 +92,28 @@ def test_another_client_sees_the_bytes_after(name, step, flags):
          'close another descriptor': lambda: os.close(os.open(c.one / name, os.O_RDONLY)),
          'nothing': lambda: wait_until('the buffer is stored', lambda: (c.plain / name).stat().st_size > 0)}[step]()
         assert (c.plain / name).read_bytes() == b'buffered'
+
+
+def test_the_end_of_a_shared_lock_stores_the_bytes_too(name):
+    c = system()
+    with opened(c.one / name) as fd:
+        fcntl.flock(fd, fcntl.LOCK_SH)
+        os.pwrite(fd, b'buffered', 0)
+        fcntl.flock(fd, fcntl.LOCK_UN)
+        assert (c.plain / name).read_bytes() == b'buffered'
+
+
+@pytest.mark.known_defect('unlock-keeps-a-shared-mapping')
+def test_the_end_of_a_shared_lock_stores_a_mapping(name):
+    c = system()
+    with opened(c.one / name) as fd:
+        os.pwrite(fd, b'old', 0)
+        os.fsync(fd)
+        with mmap.mmap(fd, 3) as mapping:
+            fcntl.flock(fd, fcntl.LOCK_SH)
+            mapping[:] = b'new'
+            fcntl.flock(fd, fcntl.LOCK_UN)
+            cluster.expect_right((c.plain / name).read_bytes() == b'new', 'the other host reads the old bytes')
 
 
 def test_a_reader_on_the_same_mount_sees_each_write_of_a_write_only_descriptor(name):

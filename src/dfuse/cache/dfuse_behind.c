@@ -90,7 +90,7 @@ struct dfuse_behind {
 	uint64_t              last_serial;
 	uint64_t              stall_nr;
 	bool                  has_timer;
-	bool                  is_bypassed; /* see dfuse_behind_bypass() */
+	_Atomic bool          is_bypassed; /* see dfuse_behind_bypass() */
 	enum behind_state     state;
 	struct behind_failure failure;
 };
@@ -487,6 +487,12 @@ dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode)
 	extents_flush(file);
 	ult_mutex_unlock(&file->lock);
 	return 0;
+}
+
+bool
+dfuse_behind_is_bypassed(const struct dfuse_inode *inode)
+{
+	return inode->behind != NULL && inode->behind->is_bypassed;
 }
 
 /* ---- buffering; the caller holds the lock ---- */

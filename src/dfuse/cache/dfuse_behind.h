@@ -24,6 +24,7 @@ MAY_YIELD int dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh) MU
 MAY_YIELD int dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** A program is going to read the file without the mount, so its writes are not buffered any more. ENOMEM */
 MAY_YIELD int dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
+bool          dfuse_behind_is_bypassed(const struct dfuse_inode *inode);
 
 /** Stores a write that an earlier daemon has buffered. Returns only errors that may pass: programs get the others. */
 MAY_YIELD int dfuse_behind_replay(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t bytes, off_t off) MUST_CHECK;

@@ -51,11 +51,23 @@ static const char *const op_names[DFUSE_OP_NR] = {
 	[FUSE_SETLKW] = "SETLKW",
 };
 
+/** The library asks only once for each descriptor, so the next daemon must know it too. */
+static MAY_YIELD int
+bypass_begin(fuse_req_t req, struct dfuse_inode *inode)
+{
+	int rc = dfuse_behind_bypass(dfuse_of(req), inode);
+
+	ult_rwlock_wrlock(&inode->lock);
+	restart_node_save(inode);
+	ult_rwlock_unlock(&inode->lock);
+	return rc;
+}
+
 static MAY_YIELD void
 reply_object(fuse_req_t req, struct dfuse_inode *inode)
 {
 	struct dfuse_il_reply reply = {.fir_version = DFUSE_IOCTL_VERSION};
-	int                   rc = dfuse_behind_bypass(dfuse_of(req), inode);
+	int                   rc = bypass_begin(req, inode);
 
 	if (rc == 0)
 		rc = dfuse_inode_publish(inode);
@@ -167,7 +179,7 @@ static MAY_YIELD void
 reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 {
 	struct dfuse_bypass_file *file = calloc(1, sizeof(*file));
-	int                       rc = file == NULL ? ENOMEM : dfuse_behind_bypass(dfuse_of(req), inode);
+	int                       rc = file == NULL ? ENOMEM : bypass_begin(req, inode);
 
 	if (rc == 0)
 		rc = bypass_describe(inode, file);

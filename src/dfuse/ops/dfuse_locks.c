@@ -105,6 +105,16 @@ lock_take(struct lock_request *request, struct dfuse_inode *inode, const struct 
 	return 0;
 }
 
+/** Does @want give up a lock under which a program may have written? Writers can also share a lock, to keep a compactor out. */
+static MAY_YIELD bool
+may_have_written(struct dfuse_inode *inode, const struct cont_lock *want)
+{
+	enum cont_lock_type held =
+		want->type == CONT_LOCK_WRITE ? CONT_LOCK_NONE : dfs_lock_held(inode->cont->dfs, number_of(inode), want);
+
+	return held == CONT_LOCK_WRITE || (held == CONT_LOCK_READ && want->type == CONT_LOCK_NONE && dfuse_behind_has_data(inode));
+}
+
 static MAY_YIELD void
 change(fuse_req_t req, fuse_ino_t ino, const struct cont_lock *want, bool waits)
 {
@@ -115,7 +125,7 @@ change(fuse_req_t req, fuse_ino_t ino, const struct cont_lock *want, bool waits)
 	int                 rc;
 
 	dfuse_itable_get(d->itable, &inode->ie); /* the request outlives a program that is killed */
-	if (want->type != CONT_LOCK_WRITE && dfs_lock_held(dfs, number_of(inode), want) == CONT_LOCK_WRITE)
+	if (may_have_written(inode, want))
 		write_back(d, inode);
 	rc = want->type == CONT_LOCK_NONE ? dfs_lock_release(dfs, number_of(inode), want) : lock_take(&request, inode, want);
 	dfuse_reply_err(req, rc);

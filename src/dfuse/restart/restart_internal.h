@@ -69,6 +69,7 @@ enum saved_node_flag {
 	SAVED_TMPFILE = 1 << 2,
 	SAVED_CONT_WB_CACHE = 1 << 3,
 	SAVED_LOST_NAME = 1 << 4,
+	SAVED_BYPASSED = 1 << 5,
 };
 
 /** Updated in place. A crash can leave a mix of old and new members, and the request that changed them is then repeated. */

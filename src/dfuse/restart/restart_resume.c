@@ -368,7 +368,7 @@ node_restore(struct dfuse *d, struct restart_record *record)
 	inode->generation = (uint32_t)record->serial;
 	inode->ie.ref_nr += (uint64_t)MAX_OF(saved->lookup_nr, 0) + (node == header->root_node);
 	record->live = inode;
-	return 0;
+	return saved->flags & SAVED_BYPASSED ? dfuse_behind_bypass(d, inode) : 0;
 }
 
 /** Earlier releases kept the attributes of an open file without a name in their saved state. */

@@ -268,7 +268,8 @@ restart_node_save(struct dfuse_inode *inode)
 	restart_node_save_size(inode);
 	name_save(inode);
 	saved->flags = (inode->gone_set ? SAVED_GONE : 0) | (inode->may_have_name ? SAVED_MAY_HAVE_NAME : 0) |
-		       (inode->is_tmpfile ? SAVED_TMPFILE : 0) | (inode->lost_name ? SAVED_LOST_NAME : 0);
+		       (inode->is_tmpfile ? SAVED_TMPFILE : 0) | (inode->lost_name ? SAVED_LOST_NAME : 0) |
+		       (dfuse_behind_is_bypassed(inode) ? SAVED_BYPASSED : 0);
 }
 
 static enum saved_node_type
