@@ -213,6 +213,18 @@ loss_count(struct crt_path *path, struct na_loss loss, uint64_t took_ns)
 		na_loss_guard(path->peer->ctx->ep, path->peer->addr);
 }
 
+static enum crt_path_state
+state_of(const struct crt_path *path)
+{
+	const struct crt_path_config *config = &path->peer->ctx->crt->path_config;
+
+	if (path->quiet_ns >= (path->peer->is_cut ? config->cut_ns : config->silent_ns))
+		return CRT_PATH_SILENT;
+	if (path->by_replies == CRT_PATH_GOOD && path->quiet_ns >= DELAYED_NS && path->quiet_ns < LATE_NS)
+		return CRT_PATH_ANSWERS; /* The probe may be waiting for a retransmission. */
+	return path->quiet_ns >= LATE_NS && !crt_path_is_suspect(path->by_replies) ? CRT_PATH_LATE : path->by_replies;
+}
+
 static uint64_t
 pause_of(const struct crt_path *path)
 {
@@ -240,6 +252,7 @@ reply_count(struct crt_path *path, struct na_loss loss, uint64_t took_ns)
 	}
 	path->awaits = false;
 	path->quiet_ns = 0;
+	path->state = state_of(path); /* A peer that has paused may ask for it before the next tick. */
 	path->probe_ns = plat_now_ns() + pause_of(path);
 	tick_at(path->peer->ctx, path->probe_ns);
 }
@@ -329,18 +342,6 @@ crt_peer_check_cut(struct crt_peer *peer)
 	if (state == NA_CUT_HEALED)
 		crt_peer_abort(peer, -DER_UNREACH);
 	return state != NA_CUT_HEALED;
-}
-
-static enum crt_path_state
-state_of(const struct crt_path *path)
-{
-	const struct crt_path_config *config = &path->peer->ctx->crt->path_config;
-
-	if (path->quiet_ns >= (path->peer->is_cut ? config->cut_ns : config->silent_ns))
-		return CRT_PATH_SILENT;
-	if (path->by_replies == CRT_PATH_GOOD && path->quiet_ns >= DELAYED_NS && path->quiet_ns < LATE_NS)
-		return CRT_PATH_ANSWERS; /* The probe may be waiting for a retransmission. */
-	return path->quiet_ns >= LATE_NS && !crt_path_is_suspect(path->by_replies) ? CRT_PATH_LATE : path->by_replies;
 }
 
 /** Nobody should wait for a long timeout on a silent path. Pings and probes stay, because their replies would be news. */

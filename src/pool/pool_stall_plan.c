@@ -172,11 +172,22 @@ pool_stall_next(const struct pool_stall_facts *facts)
 	return best.action;
 }
 
+/** A leader that has paused decides just when its witnesses call it late. But a pause loses no packets. */
+static bool
+leader_may_have_paused(const struct pool_stall_facts *facts, const struct pool_stall_action *action)
+{
+	struct pool_end leader = {facts->leader, DSS_TAG_SYS};
+	d_rank_t        opponent = action->cause.from.rank == leader.rank ? action->cause.to.rank : action->cause.from.rank;
+
+	return pool_end_equal(action->victim, leader) && (blame_of(facts, leader, opponent) & BLAME_LOSS) == 0;
+}
+
 bool
 pool_stall_is_confirmed(const struct pool_stall_facts *facts, const struct pool_stall_action *action, struct pool_isolation *seen,
 			uint64_t now_ns)
 {
-	if (action->verb != POOL_STALL_EXCLUDE || !action->is_isolated || facts->lowest_fac > 0)
+	if (action->verb != POOL_STALL_EXCLUDE || !action->is_isolated ||
+	    (facts->lowest_fac > 0 && !leader_may_have_paused(facts, action)))
 		return true;
 	if (seen->last_ns == 0 || seen->rank != action->victim.rank || now_ns > seen->last_ns + ISOLATION_GAP_NS)
 		*seen = (struct pool_isolation){.rank = action->victim.rank, .first_ns = now_ns};

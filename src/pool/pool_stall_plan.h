@@ -53,8 +53,8 @@ uint32_t pool_stall_limit(uint32_t lowest, uint32_t highest, bool is_isolated);
 /** Returns one step. The caller asks again under the new map. */
 struct pool_stall_action pool_stall_next(const struct pool_stall_facts *facts);
 /**
- * A host that pauses for a second looks isolated too. So an exclusion that makes data unavailable must wait, until the decisions of
- * several seconds have agreed on it. Returns true if @action may be taken now.
+ * A host that pauses for a second looks isolated too. So an exclusion that makes data unavailable or costs the leader must wait,
+ * until the decisions of several seconds have agreed on it. Returns true if @action may be taken now.
  */
 bool pool_stall_is_confirmed(const struct pool_stall_facts *facts, const struct pool_stall_action *action,
 			     struct pool_isolation *seen, uint64_t now_ns);

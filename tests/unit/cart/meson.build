@@ -19,7 +19,7 @@ foreach name, provider : {'self': 'self', 'tcp': 'ofi+tcp;ofi_rxm', 'shm': 'ofi+
            (name == 'net' ? ['ASAN_OPTIONS=detect_leaks=0:detect_stack_use_after_return=0'] : []))
   endforeach
 endforeach
-foreach name : ['link', 'proc', 'group', 'membership', 'control', 'tree', 'chaos']
+foreach name : ['link', 'proc', 'group', 'membership', 'control', 'tree', 'chaos', 'path']
   exe = executable('crt_' + name + '_test', 'crt_' + name + '_test.c', include_directories: inc,
     link_with: cart_test_util, dependencies: [cart_dep, cmocka_dep])
   test('cart/' + name, exe, suite: 'cart', protocol: 'exitcode', timeout: 120)

@@ -127,11 +127,38 @@ a_pause_makes_no_data_unavailable(void **state)
 		assert_int_equal(pool_stall_is_confirmed(&weak, &two, &seen, s * NSEC_PER_SEC), s >= 44);
 }
 
+/** The link between the leader and rank 1 is broken. The leader has just paused, so the witness calls it late. */
+static void
+a_pause_costs_no_leader(void **state)
+{
+	struct pool_map         *map = map_of("");
+	struct pool_path         paths[] = {{end_of("0s"), end_of("1s"), CRT_PATH_SILENT},
+					    {end_of("2s"), end_of("0s"), CRT_PATH_LATE},
+					    {end_of("2s"), end_of("1s"), CRT_PATH_GOOD}};
+	struct pool_stall_facts  facts = {map, paths, ARRAY_NR(paths), .may_resign = true, .lowest_fac = 1, .highest_fac = 1};
+	struct pool_stall_action action = pool_stall_next(&facts);
+	struct pool_isolation    seen = {0};
+
+	assert_int_equal(action.victim.rank, 0);
+	for (uint64_t s = 1; s < 10; s++)
+		assert_int_equal(pool_stall_is_confirmed(&facts, &action, &seen, s * NSEC_PER_SEC), s >= 5);
+	paths[1].state = CRT_PATH_DROPS; /* No pause does that. */
+	action = pool_stall_next(&facts);
+	assert_int_equal(action.victim.rank, 0);
+	assert_true(pool_stall_is_confirmed(&facts, &action, &seen, 20 * NSEC_PER_SEC));
+	paths[1].state = CRT_PATH_GOOD;
+	action = pool_stall_next(&facts);
+	assert_int_equal(action.victim.rank, 1);
+	assert_true(pool_stall_is_confirmed(&facts, &action, &seen, 30 * NSEC_PER_SEC));
+	pool_map_decref(map);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(decisions), cmocka_unit_test(redundant_containers_stay_available),
-					   cmocka_unit_test(a_pause_makes_no_data_unavailable)};
+					   cmocka_unit_test(a_pause_makes_no_data_unavailable),
+					   cmocka_unit_test(a_pause_costs_no_leader)};
 
 	return cmocka_run_group_tests_name("pool stalls", tests, NULL, NULL);
 }
