@@ -74,7 +74,8 @@ sim_clocks_apply(uint32_t node)
 static void
 vote(uint32_t host)
 {
-	struct clock_poll poll = {.now_ns = psim_now(), .wall_ns = world.true_origin_ns + world.skews_ns[host]};
+	struct clock_ballot peers[HOST_MAX];
+	struct clock_poll   poll = {.now_ns = psim_now(), .wall_ns = world.true_origin_ns + world.skews_ns[host], .peers = peers};
 
 	for (uint32_t i = 0; i < sim.opts.engine_nr; i++) {
 		const struct clock_state *peer = &world.states[i];
@@ -88,7 +89,7 @@ vote(uint32_t host)
 						      .slack_ns = 3 * late_ns,
 						      .kept_ns = psim_now() - peer->since_ns};
 	}
-	clock_vote(&world.states[host], &poll);
+	(void)clock_vote(&world.states[host], &poll);
 	sim_clocks_apply(sim.engines[host].node);
 }
 

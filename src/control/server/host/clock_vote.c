@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/server/host/clock_vote.h"
 
+#include "base/hlc.h"
 #include "base/planted.h"
+
+#define EPOCHS_START_NS ((int64_t)(HLC_START_UNIX_SEC * NSEC_PER_SEC))
+#define EPOCHS_END_NS   ((int64_t)(HLC_END_UNIX_SEC * NSEC_PER_SEC))
 
 static bool
 may_agree(int64_t a_ns, int64_t a_slack_ns, int64_t b_ns, int64_t b_slack_ns)
@@ -53,6 +57,18 @@ time_of_eldest(const struct clock_state *state, const struct clock_poll *poll)
 	return may_agree(state->system_ns, 0, eldest.system_ns, eldest.slack_ns) ? state->system_ns : eldest.system_ns;
 }
 
+/** Epochs keep every step forward, and no pool opens after their end. So one step may use at most half of the time that is left. */
+static bool
+is_too_late(const struct clock_state *state, const struct clock_poll *poll, int64_t ns)
+{
+	int64_t end_ns = EPOCHS_END_NS - (int64_t)poll->now_ns;
+	int64_t known_ns = MAX_OF(MAX_OF(state->system_ns, state->earliest_ns), EPOCHS_START_NS - (int64_t)poll->now_ns);
+
+	if ((state->system_ns == 0 && state->earliest_ns == 0) || known_ns >= end_ns)
+		return false;
+	return ns > known_ns + (end_ns - known_ns) / 2;
+}
+
 /** Epochs never go back, so of two wrong times the earlier does less harm. */
 static int64_t
 earliest_plausible_time(const struct clock_state *state, const struct clock_poll *poll)
@@ -60,9 +76,26 @@ earliest_plausible_time(const struct clock_state *state, const struct clock_poll
 	int64_t ns = poll->wall_ns;
 
 	for (const struct clock_ballot *peer = poll->peers; peer < poll->peers + poll->nr; peer++)
-		if (peer->wall_ns >= state->earliest_ns && (peer->wall_ns < ns || ns < state->earliest_ns))
+		if (peer->wall_ns >= state->earliest_ns && !is_too_late(state, poll, peer->wall_ns) &&
+		    (peer->wall_ns < ns || ns < state->earliest_ns))
 			ns = peer->wall_ns;
-	return ns;
+	return is_too_late(state, poll, ns) ? state->earliest_ns : ns;
+}
+
+/** A minority of all hosts can be the majority of a sample. So a sample can only confirm a time that is in use. */
+static bool
+is_in_use(const struct clock_state *state, const struct clock_poll *poll, int64_t ns)
+{
+	uint32_t nr = 0;
+
+	if (state->system_ns != 0)
+		return plat_clocks_agree(ns, state->system_ns);
+	for (const struct clock_ballot *peer = poll->peers; peer < poll->peers + poll->nr; peer++) {
+		if (peer->system_ns != 0 && !may_agree(ns, 0, peer->system_ns, peer->slack_ns))
+			return false;
+		nr += peer->system_ns != 0;
+	}
+	return nr > 0;
 }
 
 /** A faulty time source can move all clocks for a moment. Once one host has taken the step, waiting is pointless. */
@@ -80,21 +113,24 @@ holds_back(struct clock_state *state, const struct clock_poll *poll, int64_t ns)
 	return poll->now_ns - state->proposed_at_ns < CLOCK_HOLD_NS;
 }
 
-void
+bool
 clock_vote(struct clock_state *state, const struct clock_poll *poll)
 {
 	int64_t ns = time_of_majority(state, poll);
 
 	state->is_confirmed = false;
-	if (ns == 0)
+	if (ns == 0 || is_too_late(state, poll, ns))
 		ns = time_of_eldest(state, poll);
 	if (ns == 0 && (poll->nr == poll->asked_nr || poll->now_ns >= state->wait_until_ns))
 		ns = earliest_plausible_time(state, poll);
 	if (ns == 0 || holds_back(state, poll, ns))
-		return;
+		return true;
+	if (poll->is_sample && !is_in_use(state, poll, ns))
+		return false;
 	if (state->system_ns == 0)
 		state->since_ns = poll->now_ns;
 	state->system_ns = ns;
 	state->proposed_ns = 0;
-	state->is_confirmed = has_majority(poll, poll->wall_ns, 0);
+	state->is_confirmed = ns == poll->wall_ns && has_majority(poll, poll->wall_ns, 0);
+	return true;
 }

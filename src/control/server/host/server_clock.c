@@ -17,6 +17,7 @@
 
 #define FILE_NAME       "daos_clock.json"
 #define CALL_MS         2000
+#define SAMPLE_NR       8 /**< A host of a larger system asks all others only before it takes a new time. */
 #define POLL_NS         (60 * NSEC_PER_SEC)
 #define POLL_DOUBT_NS   (5 * NSEC_PER_SEC) /**< while this host's wall clock lacks a majority */
 #define SAVE_NS         (3600 * NSEC_PER_SEC)
@@ -132,21 +133,20 @@ list_peers(struct server *srv)
 	return peers;
 }
 
-static uint32_t
-sample_peers(json_t *peers, struct status_call calls[CLOCK_PEER_MAX])
+static void
+sample_peers(json_t *peers, struct status_call *calls, uint32_t call_nr)
 {
 	uint32_t    nr = 0;
 	const char *addr;
 	json_t     *unused;
 
 	json_object_foreach(peers, addr, unused) {
-		uint64_t slot = nr < CLOCK_PEER_MAX ? nr : plat_random() % (nr + 1);
+		uint64_t slot = nr < call_nr ? nr : plat_random() % (nr + 1);
 
-		if (slot < CLOCK_PEER_MAX)
+		if (slot < call_nr)
 			calls[slot] = (struct status_call){.addr = addr, .method = "clock", .timeout_ms = CALL_MS};
 		nr++;
 	}
-	return MIN_OF(nr, (uint32_t)CLOCK_PEER_MAX);
 }
 
 /** The other host has read its clocks before the reply arrived, so the result is never too late. */
@@ -161,15 +161,27 @@ ballot_of(const struct status_call *call)
 				     .kept_ns = db_int(call->response, "kept_ns")};
 }
 
-static void
-poll_peers(struct server *srv, struct clock_poll *ret_poll)
+/** Asks up to @max hosts. The caller frees ret_poll->peers. False: there is no memory. */
+static bool
+poll_peers(struct server *srv, uint32_t max, struct clock_poll *ret_poll)
 {
-	struct status_call calls[CLOCK_PEER_MAX];
-	json_t            *peers = list_peers(srv);
-	uint32_t           nr = sample_peers(peers, calls);
+	json_t              *peers = list_peers(srv);
+	uint32_t             nr = MIN_OF((uint32_t)json_object_size(peers), max);
+	struct status_call  *calls = calloc(nr + 1, sizeof(*calls));
+	struct clock_ballot *ballots = calloc(nr + 1, sizeof(*ballots));
 
+	if (calls == NULL || ballots == NULL) {
+		free(calls);
+		free(ballots);
+		json_decref(peers);
+		return false;
+	}
+	sample_peers(peers, calls, nr);
 	status_calls_run(&srv->cfg->transport_config, calls, nr);
-	*ret_poll = (struct clock_poll){.now_ns = plat_boot_ns(), .wall_ns = plat_wall_origin_ns()};
+	*ret_poll = (struct clock_poll){.now_ns = plat_boot_ns(),
+					.wall_ns = plat_wall_origin_ns(),
+					.peers = ballots,
+					.is_sample = nr < json_object_size(peers)};
 	for (uint32_t i = 0; i < nr; i++) {
 		/* An old address of this host may lead back to it, and must not give it a second vote. */
 		if (calls[i].reply == STATUS_FOREIGN || strcmp(db_str(calls[i].response, "addr"), srv->addr) == 0)
@@ -179,25 +191,33 @@ poll_peers(struct server *srv, struct clock_poll *ret_poll)
 			ret_poll->peers[ret_poll->nr++] = ballot_of(&calls[i]);
 	}
 	status_calls_release(calls, nr);
+	free(calls);
 	json_decref(peers);
+	return true;
 }
 
-static void
-hold_vote(struct server *srv)
+/** Asks up to @max hosts. False: they are too few to decide. */
+static bool
+hold_vote(struct server *srv, uint32_t max)
 {
 	struct server_clock *clock = srv->clock;
 	int64_t              before_ns = clock->state.system_ns, step_ms;
 	struct clock_poll    poll;
+	bool                 is_decided;
 
-	poll_peers(srv, &poll);
+	if (!poll_peers(srv, max, &poll))
+		return true; /* The vote is still due. */
 	pthread_mutex_lock(&srv->lock);
-	clock_vote(&clock->state, &poll);
+	is_decided = clock_vote(&clock->state, &poll);
 	if (!plat_clocks_agree(before_ns, clock->state.system_ns))
 		plat_steady_since_set(plat_time_by_origin(clock->state.system_ns));
 	plat_origin_set(clock->state.system_ns);
 	for (uint32_t i = 0; before_ns == 0 && i < srv->cfg->engines_count; i++)
 		pthread_cond_broadcast(&srv->engines[i].cond);
 	pthread_mutex_unlock(&srv->lock);
+	free(poll.peers);
+	if (!is_decided)
+		return false;
 	if (clock->state.system_ns == 0 && clock->polled_ns == 0)
 		server_say("the engines wait up to %llu s for other hosts to confirm the time", CLOCK_WAIT_NS / NSEC_PER_SEC);
 	clock->polled_ns = poll.now_ns;
@@ -207,6 +227,7 @@ hold_vote(struct server *srv)
 		server_event(srv, &(struct server_event){.id = "system_time_set", .severity = SEVERITY_WARNING},
 			     "the system time on host %s was set %s by %.1f s, to follow the clocks of the hosts", srv->addr,
 			     step_ms > 0 ? "forward" : "back", (double)llabs(step_ms) / 1000);
+	return true;
 }
 
 static bool
@@ -344,8 +365,8 @@ clock_thread(void *arg)
 	struct timespec until;
 
 	do {
-		if (vote_is_due(srv->clock))
-			hold_vote(srv);
+		if (vote_is_due(srv->clock) && !hold_vote(srv, SAMPLE_NR))
+			(void)hold_vote(srv, UINT32_MAX);
 		if (has_joined(srv)) { /* Before that, no management service may be there to store an event. */
 			state_save(srv->clock);
 			report_own_clock(srv);
