@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "base/calendar.h"
 
+#include <float.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,6 +54,8 @@ merge_cost(const struct calendar *cal, size_t i)
 	const struct calendar_run *run = &cal->runs[i];
 	uint64_t                   error = MIN_OF(run[1].skipped - run[-1].skipped, age_at(cal, i + 1) - age_at(cal, i - 1));
 
+	if (i == cal->guess.first || i == cal->guess.last)
+		return DBL_MAX;
 	return (double)llabs(run->lead_s - run[-1].lead_s) +
 	       (double)error / ((double)(age_at(cal, cal->run_nr) - age_at(cal, i)) + 1);
 }
@@ -68,8 +71,17 @@ drop_one_run(struct calendar *cal)
 			best = i;
 	if (is_in_doubt(cal, best))
 		cal->runs[best + 1].step_s = bounded(cal->runs[best + 1].step_s + cal->runs[best].step_s);
+	cal->guess.first -= cal->guess.first > best;
+	cal->guess.last -= cal->guess.last > best;
 	cal->run_nr--;
 	memmove(&cal->runs[best], &cal->runs[best + 1], (cal->run_nr - best) * sizeof(cal->runs[0]));
+}
+
+/** Does a step forward of @step_s take back a step back of @back_s? Across a restart, that one looked shorter by the downtime. */
+static bool
+makes_up_for(int64_t step_s, int64_t back_s)
+{
+	return step_s + SLACK_S >= back_s && step_s <= 2 * back_s;
 }
 
 /** Returns by how much the time of day has been ahead since @earlier, if the step at @last corrects the step there. Otherwise 0. */
@@ -83,28 +95,63 @@ error_since(const struct calendar_run *earlier, const struct calendar_run *last,
 		return is_exact ? -last->step_s : MAX_OF(-last->step_s, MIN_OF(grown_s, earlier->step_s));
 	/* Across a restart, a short step forward is probably downtime. */
 	if (last->step_s >= (is_exact ? STEP_S_MIN : (int64_t)(CALENDAR_DOUBT_NS / NS_PER_SEC)) &&
-	    last->step_s + SLACK_S >= -earlier->step_s && last->step_s <= -2 * earlier->step_s)
+	    makes_up_for(last->step_s, -earlier->step_s))
 		return -last->step_s;
 	return 0;
+}
+
+static void
+add_lead(struct calendar *cal, size_t first, size_t end, int64_t lead_s)
+{
+	for (size_t i = first; i < end; i++)
+		cal->runs[i].lead_s = bounded(cal->runs[i].lead_s + lead_s);
+}
+
+/** The last step corrects the one at run @i. If that one has reversed a guess, the guess was right after all. */
+static void
+correct_since(struct calendar *cal, size_t i, int64_t error_s)
+{
+	size_t last = cal->run_nr - 1, first = i == cal->guess.last && cal->guess.error_s == 0 ? cal->guess.first : i;
+
+	cal->runs[i].step_s = bounded(cal->runs[i].step_s - error_s);
+	if (i > 0 || error_s > 0) /* Otherwise, the fast clock from before the upgrade may be back. */
+		cal->runs[last].step_s += error_s;
+	add_lead(cal, first, last, error_s);
+	if (error_s > 0 && cal->runs[first].step_s > SLACK_S)
+		cal->guess = (struct calendar_guess){first, last, error_s};
+	else if (i <= cal->guess.last) /* The guess no longer describes these runs. */
+		cal->guess = (struct calendar_guess){0};
+}
+
+/** The last step stays in doubt, because it may also be the return of a fast clock. */
+static void
+reverse_guess(struct calendar *cal)
+{
+	struct calendar_guess *guess = &cal->guess;
+	size_t                 last = cal->run_nr - 1;
+
+	add_lead(cal, guess->first, guess->last, -guess->error_s);
+	add_lead(cal, guess->last, last, -cal->runs[last].step_s);
+	*guess = (struct calendar_guess){guess->first, last, 0};
 }
 
 /** If the last step takes an earlier one back, the runs between them get their true times. */
 static void
 correct_runs(struct calendar *cal, bool is_exact)
 {
-	struct calendar_run *last = &cal->runs[cal->run_nr - 1];
+	const struct calendar_run *last = &cal->runs[cal->run_nr - 1];
 
 	for (size_t i = cal->run_nr - 1; i-- > 0 && is_in_doubt(cal, i);) {
 		int64_t error_s = error_since(&cal->runs[i], last, is_exact);
 
-		if (error_s == 0)
-			continue;
-		cal->runs[i].step_s = bounded(cal->runs[i].step_s - error_s);
-		if (i > 0 || error_s > 0) /* Otherwise, the fast clock from before the upgrade may be back. */
-			last->step_s += error_s;
-		for (struct calendar_run *run = &cal->runs[i]; run < last; run++)
-			run->lead_s = bounded(run->lead_s + error_s);
-		return;
+		if (error_s != 0) {
+			correct_since(cal, i, error_s);
+			return;
+		}
+		if (is_exact && i == cal->guess.last && cal->guess.error_s != 0 && makes_up_for(last->step_s, cal->guess.error_s)) {
+			reverse_guess(cal);
+			return;
+		}
 	}
 }
 
@@ -137,8 +184,8 @@ next_run(const struct calendar *cal, const struct calendar_reading *reading)
 	return run;
 }
 
-bool
-calendar_add(struct calendar *cal, const struct calendar_reading *reading)
+static bool
+add_believed(struct calendar *cal, const struct calendar_reading *reading)
 {
 	bool breaks = cal->run_nr == 0 || reading->skipped != 0 || bounded(reading->lead_s) != calendar_lead_s(cal, HLC_MAX);
 
@@ -156,6 +203,19 @@ calendar_add(struct calendar *cal, const struct calendar_reading *reading)
 	if (breaks)
 		correct_runs(cal, reading->is_exact);
 	return breaks;
+}
+
+bool
+calendar_add(struct calendar *cal, const struct calendar_reading *reading)
+{
+	struct calendar_reading believed = *reading;
+
+	/* Epochs ignore a time beyond their range, so no run would record the step. The calendar goes on by the epochs instead. */
+	if (reading->time_ns > HLC_END_UNIX_SEC * NS_PER_SEC) {
+		believed.lead_s = calendar_lead_s(cal, HLC_MAX);
+		believed.time_ns = hlc_to_unix_ns(shifted(reading->epoch, -believed.lead_s));
+	}
+	return add_believed(cal, &believed);
 }
 
 /* ---- the stored form ---- */
@@ -184,13 +244,26 @@ runs_are_valid(const struct calendar *cal)
 bool
 calendar_decode(const void *buf, size_t bytes, struct calendar *ret_cal)
 {
-	if (bytes >= offsetof(struct calendar, runs) && bytes <= sizeof(*ret_cal)) {
+	ret_cal->guess = (struct calendar_guess){0};
+	if (bytes >= offsetof(struct calendar, runs) && bytes <= offsetof(struct calendar, guess)) {
 		memcpy(ret_cal, buf, bytes);
 		if (ret_cal->run_nr <= CALENDAR_RUN_MAX && bytes == calendar_bytes(ret_cal) && runs_are_valid(ret_cal))
 			return true;
 	}
 	ret_cal->epoch = ret_cal->time_ns = ret_cal->run_nr = 0;
 	return bytes == 0;
+}
+
+void
+calendar_decode_guess(const void *buf, size_t bytes, struct calendar *cal)
+{
+	struct calendar_guess guess;
+
+	if (bytes != sizeof(guess))
+		return;
+	memcpy(&guess, buf, bytes);
+	if (guess.first < guess.last && guess.last < cal->run_nr && guess.error_s >= 0 && guess.error_s <= SHIFT_MAX)
+		cal->guess = guess;
 }
 
 /* ---- times of day ---- */
@@ -218,6 +291,19 @@ uint64_t
 calendar_time_of(const struct calendar *cal, uint64_t epoch)
 {
 	return shifted(epoch, -calendar_lead_s(cal, epoch));
+}
+
+/** The step of the first run is not one that this calendar has seen. */
+uint64_t
+calendar_latest_time_of(const struct calendar *cal, uint64_t epoch)
+{
+	int64_t steps_s = 0, doubt_s = 0;
+
+	for (size_t i = cal->run_nr; i-- > 1 && is_in_doubt(cal, i);) {
+		steps_s += cal->runs[i].from <= epoch ? cal->runs[i].step_s : 0;
+		doubt_s = MAX_OF(doubt_s, -steps_s);
+	}
+	return shifted(epoch, bounded(doubt_s - calendar_lead_s(cal, epoch)));
 }
 
 bool
@@ -292,5 +378,6 @@ void
 calendar_confirm(struct calendar *cal)
 {
 	for (size_t i = 0; i < cal->run_nr; i++)
-		cal->runs[i].step_s = MIN_OF(cal->runs[i].step_s, 0);
+		cal->runs[i].step_s = i == 0 ? MIN_OF(cal->runs[i].step_s, 0) : 0; /* inherits_lead() needs the first. */
+	cal->guess = (struct calendar_guess){0};
 }

@@ -19,11 +19,19 @@ struct calendar_run {
 	int64_t  step_s;  /**< by how much the time of day jumps at its start */
 };
 
-/** It is stored and sent as 64-bit words, without the unused runs. In a zeroed one, epochs are times of day. */
+/** The last step back that was taken to correct a part of an earlier step forward. That step may have been downtime after all. */
+struct calendar_guess {
+	uint64_t first, last; /**< the runs that begin with the two steps */
+	int64_t  error_s;     /**< 0: the step forward at @last has reversed it */
+};
+
+/** It is stored and sent as 64-bit words, up to the last used run. In a zeroed one, epochs are times of day. */
 struct calendar {
 	uint64_t            epoch, time_ns; /**< of the last reading */
 	uint64_t            run_nr;
 	struct calendar_run runs[CALENDAR_RUN_MAX];
+
+	struct calendar_guess guess; /**< It is stored apart, and not sent. */
 };
 
 struct calendar_reading {
@@ -41,18 +49,22 @@ bool   calendar_add(struct calendar *cal, const struct calendar_reading *reading
 size_t calendar_bytes(const struct calendar *cal);
 /** Checks and copies stored or received bytes. No bytes give a zeroed calendar, and so do wrong ones. */
 bool calendar_decode(const void *buf, size_t bytes, struct calendar *ret_cal) MUST_CHECK;
+/** Adds the stored guess to a decoded calendar. Bytes that do not fit it are ignored. */
+void calendar_decode_guess(const void *buf, size_t bytes, struct calendar *cal);
 
 /** Does any epoch differ from its time of day? */
 bool    calendar_has_leads(const struct calendar *cal);
 int64_t calendar_lead_s(const struct calendar *cal, uint64_t epoch);
 /** Returns the time of day of @epoch, in the units of an epoch. */
 uint64_t calendar_time_of(const struct calendar *cal, uint64_t epoch);
-/** The inverse. A time at which the pool did not run gives the last epoch before it. False: @time is ambiguous. */
+/** The same, without the steps back before @epoch that are still in doubt. So a slow system time does not make it too early. */
+uint64_t calendar_latest_time_of(const struct calendar *cal, uint64_t epoch);
+/** The inverse of calendar_time_of(). A time at which the pool did not run gives the last epoch before it. False: @time is ambiguous. */
 bool calendar_epoch_of(const struct calendar *cal, uint64_t time, uint64_t *ret_epoch) MUST_CHECK;
 
 /** Returns an epoch since which at least @span has passed by the last reading, or 0. */
 uint64_t calendar_epoch_before(const struct calendar *cal, uint64_t span);
 /** Returns a time of day that has surely come: that of the last reading, without the steps forward that are still in doubt. */
 uint64_t calendar_confirmed_ns(const struct calendar *cal);
-/** Ends the doubt about all steps forward so far. */
+/** Ends the doubt about all steps so far. */
 void calendar_confirm(struct calendar *cal);

@@ -13,6 +13,7 @@
 #include "platform/platform_time.h"
 
 #define KEY         "calendar"
+#define GUESS_KEY   "calendar_guess"
 #define READ_NS     (5 * NSEC_PER_SEC)
 #define STORE_NS    (300 * NSEC_PER_SEC)
 #define SKIP_NS_MIN (2 * NSEC_PER_SEC) /**< Engines follow each other's clocks by up to a second. */
@@ -101,6 +102,7 @@ cont_calendar_now(struct pool_svc *svc)
 	struct cont_calendar   *keeper = keeper_of(svc);
 	struct hlc             *hlc = dss_hlc(svc->ps_rsvc.rs_engine);
 	struct calendar_reading reading = {.is_exact = keeper->read_ns != 0, .former_epoch = keeper->former_epoch};
+	int64_t                 known_s = calendar_lead_s(&keeper->cal, HLC_MAX);
 	uint64_t                now_ns, before_ns;
 
 	do { /* Neither a pause nor a step of the system time may come between the readings. */
@@ -113,9 +115,9 @@ cont_calendar_now(struct pool_svc *svc)
 	reading.skipped = measure_skip(keeper, reading.epoch, now_ns);
 	reading.elapsed_ns = reading.is_exact ? now_ns - keeper->read_ns : elapsed_since_last_term(&keeper->cal, &reading);
 	keeper->read_ns = now_ns;
-	if (reading.lead_s - calendar_lead_s(&keeper->cal, HLC_MAX) >= (int64_t)(HLC_KEPT_LEAD_NS / NSEC_PER_SEC))
-		report_lead(svc, reading.lead_s);
 	if (calendar_add(&keeper->cal, &reading)) {
+		if (calendar_lead_s(&keeper->cal, HLC_MAX) - known_s >= (int64_t)(HLC_KEPT_LEAD_NS / NSEC_PER_SEC))
+			report_lead(svc, reading.lead_s);
 		keeper->store_ns = 0;
 		/* A crash must change no file time, and must not make a doubtful first clock look like the former one. */
 		if (calendar_has_leads(&keeper->cal) || keeper->former_epoch != 0) {
@@ -167,10 +169,14 @@ cont_calendar_put(struct pool_svc *svc, struct rdb_tx *tx)
 {
 	struct calendar *cal = &keeper_of(svc)->cal;
 	d_iov_t          key, value;
+	int              rc;
 
 	d_iov_set(&key, KEY, strlen(KEY));
 	d_iov_set(&value, cal, calendar_bytes(cal));
-	return rdb_tx_update(tx, &(struct rdb_path){0}, &key, &value);
+	rc = rdb_tx_update(tx, &(struct rdb_path){0}, &key, &value);
+	d_iov_set(&key, GUESS_KEY, strlen(GUESS_KEY));
+	d_iov_set(&value, &cal->guess, sizeof(cal->guess));
+	return rc != 0 ? rc : rdb_tx_update(tx, &(struct rdb_path){0}, &key, &value);
 }
 
 MAY_YIELD int
@@ -266,7 +272,14 @@ load(struct rdb_tx *tx, struct cont_calendar *keeper)
 	rc = rdb_tx_lookup(tx, &(struct rdb_path){0}, &key, &value);
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? rdb_tx_iterate(tx, &conts, latest_use_cb, &keeper->former_epoch) : rc;
-	return calendar_decode(value.iov_buf, value.iov_len, &keeper->cal) ? 0 : -DER_DF_INVAL;
+	if (!calendar_decode(value.iov_buf, value.iov_len, &keeper->cal))
+		return -DER_DF_INVAL;
+	d_iov_set(&key, GUESS_KEY, strlen(GUESS_KEY));
+	value = (d_iov_t){0};
+	rc = rdb_tx_lookup(tx, &(struct rdb_path){0}, &key, &value);
+	if (rc == 0)
+		calendar_decode_guess(value.iov_buf, value.iov_len, &keeper->cal);
+	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
 MAY_YIELD int
