@@ -5,6 +5,8 @@
 #include "client/client_internal.h"
 #include "container/cont_client_calendar.h"
 #include "container/cont_client_history.h"
+#include "dc/dc.h"
+#include "platform/platform.h"
 
 #define PATIENCE_S 3 /**< A stat() must work while the pool's service is down. */
 
@@ -45,6 +47,38 @@ struct timespec
 client_known_time_of(daos_handle_t coh, daos_epoch_t epoch)
 {
 	return time_of(coh, epoch, false);
+}
+
+/** Not the client's own logical clock, which stays ahead after its wall clock has been. */
+static daos_epoch_t
+present_epoch(struct client *cl, struct dc_pool *pool)
+{
+	uint64_t origin = pool->dp_svc.ds_origin;
+
+	return origin != 0 ? origin + hlc_span_from_ns(plat_now_ns()) : hlc_get(client_hlc(cl));
+}
+
+struct timespec
+client_latest_time_of(daos_handle_t coh, daos_epoch_t epoch)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct timespec time = {0};
+
+	if (cont != NULL) {
+		hlc_to_timespec(dc_calendar_latest_time_of(cont->dc_pool, epoch ?: present_epoch(cl, cont->dc_pool)), &time);
+		dc_cont_put(cont);
+	}
+	return time;
+}
+
+struct timespec
+client_latest_time(daos_handle_t coh, struct timespec now)
+{
+	struct timespec latest = client_latest_time_of(coh, 0);
+
+	/* A smaller lead of the epochs is in no calendar. */
+	return latest.tv_sec - now.tv_sec > (time_t)(HLC_KEPT_LEAD_NS / NSEC_PER_SEC) ? latest : now;
 }
 
 int

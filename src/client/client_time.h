@@ -8,6 +8,10 @@
 
 /** As daos_cont_epoch_time(), but by the calendar that is known. It never waits. */
 struct timespec client_known_time_of(daos_handle_t coh, daos_epoch_t epoch);
+/** The same, but a slow system time does not make it too early: calendar_latest_time_of(). @epoch 0 is the present. */
+struct timespec client_latest_time_of(daos_handle_t coh, daos_epoch_t epoch);
+/** Returns the latest time that it may be now for the pool, if that is clearly after this host's @now. Otherwise @now. No wait. */
+struct timespec client_latest_time(daos_handle_t coh, struct timespec now);
 /**
  * Requests a time that has surely come, in nanoseconds since 1970. Whatever deletes data at a date must use it.
  * Errors: NOTSUPPORTED the service is of an earlier release | those of a request

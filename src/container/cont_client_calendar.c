@@ -36,16 +36,28 @@ dc_calendar_learn(struct dc_pool *pool, const d_iov_t *bytes)
 	return 0;
 }
 
-uint64_t
-dc_calendar_time_of(struct dc_pool *pool, daos_epoch_t epoch)
+static uint64_t
+convert(struct dc_pool *pool, daos_epoch_t epoch, uint64_t (*time_of)(const struct calendar *cal, uint64_t epoch))
 {
 	if (LIKELY(!pool->dp_has_leads))
 		return epoch;
 	pthread_mutex_lock(&pool->dp_lock);
 	if (pool->dp_calendar != NULL)
-		epoch = calendar_time_of(pool->dp_calendar, epoch);
+		epoch = time_of(pool->dp_calendar, epoch);
 	pthread_mutex_unlock(&pool->dp_lock);
 	return epoch;
+}
+
+uint64_t
+dc_calendar_time_of(struct dc_pool *pool, daos_epoch_t epoch)
+{
+	return convert(pool, epoch, calendar_time_of);
+}
+
+uint64_t
+dc_calendar_latest_time_of(struct dc_pool *pool, daos_epoch_t epoch)
+{
+	return convert(pool, epoch, calendar_latest_time_of);
 }
 
 /** A new lead shows as a time in the future. A lead that has shrunk does not show, so any later epoch is in doubt. */

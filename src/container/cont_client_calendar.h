@@ -8,6 +8,8 @@
 int dc_calendar_learn(struct dc_pool *pool, const d_iov_t *bytes) MUST_CHECK;
 /** As calendar_time_of(). */
 uint64_t dc_calendar_time_of(struct dc_pool *pool, daos_epoch_t epoch);
+/** As calendar_latest_time_of(). */
+uint64_t dc_calendar_latest_time_of(struct dc_pool *pool, daos_epoch_t epoch);
 /** Should the caller request the calendar before it converts @epoch? If so, other callers do not for a while. */
 bool dc_calendar_claim_request(struct dc_pool *pool, daos_epoch_t epoch);
 

@@ -210,6 +210,7 @@ svc_time_heard(struct dc_svc *svc, uint64_t time, bool force)
 {
 	if (time == 0)
 		return;
+	svc->ds_origin = time - hlc_span_from_ns(plat_now_ns());
 	pthread_mutex_lock(&svc->ds_lock);
 	if (force || svc->ds_time == 0 || time > svc_time(svc, NULL)) {
 		svc->ds_time = time;

@@ -39,6 +39,9 @@ struct dc_svc {
 	uint64_t ds_time; /**< the service's, HLC, as heard at ds_time_ns; 0: nothing heard yet */
 	uint64_t ds_time_ns;
 	uint64_t ds_last; /**< of the last name */
+
+	/** The service's last time minus plat_now_ns() then, in units of epochs. Unlike ds_time, it can go back. 0: none yet */
+	_Atomic uint64_t ds_origin;
 };
 int  dc_svc_init(struct dc_svc *svc, const d_rank_list_t *ranks) MUST_CHECK;
 void dc_svc_fini(struct dc_svc *svc);

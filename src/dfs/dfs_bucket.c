@@ -41,7 +41,7 @@ dfs_super_changed_at(dfs_t *dfs, struct timespec *ret_time)
 	int          rc = daos_obj_query_max_epoch(dfs->super_oh, DAOS_TX_NONE, &epoch, NULL);
 
 	if (rc == 0)
-		*ret_time = daos_cont_epoch_time(dfs->coh, epoch);
+		*ret_time = client_latest_time_of(dfs->coh, epoch);
 	return daos_der2errno(rc);
 }
 
@@ -52,6 +52,6 @@ dfs_rolled_back_at(dfs_t *dfs)
 	struct timespec when = {0};
 
 	if (epoch != 0)
-		when = client_known_time_of(dfs->coh, epoch);
+		when = client_latest_time_of(dfs->coh, epoch);
 	return when.tv_sec;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Opening and creating one name of a directory. */
 #include "dfs/quota/quota_charge.h"
+#include "dfs/dfs_ctime.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_ops.h"
@@ -118,7 +119,7 @@ entry_init(struct open_args *a, struct dfs_entry *e)
 {
 	struct timespec now = dfs_now();
 
-	*e = (struct dfs_entry){.mode = a->mode, .mtime = now, .ctime = now, .atime = now, .has_atime = true};
+	*e = (struct dfs_entry){.mode = a->mode, .mtime = now, .ctime = dfs_ctime_at(a->dfs, now), .atime = now, .has_atime = true};
 	e->uid = a->stbuf != NULL ? a->stbuf->st_uid : geteuid();
 	e->gid = a->stbuf != NULL ? a->stbuf->st_gid : getegid();
 	switch (a->mode & S_IFMT) {
@@ -399,7 +400,7 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 	struct dfs_entry   entry = {.mode = S_IFREG | (file->st.st_mode & 07777),
 				    .oid = obj->oid,
 				    .mtime = file->st.st_mtim,
-				    .ctime = dfs_now(),
+				    .ctime = dfs_ctime_now(dfs),
 				    .atime = file->st.st_atim,
 				    .has_atime = true,
 				    .chunk_size = obj->chunk_size,

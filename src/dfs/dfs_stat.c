@@ -8,6 +8,7 @@
  */
 #include "dfs/quota/quota_charge.h"
 #include "client/client_time.h"
+#include "dfs/dfs_ctime.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <sys/sysmacros.h>
@@ -28,6 +29,12 @@ dfs_now(void)
 	uint64_t now_ns = plat_realtime_ns();
 
 	return (struct timespec){.tv_sec = (time_t)(now_ns / 1000000000), .tv_nsec = now_ns % 1000000000};
+}
+
+struct timespec
+dfs_ctime_at(dfs_t *dfs, struct timespec now)
+{
+	return client_latest_time(dfs->coh, now);
 }
 
 ino_t
@@ -366,7 +373,7 @@ set_check(dfs_t *dfs, dfs_obj_t *obj, const struct stat *st, int flags)
 
 /** What changes in the entry; *@entry becomes the new one. */
 static uint32_t
-entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
+entry_apply(dfs_t *dfs, struct dfs_entry *entry, const struct stat *st, int flags)
 {
 	uint32_t fields = 0;
 
@@ -395,7 +402,7 @@ entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
 		fields |= DFS_FIELDS_ATIME;
 	}
 	if (fields != 0) {
-		entry->ctime = dfs_now();
+		entry->ctime = dfs_ctime_now(dfs);
 		fields |= DFS_FIELDS_CTIME;
 	}
 	return fields;
@@ -456,7 +463,7 @@ set_tx(daos_handle_t th, void *arg)
 		return rc;
 	if (set->flags & DFS_SET_ATTR_MTIME)
 		job->entry.epoch = job->data.newest;
-	fields = entry_apply(&job->entry, set->st, set->flags);
+	fields = entry_apply(job->obj->dfs, &job->entry, set->st, set->flags);
 	dfs_delta_cancel(job->obj->dfs, &job->reservation); /* of an earlier try */
 	if (set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID))
 		rc = dfs_reserve_change(job->obj->dfs, &job->entry, NULL, &job->reservation)
@@ -499,7 +506,7 @@ setattr_cached(dfs_obj_t *obj, const struct setting *set)
 		entry.epoch = data.newest;
 		how = WB_SET_MTIME_AND_EPOCH;
 	}
-	(void)entry_apply(&entry, set->st, set->flags);
+	(void)entry_apply(obj->dfs, &entry, set->st, set->flags);
 	if (wb_setattr(obj, &entry, how) != 0)
 		return WB_NOT_CACHED;
 	if (how != WB_SET_MTIME_AND_EPOCH)

@@ -7,6 +7,7 @@
 
 #include <sys/xattr.h>
 #include "dfs/dfs_acl.h"
+#include "dfs/dfs_ctime.h"
 
 #define XATTR_AKEY_BYTES (sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME)
 #define XATTR_LIST_NR    64
@@ -288,7 +289,8 @@ size_extent_narrow(daos_recx_t *recxs, d_iov_t *iovs, unsigned nr)
 
 /** Value, change time and @fields of @entry in one update. Transaction @th has read the entry. */
 static int
-xattr_update(daos_handle_t oh, daos_handle_t th, const char *key, const struct xattr *x, uint32_t fields, struct dfs_entry *entry)
+xattr_update(dfs_t *dfs, daos_handle_t oh, daos_handle_t th, const char *key, const struct xattr *x, uint32_t fields,
+	     struct dfs_entry *entry)
 {
 	uint8_t     bytes[DFS_INODE_BYTES], tag = DFS_XATTR_TAG;
 	daos_recx_t recxs[DFS_F_NR];
@@ -297,7 +299,7 @@ xattr_update(daos_handle_t oh, daos_handle_t th, const char *key, const struct x
 	daos_iod_t  iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = x->bytes + 1, .iod_nr = 1},
 			       {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_recxs = recxs}};
 
-	entry->ctime = dfs_now();
+	entry->ctime = dfs_ctime_now(dfs);
 	dfs_inode_encode(entry, bytes);
 	iods[1].iod_nr = sgls[1].sg_nr = dfs_fields_extents(fields | DFS_FIELDS_CTIME, bytes, recxs, inode_iovs);
 	size_extent_narrow(recxs, inode_iovs, iods[1].iod_nr);
@@ -356,7 +358,7 @@ change_tx(daos_handle_t th, void *arg)
 		entry.size |= DFS_SIZE_ACL;
 		dfs_obj_acl_seen(job->obj);
 	}
-	return xattr_update(job->oh, th, job->key, x, flags ? DFS_FIELD(SIZE) : 0, &entry);
+	return xattr_update(job->obj->dfs, job->oh, th, job->key, x, flags ? DFS_FIELD(SIZE) : 0, &entry);
 }
 
 static int
@@ -380,14 +382,14 @@ set_acl_tx(daos_handle_t th, void *arg)
 	entry.mode = dfs_acl_to_mode(x.value, x.bytes, entry.mode);
 	if (is_access_acl(&x) && !dfs_acl_is_extended(x.bytes)) {
 		x.value = NULL;
-		entry.ctime = dfs_now();
-		return dfs_entry_has_acl(&entry) ? xattr_update(job->oh, th, job->key, &x, fields, &entry)
+		entry.ctime = dfs_ctime_now(job->obj->dfs);
+		return dfs_entry_has_acl(&entry) ? xattr_update(job->obj->dfs, job->oh, th, job->key, &x, fields, &entry)
 						 : dfs_entry_change_tx(job->oh, th, job->key, fields | DFS_FIELDS_CTIME, &entry);
 	}
 	entry.size |= DFS_SIZE_ACL;
 	dfs_obj_acl_seen(job->obj);
 	rc = dfs_super_raise(job->obj->dfs);
-	return rc != 0 ? rc : xattr_update(job->oh, th, job->key, &x, fields | DFS_FIELD(SIZE), &entry);
+	return rc != 0 ? rc : xattr_update(job->obj->dfs, job->oh, th, job->key, &x, fields | DFS_FIELD(SIZE), &entry);
 }
 
 static int

@@ -5,6 +5,7 @@
 #include <daos_uns.h>
 #include <fcntl.h>
 #include <unistd.h>
+#include "dfs/dfs_ctime.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfuse/dfuse_moment.h"
 #include "dfuse/dfuse_snap.h"
@@ -653,7 +654,7 @@ dfuse_inode_changed(struct dfuse_inode *inode)
 	struct stat st;
 
 	dfuse_inode_known(inode, &st); /* applies earlier changes */
-	inode->st.st_ctim = dfs_now();
+	inode->st.st_ctim = inode->cont == NULL ? dfs_now() : dfs_ctime_now(inode->cont->dfs);
 	restart_node_save(inode);
 }
 

@@ -17,7 +17,7 @@
 bool    s3_lock_is_enabled(const struct s3_bucket *b);
 /** If the bucket has object lock, its configuration gets the member "object_lock", which outlasts a rollback. */
 enum s3_code s3_lock_record(struct s3_bucket *b);
-/** Gives the earlier and the later of the gateway's clock and the pool's confirmed time. Returns an errno. */
+/** Gives the earliest and the latest time that it may be, by the gateway's clock and by the pool. Returns an errno. */
 int s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret_latest_ms) MUST_CHECK;
 /** Returns a time that the client's clock had not passed when it signed the request, or 0 if the request does not tell. */
 int64_t s3_lock_client_ms(const struct s3_req *r);

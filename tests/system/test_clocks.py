@@ -170,6 +170,54 @@ def test_fast_clocks_end_no_retention_and_apply_no_rule():
         assert c.dmg('-j', 'pool', 'query', 'tank').json['response'].get('date_delay_s', 0) < DAY
 
 
+def test_a_slow_mount_makes_no_file_old():
+    """Lifecycle rules count from the times of change."""
+    with Local(targets=1) as c:
+        c.up().pool('tank', '100MB')
+        c.cont()
+        began, right = time.time(), c.mount('tank', 'home', '--disable-caching', name='right')
+        for name, options in ('cached', ()), ('direct', ('--disable-caching',)):
+            c.set_clock(name, -40 * DAY)
+            (top := c.mount('tank', 'home', *options, name=name, env=c.clock_env(name)) / name).mkdir()
+            for file in 'created', 'old', 'linked', 'copied', 'marked':
+                (top / file).touch()
+            (top / 'old').rename(top / 'moved')
+            os.link(top / 'linked', top / 'link')
+            os.setxattr(top / 'marked', 'user.mark', b'x')
+            (top / 'dir').mkdir()
+            write_synced(top / 'copied', b'text')
+            os.utime(top / 'copied', (0, 0))
+            c.umount(top.parent)
+            changed = {path.name: path.stat().st_ctime for path in (right / name).iterdir()}
+            assert len(changed) == 7 and all(began - 1 < when < time.time() + 1 for when in changed.values()), changed
+        c.set_clock('once-fast', 40 * DAY)
+        mnt = c.mount('tank', 'home', name='once-fast', env=c.clock_env('once-fast'))
+        c.set_clock('once-fast', 0)
+        (mnt / 'dir').mkdir()
+        assert (mnt / 'dir').stat().st_ctime < time.time() + 1
+
+
+def test_a_slow_system_time_shortens_no_retention():
+    """The only host is set to 1970, and the gateway is slow too."""
+    with Local(targets=1) as c:
+        c.set_clock('server0', 0)
+        c.set_clock('web', 0)
+        c.up().pool('tank', '200MB')
+        s3 = Gateway(c).boto('alice')
+        s3.call('create_bucket', Bucket='vault', ObjectLockEnabledForBucket=True)
+        s3.call('put_object_lock_configuration', Bucket='vault', ObjectLockConfiguration={
+            'ObjectLockEnabled': 'Enabled', 'Rule': {'DefaultRetention': {'Mode': 'COMPLIANCE', 'Days': 30}}})
+        c.set_clock('web', -12 * 60)  # A signature allows no more.
+        c.set_clock('server0', DAY - time.time())
+        c.await_event('epochs_ahead')
+        began = time.time()
+        s3.call('put_object', Bucket='vault', Key='key', Body=b'x')
+        head = s3.call('head_object', Bucket='vault', Key='key')
+        assert began - 5 < head['ObjectLockRetainUntilDate'].timestamp() - 30 * DAY < time.time() + 5
+        assert began - 5 < (c.mount('tank', 'vault', '--read-only') / 'key').stat().st_ctime < time.time() + 5
+        assert c.dmg('system', 'events').out.count('epochs_ahead') == 1
+
+
 @pytest.mark.parametrize('hosts, delays', [(1, {2: 2}), (2, {2: 2, 42: 40})])
 def test_clocks_that_boot_ahead_bring_no_date_forward(hosts, delays):
     """@delays has the days on which the hosts boot, and by how many days dates are then late."""

@@ -7,6 +7,7 @@
  * is made again in the table.
  */
 #include "dfs/quota/quota_charge.h"
+#include "dfs/dfs_ctime.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/session/dfs_session.h"
@@ -215,7 +216,7 @@ held_move_to_table(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *n
 	if (rc != 0)
 		return rc;
 	entry.size |= DFS_SIZE_UNLINKED;
-	entry.ctime = dfs_now();
+	entry.ctime = dfs_ctime_now(dfs);
 	rc = dfs_entry_copy(oh, name, &entry, th, &row);
 	dfs_row_close(&row);
 	return rc;
@@ -236,7 +237,7 @@ count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_
 		rc = EMLINK;
 	if (rc == 0) {
 		entry.link_nr += (uint32_t)by;
-		entry.ctime = dfs_now();
+		entry.ctime = dfs_ctime_now(dfs);
 		if (entry.link_nr == 0 && is_held_by_release_3(dfs, &entry)) {
 			entry.size |= DFS_SIZE_UNLINKED;
 			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELD(SIZE) | DFS_FIELDS_CTIME, &entry);
@@ -280,7 +281,7 @@ dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry)
 {
 	if (entry->is_pointer)
 		return count_names(dfs, th, entry->oid, 0, NULL);
-	entry->ctime = dfs_now();
+	entry->ctime = dfs_ctime_now(dfs);
 	return 0;
 }
 
@@ -311,7 +312,7 @@ move_from_orphans(struct linking *l, daos_handle_t th)
 	if (rc != 0)
 		return rc;
 	dfs_image_entry(image)->size &= ~(daos_size_t)DFS_SIZE_UNLINKED;
-	dfs_image_entry(image)->ctime = dfs_now();
+	dfs_image_entry(image)->ctime = dfs_ctime_now(dfs);
 	dfs_delta_cancel(dfs, &l->reservation); /* of an earlier try */
 	rc = dfs_reserve_change(dfs, dfs_image_entry(image), l->parent, &l->reservation);
 	if (rc == 0)
@@ -337,7 +338,7 @@ move_to_table(const struct linking *l, daos_handle_t th)
 	rc = entry->is_pointer || !dfs_same_oid(entry->oid, l->obj->oid) ? ENOENT : row_open(l->obj->dfs, entry->oid, &row);
 	if (rc == 0) {
 		entry->link_nr = 2;
-		entry->ctime = dfs_now();
+		entry->ctime = dfs_ctime_now(l->obj->dfs);
 		rc = dfs_image_insert(row.oh, th, row.key, image);
 		dfs_row_close(&row);
 	}

@@ -8,6 +8,7 @@
  */
 #include <unistd.h>
 #include "base/planted.h"
+#include "dfs/dfs_ctime.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_bucket.h"
 #include "dfs/session/dfs_path_lease.h"
@@ -264,7 +265,8 @@ static int
 move_with_whiteout(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
 	struct timespec  now = dfs_now();
-	struct dfs_entry entry = {.mode = S_IFCHR, .mtime = now, .ctime = now, .uid = geteuid(), .gid = getegid()};
+	struct dfs_entry entry = {
+		.mode = S_IFCHR, .mtime = now, .ctime = dfs_ctime_at(m->dfs, now), .uid = geteuid(), .gid = getegid()};
 	struct dfs_delta reservation = {0};
 	dfs_obj_t       *obj;
 	int              rc = dfs_oid_new(m->dfs, m->parent, entry.mode, 0, &entry.oid);

@@ -11,6 +11,7 @@
 
 #include "client/client_array.h"
 #include "dfs/dfs_acl.h"
+#include "dfs/dfs_ctime.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
@@ -127,7 +128,7 @@ txn_try(daos_handle_t th, void *arg)
 	txn->th = th;
 	txn->try_nr++;
 	txn->filled_dir = DAOS_OBJ_NIL;
-	txn->ctime = dfs_now();
+	txn->ctime = dfs_ctime_now(txn->dfs);
 	return txn->fn(txn, txn->arg) ?: follow_ups_announce(txn);
 }
 
@@ -373,16 +374,21 @@ entry_insert_new(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, struct d
 }
 
 static struct dfs_entry
-entry_of_new(mode_t mode, struct timespec when)
+entry_of_new(dfs_t *dfs, mode_t mode, struct timespec when)
 {
-	return (struct dfs_entry){
-		.mode = mode, .mtime = when, .ctime = when, .atime = when, .has_atime = true, .uid = geteuid(), .gid = getegid()};
+	return (struct dfs_entry){.mode = mode,
+				  .mtime = when,
+				  .ctime = dfs_ctime_at(dfs, when),
+				  .atime = when,
+				  .has_atime = true,
+				  .uid = geteuid(),
+				  .gid = getegid()};
 }
 
 int
 dfs_txn_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struct dfs_txn_file *file)
 {
-	struct dfs_entry entry = entry_of_new(FILE_MODE, file->mtime);
+	struct dfs_entry entry = entry_of_new(txn->dfs, FILE_MODE, file->mtime);
 	int              rc = file->xattr.bytes > DFS_MAX_XATTR_LEN ? E2BIG : dfs_name_check(name);
 
 	dir = dir_or_root(txn->dfs, dir);
@@ -405,7 +411,7 @@ int
 dfs_txn_mkdir(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, mode_t mode, const struct dfs_xattr *xattr,
 	      dfs_obj_t **ret_dir)
 {
-	struct dfs_entry entry = entry_of_new(S_IFDIR | mode, dfs_now());
+	struct dfs_entry entry = entry_of_new(txn->dfs, S_IFDIR | mode, dfs_now());
 	struct dfs_place place;
 	int              rc = dfs_name_check(name);
 

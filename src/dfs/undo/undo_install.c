@@ -7,6 +7,7 @@
 #include "dfs/undo/undo.h"
 
 #include "client/client_array.h"
+#include "dfs/dfs_ctime.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/quota/quota_charge.h"
@@ -34,7 +35,7 @@ row_add_name(const struct install *in, daos_handle_t th)
 	if (in->image != NULL) {
 		rc = dfs_image_insert(row.oh, th, row.key, in->image);
 	} else if ((rc = dfs_entry_fetch_tx(row.oh, th, row.key, false, &entry)) == 0) {
-		entry.ctime = dfs_now();
+		entry.ctime = dfs_ctime_now(in->at->dir->dfs);
 		if (entry.link_nr == 0)
 			rc = ENOENT;
 		else if (++entry.link_nr > DFS_LINK_NR_MAX)
@@ -160,7 +161,7 @@ make_entry(struct install *in)
 	entry = dfs_image_entry(in->image);
 	entry->oid = in->oid;
 	entry->mtime = past->st.st_mtim;
-	entry->ctime = dfs_now();
+	entry->ctime = dfs_ctime_now(in->at->dir->dfs);
 	entry->epoch = 0;
 	entry->link_nr = entry->link_nr > 1; /* further names will follow, so the entry goes to a table */
 	if (!S_ISLNK(entry->mode))

@@ -7,6 +7,7 @@
  */
 #include "dfs/writeback/wb_cache.h"
 
+#include "dfs/dfs_ctime.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
@@ -247,8 +248,11 @@ substitute_get(struct wb_merge *m, const struct dfs_entry *owner, daos_obj_id_t 
 	if (rc == 0 && (!S_ISDIR(entry.mode) || entry.uid != owner->uid))
 		return EEXIST;
 	if (rc == ENOENT) {
-		entry = (struct dfs_entry){
-			.mode = S_IFDIR | 0700, .uid = owner->uid, .gid = owner->gid, .mtime = now, .ctime = now};
+		entry = (struct dfs_entry){.mode = S_IFDIR | 0700,
+					   .uid = owner->uid,
+					   .gid = owner->gid,
+					   .mtime = now,
+					   .ctime = dfs_ctime_at(dfs, now)};
 		rc = dfs_oid_new(dfs, &dfs->root, S_IFDIR, OC_UNKNOWN, &entry.oid);
 		if (rc == 0)
 			rc = entry_insert_at(m, &place, entry);

@@ -2,6 +2,7 @@
 /** Looks up, creates, removes and renames names in the cache, and prepares the cache for calls that bypass it. */
 #include "dfs/writeback/wb_cache.h"
 
+#include "dfs/dfs_ctime.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "platform/platform.h"
@@ -499,7 +500,7 @@ name_move(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *from, struct w
 	name_touch(wb, parent, to, from->entry.value == NULL ? 0 : from->entry.size);
 	wb_name_set(to, WB_NAME_PRESENT);
 	to->entry = from->entry;
-	to->entry.ctime = dfs_now();
+	to->entry.ctime = dfs_ctime_now(parent->dfs);
 	to->plain = true;
 	to->file = from->file;
 	if (to->file != NULL)

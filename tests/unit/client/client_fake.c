@@ -311,6 +311,12 @@ dc_calendar_time_of(struct dc_pool *pool, daos_epoch_t epoch)
 	return epoch;
 }
 
+uint64_t
+dc_calendar_latest_time_of(struct dc_pool *pool, daos_epoch_t epoch)
+{
+	return epoch;
+}
+
 bool
 dc_calendar_claim_request(struct dc_pool *pool, daos_epoch_t epoch)
 {
