@@ -76,6 +76,8 @@ struct rebuild_rights {
 struct rebuild_rights rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey);
 /** The next remnant of @akey that the source serves, and that lies in a range which @copy fills. *@at starts as 0. NULL: none */
 const struct vos_remnant *rebuild_remnant_next(const struct rebuild_copy *copy, const struct vos_wanted *akey, size_t *at);
+/** Stores a lost range for @cells, which cannot be reconstructed now. */
+MAY_YIELD int rebuild_lost_cells(struct rebuild_copy *copy, const struct vos_wanted *cells) MUST_CHECK;
 
 /* rebuild_offer.c */
 uint32_t rebuild_member_id(const struct rebuild_round *round, const struct dtx_member *member);

@@ -7,6 +7,8 @@
  *  3. No copy removes anything in a range of its source.
  *  4. The target then copies each of its own ranges from all full members. What all of them have lost stays lost.
  *  5. It tells the sources whose lost keys it has, and they ask for a resync.
+ *
+ * In a shard without a data tier, a range also stands for cells that a copy could not reconstruct.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -326,6 +328,53 @@ rebuild_lost_inherit(struct rebuild_round *round, uint32_t id, daos_epoch_t sinc
 	return rc;
 }
 
+/* ---- cells that cannot be reconstructed ---- */
+
+/** Merges @range into one with the same keys, so that repeated attempts do not add up. */
+static int
+cells_range_add(struct vos_lost_list *list, const struct vos_lost_range *range)
+{
+	for (size_t i = 0; i < list->nr; i++) {
+		if (memcmp(&list->v[i].span, &range->span, sizeof(range->span)) != 0)
+			continue;
+		list->v[i].epoch = MAX_OF(list->v[i].epoch, range->epoch);
+		list->v[i].found_epoch = MAX_OF(list->v[i].found_epoch, range->found_epoch);
+		return 0;
+	}
+	return vos_lost_list_add(list, range);
+}
+
+MAY_YIELD int
+rebuild_lost_cells(struct rebuild_copy *copy, const struct vos_wanted *cells)
+{
+	struct ds_pool_child *child = copy->round->child;
+	struct vos_lost_range range = {.oid = copy->to, .epoch = cells->epoch, .found_epoch = copy->epoch};
+	struct vos_lost_list  own = {0};
+	int                   rc = vos_lost_get(child->spc_vos, copy->cont, copy->to, &own);
+	bool                  is_new;
+
+	uuid_copy(range.cont, copy->cont);
+	vos_span_of(copy->to, &cells->dkey, &cells->iod.iod_name, &range.span);
+	is_new = !is_covered(&own, &range.span, range.epoch); /* An old range must not cause one resync after the other. */
+	rc = rc ?: cells_range_add(&own, &range) ?: vos_lost_set(child->spc_vos, copy->cont, copy->to, &own);
+	free(own.v);
+	return rc == 0 && is_new ? ds_pool_child_lost_keys(child) : rc;
+}
+
+/** Adds to @left the ranges that rebuild_lost_cells() has stored in this round for the object of @like. */
+static int
+cells_ranges_keep(const struct rebuild_round *round, const struct vos_lost_range *like, struct vos_lost_list *left)
+{
+	struct vos_lost_list stored = {0};
+	int rc = uoid_has_cells(like->oid.id_shard) ? vos_lost_get(round->child->spc_vos, like->cont, like->oid, &stored) : 0;
+
+	for (size_t i = 0; i < stored.nr && rc == 0; i++)
+		if (stored.v[i].found_epoch == round->epoch)
+			rc = cells_range_add(left, &stored.v[i]);
+	free(stored.v);
+	return rc;
+}
+
 /* ---- filling the own ranges ---- */
 
 /** If the slots run out, the other target still serves its own remnants. */
@@ -415,7 +464,7 @@ object_fill(struct rebuild_round *round, const struct vos_lost_range *first)
 	if (rc == 0 && rebuild_round_is_over(round))
 		rc = -DER_AGAIN;
 	if (rc == 0 && is_final)
-		rc = vos_lost_set(round->child->spc_vos, first->cont, first->oid, &own);
+		rc = cells_ranges_keep(round, first, &own) ?: vos_lost_set(round->child->spc_vos, first->cont, first->oid, &own);
 	free(own.v);
 	free(lo);
 	return rc == -DER_NONEXIST ? 0 : rc; /* The container was destroyed. */

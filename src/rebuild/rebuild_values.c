@@ -175,8 +175,8 @@ lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 	if (rc == 0)
 		rc = vos_lost_store(akey->copy->vos, w, stand_in);
 	free(stand_in);
-	/* A pool without a data tier has no such mark. One stripe must not keep its whole rebuild from ending. */
-	return rc == -DER_CSUM && uoid_has_cells(w->oid.id_shard) ? cells_leave(akey->copy, w) : rc;
+	/* A shard without a data tier has no blocks to mark. */
+	return rc == -DER_CSUM && uoid_has_cells(w->oid.id_shard) ? rebuild_lost_cells(akey->copy, w) : rc;
 }
 
 /** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
@@ -509,7 +509,8 @@ page_copy(struct akey_copy *akey, const struct obj_enum_out *out)
 	for (uint32_t i = 0; i < out->recxs.nr && rc == 0 && akey->content != CONTENT_EQUAL; i++) {
 		struct version version = version_in(out, i);
 
-		if (version.epoch <= akey->rights.lost_epoch) {
+		/* A range names a whole akey, and must not cost its other stripes. The replicas say which cells count. */
+		if (version.epoch <= akey->rights.lost_epoch && !uoid_has_cells(akey->copy->to.id_shard)) {
 			rc = remnants_copy(akey, &version);
 			continue;
 		}

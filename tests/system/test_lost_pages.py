@@ -2,7 +2,7 @@
 """A page of metadata that parity cannot restore costs its own keys, and only if no other replica has them."""
 import os
 import pytest
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import outcome
 from disk_images import places_of
 from file_trees import write_at
@@ -193,7 +193,7 @@ def stripe_with_a_lost_and_an_absent_cell(c, *sizes):
     c.dmg('system', 'start', check=True)
     wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
     c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True)
-    wait_until('the lost range is filled', lambda: REPAIRED in events(c) and all_serve(c, 3))
+    wait_until('a resync has followed the rebuild', lambda: events(c).count('rebuild completed') >= 2 and all_serve(c, 3))
     return mnt, right, away
 
 
@@ -206,19 +206,14 @@ def contents(mnt):
     return [outcome((mnt / str(n)).read_bytes) for n in range(24)]
 
 
-def test_a_returning_cell_restores_a_stripe_that_has_lost_another_one():
+@pytest.mark.parametrize('has_data_tier', [True, False])
+def test_a_returning_cell_restores_a_stripe_that_has_lost_another_one(has_data_tier):
     """While the host is away, the stripe cannot be reconstructed. The rebuild must not take it for an overwritten one."""
     with Installed(hosts=4, targets=1, disk='512MiB') as c:
-        mnt, right, away = stripe_with_a_lost_and_an_absent_cell(c, f'--size={4 * SHARD_MB}MB')
+        mnt, right, away = stripe_with_a_lost_and_an_absent_cell(c, f'--size={4 * SHARD_MB}MB' if has_data_tier else '--scm-size=64MiB')
+        if has_data_tier:  # A lost block stands for the cell. Otherwise its range stays.
+            wait_until('the lost range is filled', lambda: REPAIRED in events(c) and all_serve(c, 3))
         assert outcome((mnt / '14').read_bytes) == 'EIO' and '/14' in c.daos('cont', 'list-damaged', 'tank', 'home').out
         reintegrate(c, away)
         c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
         assert contents(mnt) == right
-
-
-@pytest.mark.known_defect('pool-without-data-tier-drops-a-cell')
-def test_a_returning_cell_restores_a_stripe_without_a_data_tier():
-    with Installed(hosts=4, targets=1, disk='512MiB') as c:
-        mnt, right, away = stripe_with_a_lost_and_an_absent_cell(c, '--scm-size=64MiB')
-        reintegrate(c, away)
-        expect_right(contents(mnt) == right, 'the returning host has deleted its cell')
