@@ -4,11 +4,14 @@
  *
  * A merged extent has the newest epoch of its parts. Below the receiver's floor, only snapshots and moments are read. So a current
  * extent there is described by its bytes, and by the first of those readers that sees it. All other versions keep their epochs.
+ *
+ * If the source cannot read an extent, the receiver's bytes of another epoch can stand in for it.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <xxhash.h>
+#include "base/errno_map.h"
 #include "base/log.h"
 #include "rebuild/rebuild_copy.h"
 #include "vos/vos_lifetime.h"
@@ -178,4 +181,82 @@ rebuild_content_handler(crt_rpc_t *rpc)
 		rebuild_round_put(round);
 	}
 	(void)!crt_reply_send(rpc);
+}
+
+/* ---- the local bytes of an extent that the source cannot read ---- */
+
+/** Errors: NONEXIST a reader at @epoch finds holes or damage */
+MAY_YIELD static int
+own_read_at(struct rebuild_copy *copy, const struct vos_wanted *w, daos_epoch_t epoch, char *buf)
+{
+	const d_sg_list_t *sgl;
+	struct vos_io     *io;
+	int                rc = vos_fetch_begin(copy->vos, copy->to, epoch, 0, &w->dkey, 1, &w->iod, &io);
+
+	if (rc != 0)
+		return daos_rc_is_damage(rc) || rc == -DER_REC_SIZE || rc == -DER_NOTAPPLICABLE ? -DER_NONEXIST : rc;
+	sgl = vos_io_sgl(io, 0);
+	rc = vos_io_iod_size(io, 0) == w->iod.iod_size ? 0 : -DER_NONEXIST;
+	for (uint32_t i = 0; i < sgl->sg_nr && rc == 0; i++) {
+		if (vos_io_stretch(io, 0, i).epoch != 0)
+			buf = mempcpy(buf, sgl->sg_iovs[i].iov_buf, sgl->sg_iovs[i].iov_buf_len);
+		else
+			rc = -DER_NONEXIST;
+	}
+	vos_fetch_end(io);
+	return rc;
+}
+
+/** Lowers *@end to the first epoch at which a part of @theirs is overwritten. Errors: NONEXIST the source has reclaimed some */
+MAY_YIELD static int
+lifetime_find(struct rebuild_copy *copy, const struct vos_wanted *theirs, daos_epoch_t *end)
+{
+	const daos_recx_t *recx = theirs->iod.iod_recxs;
+	daos_anchor_t      anchor = {0};
+	uint64_t           found_nr = 0;
+
+	while (anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+		const struct obj_enum_out *out;
+		crt_rpc_t                 *rpc;
+		int rc = rebuild_list_next(copy, OBJ_OPC_ENUM_RECX, OBJ_RF_REVERSE, &theirs->dkey, &theirs->iod.iod_name, &anchor,
+					   &rpc);
+
+		if (rc != 0)
+			return rc;
+		out = rpc->cr_output;
+		for (uint32_t i = 0; i < MIN_OF(out->recxs.nr, MIN_OF(out->epochs.nr, out->deaths.nr)); i++) {
+			uint64_t lo = MAX_OF(out->recxs.v[i].rx_idx, recx->rx_idx);
+			uint64_t hi = MIN_OF(out->recxs.v[i].rx_idx + out->recxs.v[i].rx_nr, recx->rx_idx + recx->rx_nr);
+
+			if (lo >= hi || out->epochs.v[i] < theirs->epoch)
+				continue;
+			/* A list names a death only if its cause may be gone. */
+			*end = MIN_OF(*end, out->epochs.v[i] > theirs->epoch ? out->epochs.v[i] : out->deaths.v[i] ?: DAOS_EPOCH_MAX);
+			found_nr += out->epochs.v[i] == theirs->epoch ? hi - lo : 0;
+		}
+		crt_req_decref(rpc);
+	}
+	return found_nr >= recx->rx_nr ? 0 : -DER_NONEXIST;
+}
+
+/**
+ * Two replicas with all writes up to an epoch give a reader at that epoch the same bytes, unless merging has moved them to a later
+ * one. So if only this target has merged them, it reads at the last epoch at which they are current at the source.
+ */
+MAY_YIELD int
+rebuild_own_read(struct rebuild_copy *copy, const struct vos_wanted *theirs, void *buf)
+{
+	daos_epoch_t        end = MIN_OF(copy->round->work.whole_to, copy->epoch);
+	struct ds_cont_hdl *hdl; /* It makes sure that the target knows all rollbacks. */
+	int                 rc =
+                theirs->epoch < end ? ds_cont_hdl_informed(copy->round->child->spc_pool->sp_uuid, copy->cont, &hdl) : -DER_NONEXIST;
+
+	if (rc != 0)
+		return rc;
+	rc = own_read_at(copy, theirs, theirs->epoch, buf);
+	if (rc == -DER_NONEXIST && (rc = lifetime_find(copy, theirs, &end)) == 0)
+		rc = vos_cont_is_rolled_back(copy->vos, theirs->epoch, end) ? -DER_NONEXIST
+									    : own_read_at(copy, theirs, end - 1, buf);
+	ds_cont_hdl_put(hdl);
+	return rc;
 }

@@ -65,6 +65,8 @@ MAY_YIELD int rebuild_discard(struct rebuild_round *round, struct vos_cont *vos,
 /* rebuild_content.c */
 /** The local array lacks the source's version @missing. Do both give every reader the same bytes? An error counts as no. */
 MAY_YIELD bool rebuild_akey_compare(struct rebuild_copy *copy, const struct vos_wanted *missing);
+/** Reads the local bytes of the source's extent @theirs, if this target has missed no write to them. Errors: NONEXIST it cannot */
+MAY_YIELD int rebuild_own_read(struct rebuild_copy *copy, const struct vos_wanted *theirs, void *buf) MUST_CHECK;
 
 /* rebuild_lost.c */
 struct rebuild_rights {

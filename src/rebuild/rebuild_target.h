@@ -57,6 +57,7 @@ struct rebuild_work {
 	bool                   is_sorted; /**< The list is complete, and in the order in which it is copied. */
 	size_t                 next;      /**< The item at which the next attempt begins. */
 	size_t                 stored_nr; /**< The items of which this target lacked a record. */
+	daos_epoch_t           whole_to;  /**< This target has all writes before this epoch. 0: unknown */
 };
 
 /** A round of copying: everything up to one epoch, under one version of the map. */

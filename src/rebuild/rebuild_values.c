@@ -7,7 +7,8 @@
  *
  * The converse does not hold: aggregation gives merged extents their newest epoch, so the same bytes can have different epochs on
  * two replicas. Records that no member can read are therefore stored as lost only after the members have refused the local bytes
- * of that range (rebuild_offer.c). prune_check_losses() asserts this.
+ * of that range (rebuild_offer.c). prune_check_losses() asserts this. A refusal proves nothing if the block's checksum is unusable.
+ * So local bytes that have missed no write take the place of the lost ones all the same.
  * A lost block keeps the checksum of the right bytes, so that a target can still offer them later.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
@@ -257,6 +258,21 @@ version_offer(struct akey_copy *akey, const struct version *own, const daos_recx
 	return rc != 0 ? rc : rebuild_array_add(&akey->refused, &part, sizeof(part));
 }
 
+/** Stores the local bytes of @w at the source's epoch. Errors: NONEXIST they may be outdated, or are not there */
+MAY_YIELD static int
+own_keep(struct akey_copy *akey, const struct vos_wanted *w)
+{
+	void *buf;
+	int   rc;
+
+	if (akey->own.nr == 0 || !may_be_merged(akey, &(struct version){.rsize = w->iod.iod_size}))
+		return -DER_NONEXIST;
+	buf = malloc(obj_wanted_bytes(w));
+	rc = buf == NULL ? -DER_NOMEM : rebuild_own_read(akey->copy, w, buf) ?: value_store(akey->copy, w, buf);
+	free(buf);
+	return rc;
+}
+
 /** Copies a piece of the least size that may be damaged on all members. */
 MAY_YIELD static int
 damaged_copy(struct akey_copy *akey, struct vos_wanted w)
@@ -283,8 +299,11 @@ damaged_copy(struct akey_copy *akey, struct vos_wanted w)
 	/* The local records of the same epoch are the very ones that the members cannot read, so they stay. */
 	w.iod.iod_recxs = w.iod.iod_recxs == NULL ? NULL : &gap;
 	for (gap = gap_find(&akey->own, &like, like.recx.rx_idx); gap.rx_nr > 0 && rc == 0;
-	     gap = gap_find(&akey->own, &like, end_of(&gap)))
-		rc = piece_copy(akey, &w, true);
+	     gap = gap_find(&akey->own, &like, end_of(&gap))) {
+		rc = own_keep(akey, &w);
+		if (rc == -DER_NONEXIST)
+			rc = piece_copy(akey, &w, true);
+	}
 	return rc;
 }
 

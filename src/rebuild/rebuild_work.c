@@ -321,6 +321,7 @@ rebuild_work_gather(struct rebuild_round *round, daos_epoch_t since)
 
 	if (work->is_sorted)
 		return 0;
+	work->whole_to = since;
 	rc = rebuild_work_list(round, since);
 	for (uint32_t i = 1; i <= nr && rc == 0; i++) {
 		uint32_t id = (round->self + i) % nr;

@@ -102,6 +102,14 @@ vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoc
 	return cont->timeline.rollbacks.nr > 0 ? epoch : first;
 }
 
+bool
+vos_cont_is_rolled_back(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t to)
+{
+	const struct vos_rollback *next = vos_rollbacks_next(&cont->timeline.rollbacks, from);
+
+	return next != NULL && next->at <= to;
+}
+
 void
 vos_cont_keep_epochs(struct vos_cont *cont, daos_epoch_t epoch)
 {

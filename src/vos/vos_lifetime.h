@@ -19,5 +19,7 @@ MAY_YIELD int vos_extent_discard(struct vos_cont *cont, const struct vos_wanted 
 daos_epoch_t vos_cont_floor(const struct vos_cont *cont);
 /** Returns the first snapshot or moment from @epoch on, but at most @floor. After a rollback it returns @epoch itself. */
 daos_epoch_t vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoch_t floor);
+/** Was the container rolled back at an epoch from @from up to @to? */
+bool vos_cont_is_rolled_back(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t to);
 /** From its next pass on, aggregation merges no extent from before @epoch into a newer one. This is not stored. */
 void vos_cont_keep_epochs(struct vos_cont *cont, daos_epoch_t epoch);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A rank returns with the only readable copy of some blocks. The other replica has merged its extents meanwhile."""
-import errno, os, random
+import errno, os, random, time
 from concurrent.futures import ThreadPoolExecutor
 import pytest
 from cluster import Cluster, expect_right, wait_until
@@ -10,6 +10,7 @@ from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
 
 PIECE_BLOCKS, FILE_BLOCKS = 8, 32
+MARGIN_S = 1  # A rank may have missed writes that are so much older than the first one without it (dtx_witness.c).
 rng = random.Random(1)
 
 
@@ -17,8 +18,8 @@ def blocks(first, nr):
     return b''.join((MARK + i.to_bytes(4, 'big')).ljust(32) + rng.randbytes(BLOCK - 32) for i in range(first, first + nr))
 
 
-def append_in_pieces(path, first):
-    data = blocks(first, FILE_BLOCKS)
+def append_in_pieces(path, first, nr=FILE_BLOCKS):
+    data = blocks(first, nr)
     for at in range(0, len(data), PIECE_BLOCKS * BLOCK):
         write_at(path, at, data[at:at + PIECE_BLOCKS * BLOCK])
     return data
@@ -108,8 +109,7 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
 
 
 @pytest.mark.parametrize('used, has_checksum, grows', [
-    (BLOCK, True, True), (2, True, True),
-    pytest.param(2, False, False, marks=pytest.mark.known_defect('lost-mark-replaces-good-block')),
+    (BLOCK, True, True), (2, True, True), (2, False, False),
     pytest.param(2, False, True, marks=pytest.mark.known_defect('lost-mark-replaces-good-block'))])
 def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used, has_checksum, grows):
     """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
@@ -132,6 +132,17 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         assert all(block in ('EIO', data[n * BLOCK:][:BLOCK]) for n, block in enumerate(got))
         return [n for n, block in enumerate(got) if block == 'EIO']
 
+    def overwrite(numbers):  # Only the last bytes of these blocks stay in use. Their pieces cannot be merged afterwards.
+        for at in (n * BLOCK for n in numbers if used < BLOCK):
+            data[at:at + BLOCK - used] = bytes([2]) * (BLOCK - used)
+            write(at, data[at:at + BLOCK - used])
+
+    def write(at, part):
+        wait_until('the space of the filler is free', lambda: outcome(write_at, mnt / 'file', at, part) != 'ENOSPC')
+
+    def are_neighbours(places, a, b):
+        return places[b] - places[a] == (b - a) * BLOCK
+
     corrupt, marked, intact = range(3)
     damaged = list(range(3, FILE_BLOCKS, PIECE_BLOCKS))  # One in each piece, because only neighbours on the disk are merged.
     with Cluster(engines=3, targets=1, disk='384MiB') as c:
@@ -140,21 +151,32 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         c.cont('tank', 'home', '--file-oclass=RP_3G1')
         mnt = c.mount('tank', 'home', '--disable-caching')
         exclude(marked)
-        data = append_in_pieces(mnt / 'file', 0)
+        if not grows:  # The first small writes to a shard are no neighbours on the disk.
+            append_in_pieces(mnt / 'other', 100)
+        data = bytearray(append_in_pieces(mnt / 'file', 0, FILE_BLOCKS if grows else FILE_BLOCKS // 2))
+        if not grows:  # Only the intact rank merges the first half, and only the others merge the second.
+            exclude(corrupt)
+            aggregate_now(mnt)
+            reintegrate(corrupt)
+            for n in range(FILE_BLOCKS // 2, FILE_BLOCKS, PIECE_BLOCKS):
+                data += blocks(n, PIECE_BLOCKS)
+                write(n * BLOCK, data[n * BLOCK:])
+            written = time.monotonic()
+            wait_until('the writes are certain to precede the absence', lambda: time.monotonic() > written + MARGIN_S)
         exclude(intact)
         if grows:  # A merged extent gets the epoch of this write, which the intact rank has missed.
             write_at(mnt / 'file', len(data), blocks(FILE_BLOCKS, PIECE_BLOCKS))
+        unmerged = [] if grows else damaged[:2]
+        overwrite(unmerged)
         aggregate_now(mnt)
-        for at in (n * BLOCK for n in damaged if used < BLOCK):  # Only the last bytes of these blocks stay in use.
-            wait_until('the space of the filler is free', lambda: outcome(write_at, mnt / 'file', at, bytes([2]) * (BLOCK - used)) != 'ENOSPC')
-            data = data[:at] + bytes([2]) * (BLOCK - used) + data[at + BLOCK - used:]
+        overwrite(damaged[len(unmerged):])
         c.umount(mnt)
 
         assert set(damaged) <= set(blocks_on(disk_of(intact)))
         places = blocks_on(disk_of(corrupt))
-        if grows and not has_checksum and places[FILE_BLOCKS] - places[damaged[-1]] != (FILE_BLOCKS - damaged[-1]) * BLOCK:
+        if grows and not has_checksum and not are_neighbours(places, damaged[-1], FILE_BLOCKS):
             pytest.skip('the missed write is no neighbour on the disk, so it was not merged')
-        if not grows and all(places[b] - places[a] != (b - a) * BLOCK for a, b in zip(damaged, damaged[1:])):
+        if not grows and not are_neighbours(blocks_on(disk_of(intact)), *damaged[:2]) and not are_neighbours(places, *damaged[2:]):
             pytest.skip('no pieces are neighbours on the disk, so none were merged')
         turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
         if not has_checksum:  # Rot in the unused bytes spoils it. Earlier releases stored none at all.
