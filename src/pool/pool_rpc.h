@@ -192,7 +192,7 @@ enum pool_map_change {
 	POOL_MAP_ACCEPT_LOSS,   /**< Lost groups continue with the data that is left. The absent @ranks, if any, are given up. */
 	POOL_MAP_SHARD_REWOUND, /**< of an engine: one target has gone back in time. @nodes holds the engine's map version */
 	POOL_MAP_DISK_SPARE,    /**< of an engine: could the pool lose targets @tgts without losing data? It changes nothing */
-	POOL_MAP_PAGE_LOST,     /**< of an engine: like DISK_FAILED, but only if others have the data of the shards */
+	POOL_MAP_PAGE_LOST, /**< of an engine: like DISK_FAILED, if others have the data; @force: the shard is open, and returns */
 	POOL_MAP_CONFIRM_TIME,  /**< without ranks: the system time is right. The map does not change */
 	POOL_MAP_ACCEPT_HIDDEN, /**< Like ACCEPT_LOSS, but old copies give errors. */
 	POOL_MAP_CHANGE_NR

@@ -125,9 +125,12 @@ pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in
 		rc = pool_svc_redun_fac(svc, &redun_fac);
 	if (rc != 0)
 		return rc;
-	/* The engine closes the shard after a yes. One container with replicas must not decide that for those without. */
+	/*
+	 * The engine closes a damaged shard after a yes. One container with replicas must not decide that for those without.
+	 * A shard that only lacks keys returns at once, as from a restart. Those containers can wait so long for a single rank.
+	 */
 	if (pool_svc_has_weaker(svc))
-		redun_fac = (uint32_t)of_pool;
+		redun_fac = MAX_OF((uint32_t)of_pool, in->change == POOL_MAP_PAGE_LOST && in->force ? MIN_OF(redun_fac, 1u) : 0);
 	if (redun_fac == 0 || !pool_exclusion_fits(svc->ps_map, in->ranks, redun_fac, &failed)) /* even if it is out already */
 		return -DER_RF;
 	rc = pool_svc_disk_failed(svc, in);

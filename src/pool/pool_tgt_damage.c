@@ -378,7 +378,7 @@ ranges_step(struct damage *d)
 		return DAMAGE_GONE;
 	if (rc == 0 && !d->wants_resync) /* Otherwise a copy has brought new ranges meanwhile. */
 		return DAMAGE_REPAIRED;
-	if (wanted && (rc != -DER_DATA_LOSS || !may_leave(d) || service_tell(d, POOL_MAP_PAGE_LOST) != 0))
+	if (wanted && (rc != -DER_DATA_LOSS || !may_leave(d) || pool_tgt_ask_resync(d->pool, d->tgt) != 0))
 		d->wants_resync = true;
 	return rc == -DER_TRUNC ? DAMAGE_LACKS_LIST : DAMAGE_LACKS_KEYS;
 }

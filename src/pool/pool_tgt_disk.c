@@ -10,6 +10,7 @@
 #include "bio/bio_fault.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_lost_keys.h"
 
 #define ASK_TIMEOUT_S 30
 #define PAUSE_NS      (1 * NSEC_PER_SEC)
@@ -59,12 +60,12 @@ pool_has_other_replicas(struct ds_pool *pool)
 	return has;
 }
 
-MAY_YIELD int
-pool_tgts_tell_at(const uuid_t uuid, const d_rank_list_t *svc, struct crt_u32_array tgts, uint32_t change)
+MAY_YIELD static int
+change_send(const uuid_t uuid, const d_rank_list_t *svc, struct crt_u32_array tgts, uint32_t change, bool force)
 {
 	d_rank_t                  self = crt_rank_self(dss_crt(dss_engine()));
 	d_rank_list_t             ranks = {.rl_ranks = &self, .rl_nr = 1};
-	struct pool_map_change_in in = {.change = change, .ranks = &ranks, .tgts = tgts};
+	struct pool_map_change_in in = {.change = change, .ranks = &ranks, .tgts = tgts, .force = force};
 	crt_rpc_t                *rpc;
 	int                       rc;
 
@@ -77,15 +78,33 @@ pool_tgts_tell_at(const uuid_t uuid, const d_rank_list_t *svc, struct crt_u32_ar
 }
 
 MAY_YIELD int
-pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change)
+pool_tgts_tell_at(const uuid_t uuid, const d_rank_list_t *svc, struct crt_u32_array tgts, uint32_t change)
+{
+	return change_send(uuid, svc, tgts, change, false);
+}
+
+MAY_YIELD static int
+change_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change, bool force)
 {
 	d_rank_list_t *svc = NULL;
 	int            rc = ds_pool_svc_ranks(pool, &svc);
 
 	if (rc == 0)
-		rc = pool_tgts_tell_at(pool->sp_uuid, svc, tgts, change);
+		rc = change_send(pool->sp_uuid, svc, tgts, change, force);
 	d_rank_list_free(svc);
 	return rc;
+}
+
+MAY_YIELD int
+pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change)
+{
+	return change_tell(pool, tgts, change, false);
+}
+
+MAY_YIELD int
+pool_tgt_ask_resync(struct ds_pool *pool, uint32_t tgt)
+{
+	return change_tell(pool, (struct crt_u32_array){.nr = 1, .v = &tgt}, POOL_MAP_PAGE_LOST, true);
 }
 
 MAY_YIELD int

@@ -176,6 +176,29 @@ def test_a_drain_moves_the_end_of_a_write_that_begins_in_a_lost_page():
         assert start_and_end(mnt / str(n)) == ['EIO', b'x' * 100]
 
 
+def test_a_container_without_redundancy_does_not_delay_the_repair_of_others():
+    with Installed(hosts=2, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', f'{2 * SHARD_MB}MB', '--properties=rd_fac:0')
+        c.cont('tank', 'home', '--properties=rd_fac:1')
+        c.cont('tank', 'scratch')
+        mnt, scratch = (c.mount('tank', name, '--disable-caching', name=name) for name in ('home', 'scratch'))
+        marks = write_small_files(scratch)
+        mark = value_in_its_own_page(mnt)
+        right = attributes(mnt / 'marked')
+        c.dmg('system', 'stop', check=True)
+        turn_bits_of_small_values(c.disks_of(0)[0], mark)
+        c.dmg('system', 'start', check=True)
+
+        def is_complete():  # Reads of the only replica wait while its target is away.
+            assert all((scratch / str(n)).read_bytes() == mark.ljust(3000, b'x') for n, mark in enumerate(marks))
+            return REPAIRED in events(c) and all_serve(c, 2)
+
+        wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
+        wait_until('the shard is complete', is_complete)
+        c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--force', check=True)
+        assert attributes(mnt / 'marked') == right
+
+
 def stripe_with_a_lost_and_an_absent_cell(c, *sizes):
     """The cells lie in the metadata. Returns the mount, the right contents and the absent rank, when the rebuild has ended."""
     c.up().dmg('pool', 'create', 'tank', *sizes, '--properties=rd_fac:1,data_thresh:8KiB', check=True)

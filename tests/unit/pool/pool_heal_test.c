@@ -403,6 +403,9 @@ run_disk(void)
 	in.ranks = &others;
 	in.change = POOL_MAP_PAGE_LOST; /* The other pages of that shard may be the last replicas, so it stays in service. */
 	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), -DER_RF);
+	in.force = true; /* A shard that is open waits for its resync too. */
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), -DER_RF);
+	in.force = false;
 	assert_int_equal(pool_map_find(sw.svc->ps_map, 2, 1)->status, PO_COMP_ST_UPIN);
 	in.change = POOL_MAP_DISK_FAILED;
 	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), is_old ? -DER_RF : 0); /* This is more than the objects survive. */
