@@ -60,6 +60,9 @@ bool rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *a
 int rebuild_keys_note(struct rebuild_array *marks, const struct rebuild_key *key) MUST_CHECK;
 /** Removes the local akeys of @dkey, or the dkeys if that is NULL, and their punches, unless they are in @marks. */
 MAY_YIELD int rebuild_keys_prune(struct rebuild_copy *copy, const daos_key_t *dkey, struct rebuild_array *marks) MUST_CHECK;
+/** Takes over the source's @newest change of @akey, or of @dkey if that is NULL. */
+MAY_YIELD int rebuild_change_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey,
+				  daos_epoch_t newest) MUST_CHECK;
 MAY_YIELD int rebuild_discard(struct rebuild_round *round, struct vos_cont *vos, const struct vos_surplus *surplus) MUST_CHECK;
 
 /* rebuild_content.c */

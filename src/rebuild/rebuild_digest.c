@@ -5,6 +5,7 @@
  *
  * The digest is a sum over punches and versions, so their order does not matter. An extent adds the difference of a function at its
  * two ends, so it does not matter either into which pieces a member has cut it.
+ * The newest change of a key counts only if nothing is left of it. So other shards have the same digest as in release 3.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -28,6 +29,8 @@ struct level {
 	uint64_t       hash;
 	daos_key_t     key; /**< A copy. Its iov_buf is NULL after the last key. */
 	bool           is_array;
+	daos_epoch_t   change, punch; /**< The key's newest change, and its last punch. */
+	daos_epoch_t   below;         /**< The newest epoch of what is stored below it. */
 };
 
 static uint64_t
@@ -49,6 +52,8 @@ key_cb(const struct vos_iter_entry *ent, void *arg)
 	memcpy(level->key.iov_buf, ent->key.iov_buf, ent->key.iov_len);
 	level->hash = XXH3_64bits_withSeed(ent->key.iov_buf, ent->key.iov_len, level->above);
 	level->is_array = ent->is_array;
+	level->change = ent->epoch;
+	level->punch = ent->punch_nr == 0 ? 0 : vos_entry_punch(ent, ent->punch_nr - 1);
 	for (uint32_t i = 0; i < ent->punch_nr && vos_entry_punch(ent, i) <= level->digest->param.epoch; i++)
 		level->digest->sum += hash_with(~level->hash, vos_entry_punch(ent, i));
 	return 1;
@@ -63,12 +68,13 @@ version_cb(const struct vos_iter_entry *ent, void *arg)
 	uint64_t       hash = XXH3_64bits_withSeed(facts, sizeof(facts), akey->hash);
 
 	akey->digest->sum += hash_with(hash, ent->recx.rx_idx + ent->recx.rx_nr) - hash_with(hash, ent->recx.rx_idx);
+	akey->below = MAX_OF(akey->below, ent->epoch);
 	return ++akey->digest->entry_nr > ENTRY_NR_MAX ? -DER_TRUNC : 0;
 }
 
 /** Sums the akeys of @dkey, or the dkeys if that is NULL, with all that is below them. */
 MAY_YIELD static int
-keys_sum(struct digest *digest, const struct level *dkey)
+keys_sum(struct digest *digest, struct level *dkey)
 {
 	daos_anchor_t anchor = {0};
 	int           rc = 0;
@@ -85,6 +91,10 @@ keys_sum(struct digest *digest, const struct level *dkey)
 		else if (rc == 0 && level.key.iov_buf != NULL)
 			rc = vos_iterate(&digest->param, level.is_array ? VOS_ITER_RECX_ALL : VOS_ITER_SINGLE_ALL,
 					 &(daos_anchor_t){0}, version_cb, &level);
+		if (level.change > level.below && level.change <= digest->param.epoch)
+			digest->sum += hash_with(level.hash + 1, level.change);
+		if (dkey != NULL)
+			dkey->below = MAX_OF(dkey->below, MAX_OF(level.change, level.punch));
 		free(level.key.iov_buf);
 	}
 	return rc;

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "rebuild/rebuild_copy.h"
+#include "vos/vos_lifetime.h"
 
 #define COPY_NR       512u /**< A request asks for so many entries of a list. */
 #define COPY_TRY_NR   50
@@ -93,6 +94,16 @@ rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *at, st
 	at->nr++;
 	*rc = 0;
 	return true;
+}
+
+/**
+ * A reclaimed punch leaves no version to copy. Without its epoch, a lost range of this key would be too old, and a target that has
+ * missed the punch would count as current (rebuild_lost.c). A change after the round's epoch comes from its client.
+ */
+MAY_YIELD int
+rebuild_change_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey, daos_epoch_t newest)
+{
+	return newest <= copy->epoch ? vos_key_note_change(copy->vos, copy->to, dkey, akey, newest) : 0;
 }
 
 /* ---- surplus keys ---- */

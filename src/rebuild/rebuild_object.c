@@ -39,6 +39,7 @@ rebuild_ult_ended(struct rebuild_round *round, uint32_t *running, uint32_t *of_s
 struct dkey_job {
 	struct rebuild_copy   *copy;
 	daos_key_t             dkey;
+	daos_epoch_t           newest;
 	struct rebuild_punches punches;
 	uint64_t               mem[]; /**< The punches, and then the key. */
 };
@@ -69,7 +70,7 @@ akeys_copy(const struct dkey_job *job)
 	if (rc == 0 && copy->mode == REBUILD_COMPARE)
 		rc = rebuild_keys_prune(copy, &job->dkey, &marks);
 	free(marks.v);
-	return rc;
+	return rc ?: rebuild_change_copy(copy, &job->dkey, NULL, job->newest);
 }
 
 MAY_YIELD static void
@@ -99,7 +100,7 @@ dkey_start(struct rebuild_copy *copy, const struct rebuild_key *dkey, const stru
 	job = malloc(sizeof(*job) + dkey->punch_nr * sizeof(job->mem[0]) + dkey->key.iov_len);
 	if (job == NULL)
 		return -DER_NOMEM;
-	*job = (struct dkey_job){.copy = copy, .punches = {of_object, job->mem, dkey->punch_nr}};
+	*job = (struct dkey_job){.copy = copy, .newest = dkey->newest, .punches = {of_object, job->mem, dkey->punch_nr}};
 	memcpy(job->mem, dkey->punches, dkey->punch_nr * sizeof(job->mem[0]));
 	d_iov_set(&job->dkey, job->mem + dkey->punch_nr, dkey->key.iov_len);
 	memcpy(job->dkey.iov_buf, dkey->key.iov_buf, dkey->key.iov_len);

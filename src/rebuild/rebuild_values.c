@@ -721,6 +721,8 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	}
 	if (rc == 0 && akey.prunes && akey.content != CONTENT_EQUAL)
 		rc = versions_prune(&akey);
+	if (rc == 0)
+		rc = rebuild_change_copy(copy, dkey, &key->key, key->newest);
 	free(akey.own.v);
 	free(akey.theirs.v);
 	free(akey.lost.v);

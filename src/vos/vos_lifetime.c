@@ -1,21 +1,34 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "vos/vos_lifetime.h"
 
+#include "vos/vos_change_index.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_internal.h"
+
+/** The records that exist. The others are NULL. */
+struct path {
+	struct vos_obj_df *obj;
+	struct vos_key_df *dkey, *akey;
+};
+
+static struct path
+path_find(struct vos_cont *cont, daos_unit_oid_t oid, const daos_key_t *dkey, const daos_key_t *akey)
+{
+	struct path          path = {.obj = vos_obj_find(cont->pool, cont->df, &oid)};
+	struct vos_key_probe probe;
+
+	if (path.obj != NULL && vos_key_probe_init(&probe, vos_dkey_kind(oid), dkey) == 0)
+		path.dkey = vos_key_find(cont->pool, &path.obj->dkeys, &probe);
+	if (path.dkey != NULL && akey != NULL && vos_key_probe_init(&probe, vos_akey_kind(oid), akey) == 0)
+		path.akey = vos_key_find(cont->pool, &path.dkey->akeys, &probe);
+	return path;
+}
 
 static struct vos_key_df *
 array_find(struct vos_cont *cont, const struct vos_wanted *extent)
 {
-	struct vos_obj_df   *obj = vos_obj_find(cont->pool, cont->df, &extent->oid);
-	struct vos_key_df   *key = NULL;
-	struct vos_key_probe probe;
+	struct vos_key_df *key = path_find(cont, extent->oid, &extent->dkey, &extent->iod.iod_name).akey;
 
-	if (obj != NULL && vos_key_probe_init(&probe, vos_dkey_kind(extent->oid), &extent->dkey) == 0)
-		key = vos_key_find(cont->pool, &obj->dkeys, &probe);
-	if (key == NULL || vos_key_probe_init(&probe, vos_akey_kind(extent->oid), &extent->iod.iod_name) != 0)
-		return NULL;
-	key = vos_key_find(cont->pool, &key->akeys, &probe);
 	return key != NULL && key->type == VOS_AKEY_ARRAY ? key : NULL;
 }
 
@@ -83,6 +96,33 @@ vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint3
 	evt = vos_akey_evt(cont->pool, akey);
 	vos_tx_begin(cont->pool);
 	return vos_tx_end(cont->pool, cont->df, evt_discard_part(&evt, &part, code));
+}
+
+/** As a quiet write would. */
+static int
+path_touch(struct vos_cont *cont, const struct path *path, daos_epoch_t epoch)
+{
+	struct umem   *umem = cont->pool->umem;
+	struct vos_ver ver;
+	int            rc = vos_tx_ver(cont, epoch, &ver);
+
+	rc = rc ?: vos_inc_touch_quiet(umem, &path->obj->inc, ver);
+	rc = rc ?: vos_change_note(cont, &path->obj->oid, path->dkey, ver);
+	rc = rc ?: vos_inc_touch(umem, &path->dkey->inc, ver);
+	return rc != 0 || path->akey == NULL ? rc : vos_inc_touch(umem, &path->akey->inc, ver);
+}
+
+MAY_YIELD int
+vos_key_note_change(struct vos_cont *cont, daos_unit_oid_t oid, const daos_key_t *dkey, const daos_key_t *akey, daos_epoch_t epoch)
+{
+	int                rc = vos_aim_warm(cont, &(struct vos_aim){oid, dkey, akey != NULL, .akeys = akey});
+	struct path        path = rc == 0 ? path_find(cont, oid, dkey, akey) : (struct path){0};
+	struct vos_key_df *key = akey != NULL ? path.akey : path.dkey;
+
+	if (key == NULL || key->inc.change_epoch >= epoch)
+		return vos_sighted(cont->pool, rc);
+	vos_tx_begin(cont->pool);
+	return vos_tx_end(cont->pool, cont->df, path_touch(cont, &path, epoch));
 }
 
 daos_epoch_t

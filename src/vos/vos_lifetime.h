@@ -14,6 +14,12 @@ MAY_YIELD int vos_extent_find_alive(struct vos_cont *cont, const struct vos_want
 MAY_YIELD int vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *extent) MUST_CHECK;
 /** Removes @extent, which may be a part of a stored one, and so uncovers what is below it. @code: as in struct vos_stretch. */
 MAY_YIELD int vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint32_t code) MUST_CHECK;
+/**
+ * Raises the newest change of @akey, or of @dkey if that is NULL, to @epoch. The source may have reclaimed that change, and a lost
+ * range takes its epoch from this record. A missing key stays missing. Errors: NOSPACE | NOMEM | IO
+ */
+MAY_YIELD int vos_key_note_change(struct vos_cont *cont, daos_unit_oid_t oid, const daos_key_t *dkey, const daos_key_t *akey,
+				  daos_epoch_t epoch) MUST_CHECK;
 
 /** Aggregation may have merged extents up to this epoch. Below it, only snapshots and moments can be read. */
 daos_epoch_t vos_cont_floor(const struct vos_cont *cont);

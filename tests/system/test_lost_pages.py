@@ -4,11 +4,12 @@ import os
 import pytest
 from cluster import Cluster, wait_until
 from defects import outcome
-from disk_images import places_of
+from disk_images import flip_bits, places_of
 from file_trees import write_at
 from installed import Installed
 from test_damaged_shards import ERASED, SHARD_MB, events
-from test_scrub import BLOCK, all_serve, corrupt_blocks, damage, turn_bits_of_small_values, write_file
+from test_last_good_block import aggregate_now
+from test_scrub import BLOCK, STRIPE_MAGIC, all_serve, corrupt_blocks, damage, turn_bits_of_small_values, write_file
 
 REPAIRED = 'It lacks no keys now'
 
@@ -197,6 +198,46 @@ def test_a_container_without_redundancy_does_not_delay_the_repair_of_others():
         wait_until('the shard is complete', is_complete)
         c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--force', check=True)
         assert attributes(mnt / 'marked') == right
+
+
+def test_a_returning_host_does_not_undo_a_truncation_in_a_lost_page():
+    """The leader has missed the truncation too, and has caught up when no trace of it was left."""
+    def exclude(rank):
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={rank}', '--force', check=True)
+
+    def reintegrate(rank, serving):
+        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}').rc == 0)
+        wait_until('it has caught up', lambda: all_serve(c, serving))
+
+    def files():
+        return [outcome((mnt / str(n)).read_bytes) for n in range(24)]
+
+    leader, outdated, current = range(3)
+    with Installed(hosts=3, targets=1, disk='384MiB') as c:
+        c.up().pool('tank', '300MB', '--properties=rd_fac:2')
+        c.cont('tank', 'home', '--file-oclass=RP_3G1')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        marks = write_small_files(mnt)
+        right = [data[:3000 if n % 2 else 2999] for n, data in enumerate(files())]
+        exclude(leader)
+        for n in range(1, 24, 2):  # These files will be as the leader has left them, so it needs none of their versions.
+            write_at(mnt / str(n), 3000, b'appended')
+        exclude(outdated)
+        for n, data in enumerate(right):
+            os.truncate(mnt / str(n), len(data))
+        aggregate_now(mnt)
+        reintegrate(leader, 2)
+        exclude(current)
+        c.dmg('system', 'stop', check=True)
+        disk = c.disks_of(leader)[0]
+        flip_bits(disk, [at for mark in (marks[10], marks[15], STRIPE_MAGIC) for at in places_of(disk, mark)])
+        c.dmg('system', 'start', check=True)
+        wait_until('the page is cut out', lambda: 'It has lost some keys' in events(c))
+        reintegrate(outdated, 2)
+        assert [n for n, got in enumerate(files()) if got not in (right[n], 'EIO')] == []
+        reintegrate(current, 3)
+        wait_until('the files are repaired', lambda: 'EIO' not in files())
+        assert files() == right
 
 
 def stripe_with_a_lost_and_an_absent_cell(c, *sizes):
