@@ -7,6 +7,9 @@
  * Most containers have no quotas, so mounts must not send requests to find out. A new mount sees quotas in the superblock version.
  * A running one gets a notice with the reply to its next change (cont_notice.h). Most see them before that, in a mark that the
  * count leaves in the entries of directories.
+ *
+ * Several commands can run at once. Each step that stores a limit or removes an account is therefore a transaction, which reads
+ * what the command has decided by. If that has changed, the command starts again.
  */
 #include "dfs/quota/quota_charge.h"
 
@@ -19,6 +22,7 @@
 
 #define OLD_CACHE_NS (2200 * NSEC_PER_SEC / 1000) /* the kernel and dfuse each cache attributes for a second */
 #define ROUND_NR_MAX 3                            /* rounds of one recount */
+#define TRY_NR_MAX   100                          /* of one command */
 
 static const enum dfs_row_kind row_kinds[] = {
 	[DFS_QUOTA_DIR] = DFS_ROW_DIR, [DFS_QUOTA_USER] = DFS_ROW_USER, [DFS_QUOTA_GROUP] = DFS_ROW_GROUP};
@@ -56,53 +60,55 @@ is_account(const char *key, struct dfs_account_id *ret_id)
 	return key[0] == DFS_ROW_DIR || key[0] == DFS_ROW_USER || key[0] == DFS_ROW_GROUP;
 }
 
-static bool
-has_limit(const struct dfs_account *a)
+/* ---- changing the head ---- */
+
+/** ECANCELED: another client has changed the head record since it was @seen */
+static int
+head_require(dfs_t *dfs, daos_handle_t th, const struct dfs_ledger_head *seen)
 {
-	return a->limit[DFS_BYTES] != DFS_QUOTA_NONE || a->limit[DFS_FILES] != DFS_QUOTA_NONE;
+	struct dfs_ledger_head head;
+	int                    rc = dfs_head_get(dfs, th, &head);
+
+	return rc == 0 && (head.round != seen->round || head.state != seen->state) ? ECANCELED : rc;
 }
 
-/* ---- changing the head ---- */
+/** Returns the head of a new round. Its number comes from the clock, so that it is new even if the head record was lost. */
+static struct dfs_ledger_head
+head_after(const struct dfs_ledger_head *head, enum dfs_ledger_state state)
+{
+	return (struct dfs_ledger_head){MAX_OF(head->round + 1, plat_realtime_ns()), state};
+}
 
 struct head_change {
 	dfs_t                 *dfs;
-	struct dfs_ledger_head head;
+	struct dfs_ledger_head from, to;
 };
 
-/** Stores the head record. Returns ECANCELED if another client has begun a new round. */
 static int
 head_tx(daos_handle_t th, void *arg)
 {
-	struct head_change    *c = arg;
-	struct dfs_ledger_head head;
-	int                    rc = dfs_head_get(c->dfs, th, &head);
+	const struct head_change *c = arg;
 
-	if (rc == 0 && c->head.round != head.round)
-		rc = ECANCELED;
-	return rc == 0 ? dfs_head_put(c->dfs, th, &c->head) : rc;
+	return head_require(c->dfs, th, &c->from) ?: dfs_head_put(c->dfs, th, &c->to);
 }
 
-/** Sets the state in the head record, unless @round is over. */
+/** Begins the round after @head, which then describes the new one. ECANCELED */
 static int
-state_set(dfs_t *dfs, uint64_t round, enum dfs_ledger_state state)
+round_begin(dfs_t *dfs, struct dfs_ledger_head *head, enum dfs_ledger_state state)
 {
-	int rc = dfs_ledger_tx(dfs, head_tx, &(struct head_change){dfs, {round, state}});
+	struct head_change c = {dfs, *head, head_after(head, state)};
+
+	*head = c.to;
+	return dfs_ledger_tx(dfs, head_tx, &c) ?: mount_resync(dfs);
+}
+
+/** Declares the count of @round complete, unless that round is over. */
+static int
+count_end(dfs_t *dfs, uint64_t round)
+{
+	int rc = dfs_ledger_tx(dfs, head_tx, &(struct head_change){dfs, {round, DFS_LEDGER_COUNTING}, {round, DFS_LEDGER_COUNTED}});
 
 	return rc == ECANCELED ? 0 : rc;
-}
-
-/** Begins a new round. Its number comes from the clock, so that it is new even if the head record was lost. */
-static int
-round_begin(dfs_t *dfs, enum dfs_ledger_state state, uint64_t *ret_round)
-{
-	struct dfs_ledger_head head;
-	int                    rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
-
-	head = (struct dfs_ledger_head){MAX_OF(head.round + 1, plat_realtime_ns()), state};
-	*ret_round = head.round;
-	if (rc == 0)
-		rc = dfs_head_put(dfs, DAOS_TX_NONE, &head);
-	return rc == 0 ? mount_resync(dfs) : rc;
 }
 
 /* ---- walking the tree ---- */
@@ -168,19 +174,18 @@ clear_one(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 /* ---- counting ---- */
 
 /**
- * Finds out whether a directory has a quota, and if so links its account to the nearest ancestor with a quota.
+ * If a directory has a quota, this links its account to the nearest ancestor with a quota.
  * @param relinked  set if the link was wrong, which means that the ancestor's account lacks this directory's usage
  */
 static int
-dir_link(dfs_t *dfs, const struct dfs_tree_item *item, bool *relinked, bool *ret_has_quota)
+dir_link(dfs_t *dfs, const struct dfs_tree_item *item, bool *relinked)
 {
 	struct dfs_account_setting to = {{DFS_ROW_DIR, dfs_oid2ino(item->entry->oid)}, {DFS_QUOTA_KEEP, DFS_QUOTA_KEEP}, 0};
 	struct dfs_account         account;
 	int                        rc = dfs_account_get(dfs, DAOS_TX_NONE, to.id, 0, &account);
 
-	if (rc != 0 || !has_limit(&account) || to.id.number == DFS_ROOT_INO)
+	if (rc != 0 || !dfs_account_has_limit(&account) || to.id.number == DFS_ROOT_INO)
 		return rc == ENOENT ? 0 : rc;
-	*ret_has_quota = true;
 	rc = dfs_charge_dir(dfs, item->dir->oid, &to.above);
 	if (rc != 0 || to.above == account.above)
 		return rc;
@@ -191,58 +196,66 @@ dir_link(dfs_t *dfs, const struct dfs_tree_item *item, bool *relinked, bool *ret
 static int
 count_one(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 {
-	bool has_quota = false;
-	int  rc = mark_set(item, true);
+	int rc = mark_set(item, true);
 
 	if (rc == 0 && item->entry != NULL && S_ISDIR(item->entry->mode))
-		rc = dir_link(dfs, item, arg, &has_quota);
-	return rc != 0 || item->entry == NULL ? rc : dfs_charge_count(item->dir, item->name, item->entry->oid, has_quota);
+		rc = dir_link(dfs, item, arg);
+	return rc != 0 || item->entry == NULL ? rc : dfs_charge_count(item->dir, item->name, item->entry->oid);
 }
 
-static int
-row_remove(dfs_t *dfs, struct dfs_account_id id)
-{
-	struct dfs_row row = dfs_ledger_row(dfs, id);
-	int            rc = dfs_entry_remove(row.oh, DAOS_TX_NONE, row.key);
+struct row_removal {
+	dfs_t                        *dfs;
+	struct dfs_account_id         id;
+	const struct dfs_ledger_head *head; /* for clear_tx() */
+};
 
-	return rc == ENOENT ? 0 : rc;
+static int
+sweep_tx(daos_handle_t th, void *arg)
+{
+	const struct row_removal *r = arg;
+	struct dfs_account        account;
+	int                       rc = dfs_account_get(r->dfs, th, r->id, 0, &account);
+
+	if ((rc != 0 && rc != ENOENT) || dfs_account_has_limit(&account))
+		return rc;
+	return dfs_ledger_punch(r->dfs, th, (struct dfs_account_id){DFS_ROW_PATH, r->id.number})
+		       ?: dfs_ledger_punch(r->dfs, th, r->id);
 }
 
 /** Removes the account of a directory that no longer has a quota. Runs before a new round begins. */
 static int
 row_sweep(dfs_t *dfs, dfs_obj_t *super, const char *key, void *arg)
 {
-	struct dfs_account_id id;
-	struct dfs_account    account;
-	int                   rc;
+	struct row_removal r = {dfs};
 
-	if (!is_account(key, &id) || id.kind != DFS_ROW_DIR || id.number == DFS_ROOT_INO)
+	if (!is_account(key, &r.id) || r.id.kind != DFS_ROW_DIR || r.id.number == DFS_ROOT_INO)
 		return 0;
-	rc = dfs_account_get(dfs, DAOS_TX_NONE, id, 0, &account);
-	if ((rc != 0 && rc != ENOENT) || has_limit(&account))
-		return rc;
-	rc = row_remove(dfs, (struct dfs_account_id){DFS_ROW_PATH, id.number});
-	return rc == 0 ? row_remove(dfs, id) : rc;
+	return dfs_ledger_tx(dfs, sweep_tx, &r);
 }
 
+/** Does nothing if another client has removed all quotas. */
 static int
 count_all(dfs_t *dfs)
 {
-	bool     relinked = true;
-	uint64_t round = 0;
-	int      rc = 0;
+	struct dfs_ledger_head head = {0};
+	bool                   relinked = true;
+	int                    rc = 0;
 
 	for (unsigned i = 0; rc == 0 && relinked && i < ROUND_NR_MAX; i++) {
 		relinked = false;
-		rc = dfs_ledger_each_row(dfs, row_sweep, NULL);
-		if (rc == 0)
-			rc = round_begin(dfs, DFS_LEDGER_COUNTING, &round);
+		rc = dfs_ledger_each_row(dfs, row_sweep, NULL) ?: ECANCELED;
+		for (unsigned nr = 0; rc == ECANCELED && nr < TRY_NR_MAX; nr++) {
+			rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
+			if (rc != 0 || head.state == DFS_LEDGER_OFF)
+				return rc;
+			rc = round_begin(dfs, &head, DFS_LEDGER_COUNTING);
+		}
 		if (rc == 0)
 			rc = tree_walk(&dfs->root, count_one, &relinked);
 	}
 	if (rc == 0)
 		rc = dfs_quota_sync(dfs);
-	return rc == 0 && !relinked ? state_set(dfs, round, DFS_LEDGER_COUNTED) : rc;
+	return rc == 0 && !relinked ? count_end(dfs, head.round) : rc;
 }
 
 /** Recounts the tree of @dir within @round, after the directory gained or lost its quota. */
@@ -258,7 +271,7 @@ count_tree(dfs_obj_t *dir, uint64_t round)
 		rc = dfs_quota_sync(dir->dfs);
 	if (rc != 0)
 		return rc;
-	return relinked ? count_all(dir->dfs) : state_set(dir->dfs, round, DFS_LEDGER_COUNTED);
+	return relinked ? count_all(dir->dfs) : count_end(dir->dfs, round);
 }
 
 /** Clients of release 3 get no notices. They see the marks when their cached attributes have expired. */
@@ -280,13 +293,11 @@ clients_tell(dfs_t *dfs)
 	return rc == -DER_INVAL ? old_clients_tell(dfs) : daos_der2errno(rc);
 }
 
+/** Makes all mounts charge their files, and counts the existing ones. */
 static int
-quotas_begin(dfs_t *dfs)
+count_first(dfs_t *dfs)
 {
-	uint64_t round;
-	int      rc = dfs_super_version_set(dfs, DFS_SB_VERSION);
-
-	return rc == 0 ? round_begin(dfs, DFS_LEDGER_COUNTING, &round) : rc;
+	return dfs_super_version_set(dfs, DFS_SB_VERSION) ?: clients_tell(dfs) ?: count_all(dfs);
 }
 
 int
@@ -297,43 +308,69 @@ dfs_quota_recount(dfs_t *dfs)
 
 	if (rc == 0)
 		rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
-	if (rc == 0 && head.state == DFS_LEDGER_COUNTING) /* the first count may have been interrupted */
-		rc = clients_tell(dfs);
 	if (rc != 0)
 		return rc;
+	if (head.state == DFS_LEDGER_COUNTING) /* the first count may have been interrupted */
+		return count_first(dfs);
 	return head.state == DFS_LEDGER_OFF ? ENODATA : count_all(dfs);
 }
 
 /* ---- removing all quotas ---- */
 
 static int
-row_clear(dfs_t *dfs, dfs_obj_t *super, const char *key, void *arg)
+clear_tx(daos_handle_t th, void *arg)
 {
-	struct dfs_account_id id;
+	const struct row_removal *r = arg;
 
-	if (is_account(key, &id) || id.kind == DFS_ROW_PATH)
-		return row_remove(dfs, id);
-	return id.kind == DFS_ROW_USAGE || id.kind == DFS_ROW_INTENT || id.kind == DFS_ROW_DOOMED ? row_remove(dfs, id) : 0;
+	return head_require(r->dfs, th, r->head) ?: dfs_ledger_punch(r->dfs, th, r->id);
+}
+
+/** @param head  says that quotas are off. ECANCELED: it has changed */
+static int
+row_clear(dfs_t *dfs, dfs_obj_t *super, const char *key, void *head)
+{
+	struct row_removal r = {dfs, .head = head};
+
+	if (is_account(key, &r.id) || r.id.kind == DFS_ROW_PATH || r.id.kind == DFS_ROW_USAGE || r.id.kind == DFS_ROW_INTENT ||
+	    r.id.kind == DFS_ROW_DOOMED)
+		return dfs_ledger_tx(dfs, clear_tx, &r);
+	return 0;
+}
+
+/** ECANCELED: @head is outdated, and nothing has changed */
+static int
+quotas_end(dfs_t *dfs, struct dfs_ledger_head head)
+{
+	int rc = round_begin(dfs, &head, DFS_LEDGER_OFF);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_ledger_each_row(dfs, row_clear, &head);
+	if (rc == ECANCELED) /* a later command has taken over */
+		return mount_resync(dfs);
+	if (rc == 0)
+		rc = tree_walk(&dfs->root, clear_one, NULL);
+	if (rc == 0)
+		rc = dfs_super_version_set(dfs, DFS_SB_VERSION_LINKS);
+	if (rc == 0)
+		rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
+	if (rc == 0 && head.state != DFS_LEDGER_OFF) /* the last steps may have undone the count for a new quota */
+		rc = count_first(dfs);
+	return rc == 0 ? mount_resync(dfs) : rc;
 }
 
 int
 dfs_quota_clear(dfs_t *dfs)
 {
 	struct dfs_ledger_head head;
-	int                    rc = admin_check(dfs);
+	int                    rc = admin_check(dfs) ?: ECANCELED;
 
-	if (rc == 0)
+	for (unsigned nr = 0; rc == ECANCELED && nr < TRY_NR_MAX; nr++) {
 		rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
-	if (rc != 0 || head.round == 0) /* the container never had quotas */
-		return rc;
-	rc = round_begin(dfs, DFS_LEDGER_OFF, &head.round);
-	if (rc == 0)
-		rc = dfs_ledger_each_row(dfs, row_clear, NULL);
-	if (rc == 0)
-		rc = tree_walk(&dfs->root, clear_one, NULL);
-	if (rc == 0)
-		rc = dfs_super_version_set(dfs, DFS_SB_VERSION_LINKS);
-	return rc == 0 ? mount_resync(dfs) : rc;
+		if (rc == 0 && head.round != 0) /* otherwise the container never had quotas */
+			rc = quotas_end(dfs, head);
+	}
+	return rc;
 }
 
 /** Returns EEXIST if the row is an account with a limit, other than the account @but. */
@@ -348,7 +385,7 @@ row_has_limit(dfs_t *dfs, dfs_obj_t *super, const char *key, void *but)
 	if (!is_account(key, &id) || (id.kind == other->kind && id.number == other->number))
 		return 0;
 	rc = dfs_account_get(dfs, DAOS_TX_NONE, id, 0, &account);
-	if (rc == 0 && has_limit(&account))
+	if (rc == 0 && dfs_account_has_limit(&account))
 		return EEXIST;
 	return rc == ENOENT ? 0 : rc;
 }
@@ -375,67 +412,92 @@ owner_find(dfs_t *dfs, const dfs_quota_owner_t *owner, struct dfs_account_id *re
 
 /** A change of one account's limits. */
 struct change {
+	dfs_t                     *dfs;
 	struct dfs_account_setting to;
 	dfs_obj_t                 *dir; /**< NULL unless the account belongs to a directory below the root */
 	const char                *path;
-	struct dfs_ledger_head     head; /**< the head record before the change */
-	bool                       had_limit, has_limit;
+	struct dfs_ledger_head     head, next; /**< the head record before and after the change */
+	uint64_t                   own_round;  /**< that an earlier try has begun, or 0 */
 };
 
-/** Stores new limits. If they need a recount, the head record says "counting" until that recount is done. */
+/** Writes the head record even if it stays the same, so that this conflicts with the beginning of a round. */
 static int
-change_store(dfs_t *dfs, struct change *c)
+change_tx(daos_handle_t th, void *arg)
 {
-	struct dfs_row path_row = dfs_ledger_row(dfs, (struct dfs_account_id){DFS_ROW_PATH, c->to.id.number});
-	bool           needs_count = c->dir != NULL && c->had_limit != c->has_limit;
-	int            rc = 0;
+	const struct change *c = arg;
+	struct dfs_row       path_row = dfs_ledger_row(c->dfs, (struct dfs_account_id){DFS_ROW_PATH, c->to.id.number});
+	int                  rc = head_require(c->dfs, th, &c->head) ?: dfs_account_change(c->dfs, th, &c->to);
 
+	if (rc == 0 && c->dir != NULL)
+		rc = dfs_row_put(&path_row, th, 0, c->path, strlen(c->path));
+	return rc != 0 ? rc : dfs_head_put(c->dfs, th, &c->next);
+}
+
+/** Stores new limits. If they need a recount, the head record says "counting" until that recount is done. ECANCELED */
+static int
+change_store(dfs_t *dfs, struct change *c, bool needs_count)
+{
+	int rc = 0;
+
+	c->next = c->head;
+	if (c->head.state != DFS_LEDGER_COUNTED)
+		c->next = head_after(&c->head, DFS_LEDGER_COUNTING);
+	else if (needs_count)
+		c->next.state = DFS_LEDGER_COUNTING;
+	c->to.above = 0;
 	if (c->head.state == DFS_LEDGER_OFF) {
 		c->to.above = c->dir != NULL ? DFS_ROOT_INO : 0;
-		rc = dfs_ledger_each_row(dfs, row_clear, NULL); /* the removal of the last quota may have been interrupted */
+		rc = dfs_ledger_each_row(dfs, row_clear, &c->head); /* the removal of the last quota may have been interrupted */
 		if (rc == 0)
-			rc = quotas_begin(dfs);
+			rc = dfs_super_version_set(dfs, DFS_SB_VERSION);
 	} else if (needs_count) {
 		rc = dfs_charge_dir(dfs, c->dir->parent_oid, &c->to.above);
-		if (rc == 0)
-			rc = state_set(dfs, c->head.round, DFS_LEDGER_COUNTING);
 	}
-	if (rc == 0 && c->dir != NULL)
-		rc = dfs_row_put(&path_row, DAOS_TX_NONE, 0, c->path, strlen(c->path));
 	if (rc == 0)
-		rc = dfs_account_set(dfs, &c->to);
+		rc = dfs_ledger_tx(dfs, change_tx, c);
 	if (rc == 0 && c->head.state != DFS_LEDGER_COUNTED)
-		rc = clients_tell(dfs) ?: count_all(dfs);
+		rc = count_first(dfs);
 	else if (rc == 0 && needs_count)
 		rc = count_tree(c->dir, c->head.round);
 	return rc == 0 ? mount_resync(dfs) : rc;
 }
 
+/**
+ * The last quota takes two tries. The first begins a round. Any limit that is stored after that ends the round, so the search of
+ * the second try holds as long as the head record is unchanged. ECANCELED: try again
+ */
 static int
-change_run(dfs_t *dfs, struct change *c)
+change_try(dfs_t *dfs, struct change *c)
 {
 	struct dfs_account account = {0};
+	bool               gets_limit = false;
 	int                rc = dfs_head_get(dfs, DAOS_TX_NONE, &c->head);
 
 	if (rc == 0 && c->head.state != DFS_LEDGER_OFF)
 		rc = dfs_account_get(dfs, DAOS_TX_NONE, c->to.id, c->head.round, &account);
 	if (rc != 0 && rc != ENOENT)
 		return rc;
-	c->had_limit = has_limit(&account);
 	for (unsigned r = 0; r < DFS_RESOURCE_NR; r++)
-		c->has_limit |= (c->to.limit[r] == DFS_QUOTA_KEEP ? account.limit[r] : c->to.limit[r]) != DFS_QUOTA_NONE;
-	if (!c->had_limit && !c->has_limit)
-		return ENODATA;
-	rc = c->has_limit ? EEXIST : dfs_ledger_each_row(dfs, row_has_limit, &c->to.id);
+		gets_limit |= (c->to.limit[r] == DFS_QUOTA_KEEP ? account.limit[r] : c->to.limit[r]) != DFS_QUOTA_NONE;
+	if (!dfs_account_has_limit(&account) &&
+	    !gets_limit) /* a round of our own needs a count if another client has removed the limit */
+		return (c->own_round != 0 && c->head.round == c->own_round ? count_all(dfs) : 0) ?: ENODATA;
+	rc = gets_limit ? EEXIST : dfs_ledger_each_row(dfs, row_has_limit, &c->to.id);
 	if (rc == EEXIST)
-		return change_store(dfs, c);
-	return rc == 0 ? dfs_quota_clear(dfs) : rc;
+		return change_store(dfs, c, c->dir != NULL && dfs_account_has_limit(&account) != gets_limit);
+	if (rc != 0)
+		return rc;
+	if (c->head.round == c->own_round)
+		return quotas_end(dfs, c->head);
+	rc = round_begin(dfs, &c->head, DFS_LEDGER_COUNTING);
+	c->own_round = rc == 0 ? c->head.round : 0;
+	return rc ?: ECANCELED;
 }
 
 int
 dfs_quota_set(dfs_t *dfs, const dfs_quota_owner_t *owner, uint64_t bytes_limit, uint64_t files_limit)
 {
-	struct change c = {.to.limit = {[DFS_BYTES] = bytes_limit, [DFS_FILES] = files_limit}};
+	struct change c = {dfs, .to.limit = {[DFS_BYTES] = bytes_limit, [DFS_FILES] = files_limit}};
 	dfs_obj_t    *dir = NULL;
 	int           rc = admin_check(dfs);
 
@@ -448,8 +510,10 @@ dfs_quota_set(dfs_t *dfs, const dfs_quota_owner_t *owner, uint64_t bytes_limit, 
 	if (rc == 0) {
 		c.dir = c.to.id.number == DFS_ROOT_INO ? NULL : dir;
 		c.path = owner->dqo_path;
-		rc = change_run(dfs, &c);
+		rc = ECANCELED;
 	}
+	for (unsigned nr = 0; rc == ECANCELED && nr < TRY_NR_MAX; nr++)
+		rc = change_try(dfs, &c);
 	if (dir != NULL)
 		(void)dfs_release(dir);
 	return rc;
@@ -506,7 +570,7 @@ row_report(dfs_t *dfs, dfs_obj_t *super, const char *key, void *arg)
 
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
-	if (!has_limit(&a) && (a.used[DFS_FILES] <= 0 || (id.kind == DFS_ROW_DIR && id.number != DFS_ROOT_INO)))
+	if (!dfs_account_has_limit(&a) && (a.used[DFS_FILES] <= 0 || (id.kind == DFS_ROW_DIR && id.number != DFS_ROOT_INO)))
 		return 0;
 	return account_report(dfs, r, id, &a);
 }

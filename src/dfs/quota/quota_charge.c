@@ -123,7 +123,6 @@ struct charge_update {
 	daos_obj_id_t           parent;       /**< the directory whose quota the file comes under */
 	bool                    keeps_dir;    /**< an existing charge keeps its directory */
 	bool                    is_recount;   /**< a recount trusts nothing in the stored charge */
-	bool                    has_quota;    /**< the recount found that this directory has a quota */
 	daos_size_t             chunk_size;   /**< of a file whose size is repaired */
 	daos_epoch_t            decided_at;   /**< of a removal, as in struct dfs_gone */
 	enum intent_step        step;
@@ -253,14 +252,18 @@ edit_entry(const struct charge_update *j, struct dfs_charge *c)
 {
 	ino_t            ino = dfs_oid2ino(j->oid);
 	bool             is_sized = !j->is_recount && (c->dir != 0 || j->entry != NULL);
+	struct dfs_account account = {0};
 	struct dfs_entry entry;
 	int              rc = entry_now(j, &entry);
 
-	if (rc != 0)
+	if (rc == 0 && j->is_recount && S_ISDIR(entry.mode)) /* after the charge, because another command may be changing both */
+		rc = dfs_account_get(j->dfs, DAOS_TX_NONE, (struct dfs_account_id){DFS_ROW_DIR, ino}, 0, &account);
+	if (rc != 0 && rc != ENOENT)
 		return rc;
+	rc = 0;
 	c->uid = entry.uid;
 	c->gid = entry.gid;
-	if (ino == DFS_ROOT_INO || (j->is_recount ? j->has_quota : c->dir == ino))
+	if (ino == DFS_ROOT_INO || (j->is_recount ? dfs_account_has_limit(&account) : c->dir == ino))
 		c->dir = ino;
 	else if (c->dir == 0 || !j->keeps_dir)
 		rc = dfs_charge_dir(j->dfs, j->parent, &c->dir);
@@ -319,12 +322,11 @@ dfs_charge_chown(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_d
 }
 
 int
-dfs_charge_count(dfs_obj_t *parent, const char *name, daos_obj_id_t oid, bool has_quota)
+dfs_charge_count(dfs_obj_t *parent, const char *name, daos_obj_id_t oid)
 {
 	struct charge_update j = update_for_name(parent, name, oid, NULL);
 
 	j.is_recount = true;
-	j.has_quota = has_quota;
 	return update_run(&j);
 }
 

@@ -59,4 +59,4 @@ int dfs_charge_dir(dfs_t *dfs, daos_obj_id_t oid, uint64_t *ret_dir) MUST_CHECK;
 /** The same without the write-back cache. */
 int dfs_charge_dir_stored(dfs_t *dfs, daos_obj_id_t oid, uint64_t *ret_dir) MUST_CHECK;
 /** Recomputes the whole charge of file @oid, which is @name in @parent, during a recount. */
-int dfs_charge_count(dfs_obj_t *parent, const char *name, daos_obj_id_t oid, bool has_quota) MUST_CHECK;
+int dfs_charge_count(dfs_obj_t *parent, const char *name, daos_obj_id_t oid) MUST_CHECK;

@@ -269,6 +269,27 @@ account_put(dfs_t *dfs, daos_handle_t th, struct dfs_account_id id, uint64_t rou
 	return dfs_numbers_put(&row, th, v, ARRAY_NR(v));
 }
 
+int
+dfs_account_change(dfs_t *dfs, daos_handle_t th, const struct dfs_account_setting *to)
+{
+	struct dfs_ledger_head head;
+	struct dfs_account     account;
+	int                    rc = dfs_head_get(dfs, th, &head);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_account_get(dfs, th, to->id, head.round, &account);
+	if (rc != 0 && rc != ENOENT)
+		return rc;
+	for (unsigned r = 0; r < DFS_RESOURCE_NR; r++)
+		if (to->limit[r] != DFS_QUOTA_KEEP)
+			account.limit[r] = to->limit[r];
+	if (to->above != 0)
+		account.above = to->above;
+	rc = to->removed_at == 0 ? 0 : dfs_ledger_end_doom(dfs, th, to->id.number, to->removed_at);
+	return rc != 0 ? rc : account_put(dfs, th, to->id, head.round, &account);
+}
+
 struct setting {
 	dfs_t                            *dfs;
 	const struct dfs_account_setting *to;
@@ -277,23 +298,9 @@ struct setting {
 static int
 setting_tx(daos_handle_t th, void *arg)
 {
-	const struct setting  *s = arg;
-	struct dfs_ledger_head head;
-	struct dfs_account     account;
-	int                    rc = dfs_head_get(s->dfs, th, &head);
+	const struct setting *s = arg;
 
-	if (rc != 0)
-		return rc;
-	rc = dfs_account_get(s->dfs, th, s->to->id, head.round, &account);
-	if (rc != 0 && rc != ENOENT)
-		return rc;
-	for (unsigned r = 0; r < DFS_RESOURCE_NR; r++)
-		if (s->to->limit[r] != DFS_QUOTA_KEEP)
-			account.limit[r] = s->to->limit[r];
-	if (s->to->above != 0)
-		account.above = s->to->above;
-	rc = s->to->removed_at == 0 ? 0 : dfs_ledger_end_doom(s->dfs, th, s->to->id.number, s->to->removed_at);
-	return rc != 0 ? rc : account_put(s->dfs, th, s->to->id, head.round, &account);
+	return dfs_account_change(s->dfs, th, s->to);
 }
 
 int

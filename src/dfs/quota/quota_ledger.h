@@ -34,6 +34,12 @@ struct dfs_account {
 	uint64_t above;                  /**< for a directory below the root: the nearest ancestor with a quota */
 };
 
+static inline bool
+dfs_account_has_limit(const struct dfs_account *account)
+{
+	return account->limit[DFS_BYTES] != DFS_QUOTA_NONE || account->limit[DFS_FILES] != DFS_QUOTA_NONE;
+}
+
 /** The usage that one file adds to the accounts of its directory, user and group. */
 struct dfs_charge {
 	uint64_t round;
@@ -65,6 +71,8 @@ struct dfs_account_setting {
 };
 /** Removes the intent to drop the charge of @ino. As the first change of @th, it cancels @th after a rollback since @decided_at. */
 int dfs_ledger_end_doom(dfs_t *dfs, daos_handle_t th, uint64_t ino, daos_epoch_t decided_at) MUST_CHECK;
+int dfs_account_change(dfs_t *dfs, daos_handle_t th, const struct dfs_account_setting *setting) MUST_CHECK;
+/** The same in a transaction of its own. */
 int dfs_account_set(dfs_t *dfs, const struct dfs_account_setting *setting) MUST_CHECK;
 /** Returns the next account up the chain, in which @dir is at position @depth. Returns 0 after the root. */
 uint64_t dfs_account_above(uint64_t dir, const struct dfs_account *account, unsigned depth);

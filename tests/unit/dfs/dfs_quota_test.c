@@ -24,6 +24,9 @@ int __real_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t
 static unsigned calls_to_stop; /* 0: no client is going to stop */
 static void     usage_check(void);
 
+static _Thread_local unsigned calls_to_rival; /* 0: no second command is going to run */
+static void                   rival_run(void);
+
 /** All calls of libdaos begin with it. */
 int
 __wrap_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev, tse_task_t **ret_task)
@@ -31,6 +34,8 @@ __wrap_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev
 	call_nr++;
 	if (calls_to_stop > 0 && (func == dc_tx_open_task || func == dc_tx_close_task) && --calls_to_stop == 0)
 		usage_check();
+	if (calls_to_rival > 0 && --calls_to_rival == 0)
+		rival_run();
 	return __real_dc_task_create(func, sched, ev, ret_task);
 }
 
@@ -784,6 +789,73 @@ counts_are_right_while_others_work(void **state)
 	}
 }
 
+/* ---- two commands at once ---- */
+
+static void
+rival_run(void)
+{
+	OK(dfs_quota_set(mounts[1], DIR_AT("/d"), 77, NONE));
+}
+
+static void
+rival_check(void)
+{
+	dfs_t *fresh;
+
+	assert_int_equal(quota_of(DIR_AT("/d")).dq_bytes_limit, 77);
+	assert_usage(DIR_AT("/d"), 0, 1);
+	OK(dfs_mount(m.poh, coh, O_RDWR, &fresh));
+	assert_true(dfs_may_have_quotas(fresh));
+	OK(dfs_umount(fresh));
+}
+
+/** The rival's whole command runs before each call in turn of one that changes a user's limit. */
+static void
+race_at_each_call(uint64_t old_limit, uint64_t new_limit)
+{
+	OK(dfs_mkdir(mounts[0], NULL, "d", 0755, 0));
+	for (unsigned nr = 1;; nr++) {
+		if (old_limit != NONE)
+			OK(dfs_quota_set(mounts[0], USER(1), old_limit, NONE));
+		calls_to_rival = nr;
+		OK(dfs_quota_set(mounts[0], USER(1), new_limit, NONE));
+		if (calls_to_rival > 0)
+			break;
+		rival_check();
+		assert_int_equal(quota_of(USER(1)).dq_bytes_limit, new_limit);
+		OK(dfs_quota_clear(mounts[0]));
+	}
+	calls_to_rival = 0;
+}
+
+static void
+two_first_quotas_both_stay(void **state)
+{
+	race_at_each_call(NONE, 5);
+}
+
+static void
+a_quota_outlasts_the_removal_of_the_last_other_one(void **state)
+{
+	race_at_each_call(5, NONE);
+}
+
+static void
+a_quota_that_returns_outlasts_a_recount(void **state)
+{
+	OK(dfs_mkdir(mounts[0], NULL, "d", 0755, 0));
+	OK(dfs_quota_set(mounts[0], USER(1), 5, NONE));
+	rival_run();
+	for (unsigned nr = 1; calls_to_rival == 0; nr++) {
+		OK(dfs_quota_set(mounts[0], DIR_AT("/d"), NONE, NONE)); /* the recount removes its account */
+		calls_to_rival = nr;
+		OK(dfs_quota_recount(mounts[0]));
+		if (calls_to_rival == 0)
+			rival_check();
+	}
+	calls_to_rival = 0;
+}
+
 int
 main(void)
 {
@@ -800,6 +872,9 @@ main(void)
 		TEST(a_client_can_stop_at_any_step),
 		TEST(mounts_overrun_a_limit_by_little),
 		TEST(counts_are_right_while_others_work),
+		TEST(two_first_quotas_both_stay),
+		TEST(a_quota_outlasts_the_removal_of_the_last_other_one),
+		TEST(a_quota_that_returns_outlasts_a_recount),
 	};
 
 	return cmocka_run_group_tests_name("dfs/quota", tests, mounted_start, mounted_stop);
