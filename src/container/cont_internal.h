@@ -288,7 +288,7 @@ MAY_YIELD int cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont) M
 int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint32_t told_version) MUST_CHECK;
 /** ds_pool_cont_ops.sweep */
 MAY_YIELD int cont_gone_sweep(struct pool_svc *svc, uuid_t at) MUST_CHECK;
-/** Clients send what they keep back under leases; who does not within some seconds is not waited for. */
+/** Clients send what they keep back under leases. AGAIN: some lease has neither come back nor run out yet */
 MAY_YIELD int cont_tgts_recall(struct pool_svc *svc, const uuid_t cont);
 /** @none_new: as in CONT_TGT_SNAPS */
 MAY_YIELD int cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;

@@ -212,7 +212,9 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 	struct pool_op          op;
 	int                     rc;
 
-	(void)cont_tgts_recall(svc, in->cont.b);
+	rc = cont_tgts_recall(svc, in->cont.b);
+	if (rc != 0)
+		return rc;
 	/* Any question to all engines does: their answers carry their clocks, which are above all that they have stored. */
 	rc = pool_svc_space(svc, &space, NULL);
 	if (rc == 0)

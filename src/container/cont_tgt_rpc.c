@@ -174,10 +174,8 @@ snaps_one(struct cont_tgt *tgt, const void *vin)
 	const struct cont_tgt_snaps_in *in = vin;
 	int                             rc;
 
-	if (in->snaps.version == 0) {
-		ds_pool_recall(tgt->pool, in->cont.b);
-		return 0;
-	}
+	if (in->snaps.version == 0)
+		return ds_pool_recall(tgt->pool, in->cont.b);
 	rc = cont_tgt_set_snaps(tgt, in->cont.b, cont_snaps_with(in->snaps, in->timeline), in->none_new);
 	/* The engine's next life begins after it, whatever the clock says. A shard that can't write leaves that to others. */
 	if (rc == 0 && in->snaps.epochs.nr > 0)

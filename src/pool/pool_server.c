@@ -45,13 +45,12 @@ ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops)
 		pm->obj_ops = ops;
 }
 
-MAY_YIELD void
+MAY_YIELD int
 ds_pool_recall(struct ds_pool_child *child, const uuid_t cont)
 {
 	const struct ds_pool_obj_ops *ops = pool_module_of(child->spc_pool->sp_engine)->obj_ops;
 
-	if (ops != NULL && ops->recall != NULL)
-		ops->recall(child, cont);
+	return ops != NULL && ops->recall != NULL ? ops->recall(child, cont) : 0;
 }
 
 void

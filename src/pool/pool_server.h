@@ -95,8 +95,8 @@ struct ds_pool_obj_ops {
 	MAY_YIELD int (*read_copy)(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf);
 	/** Has a user of whichever pool asked the target for something a moment ago? */
 	bool (*has_users)(void);
-	/** Until clients have sent what they keep back of a container, or some seconds have passed. */
-	MAY_YIELD void (*recall)(struct ds_pool_child *child, const uuid_t cont);
+	/** Until clients have sent what they keep back of a container, or their leases have run out. AGAIN: not yet */
+	MAY_YIELD int (*recall)(struct ds_pool_child *child, const uuid_t cont);
 };
 /** Has the engine ended the present round of copying, to reclaim space? On any xstream. */
 static inline bool
@@ -116,7 +116,7 @@ bool ds_pool_is_stopping(const struct ds_pool *pool);
 bool ds_pool_child_awaits_exclusion(const struct ds_pool_child *child);
 void ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops);
 /** ds_pool_obj_ops.recall, if that is loaded. */
-MAY_YIELD void ds_pool_recall(struct ds_pool_child *child, const uuid_t cont);
+MAY_YIELD int ds_pool_recall(struct ds_pool_child *child, const uuid_t cont) MUST_CHECK;
 /** NULL: it is not loaded. */
 const struct ds_pool_dtx_ops *ds_pool_dtx_ops(struct engine *eng);
 /** On a target xstream: counted reference, or NULL when the pool isn't there. */

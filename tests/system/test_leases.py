@@ -565,11 +565,22 @@ def test_a_file_whose_removal_is_lost_keeps_its_bytes():
 def test_a_snapshot_has_what_programs_had_finished():
     with Cluster() as c:
         start(c)
-        one = leased(c)
+        one = without_timer(c)
         (one / 'd').mkdir()
         (one / 'd/f').write_text('finished')
         c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'now', check=True)
         assert (one / '.snapshots/now/d/f').read_text() == 'finished'
+        (one / 'e').mkdir()
+        (one / 'e/f').write_text('finished')
+        begin = time.monotonic()
+        os.kill(c.engine_pid(), signal.SIGKILL)
+        c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'restarted', check=True)
+        took_s = time.monotonic() - begin
+        assert (one / '.snapshots/restarted/e/f').read_text() == 'finished'
+        assert took_s >= LEASE_S  # a slower holder has that long to claim its lease
+        (one / 'd/g').mkdir()
+        with cluster.stopped(daemon_of(one)):  # a silent holder only delays it
+            c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'stalled', check=True)
 
 
 def test_an_unmount_sends_all_and_removing_leaves_no_objects():

@@ -770,10 +770,10 @@ has_users(void)
 	return obj_pace_has_users(obj_pace_own());
 }
 
-static MAY_YIELD void
+static MAY_YIELD int
 recall_leases(struct ds_pool_child *child, const uuid_t cont)
 {
-	obj_leases_recall(&((struct obj_tls *)dss_module_tls(&obj_module_key))->leases, child, cont);
+	return obj_leases_recall(&((struct obj_tls *)dss_module_tls(&obj_module_key))->leases, child, cont);
 }
 
 static const struct ds_pool_obj_ops pool_ops = {.read_copy = obj_peer_read_any, .has_users = has_users, .recall = recall_leases};

@@ -192,9 +192,9 @@ lease_recall(struct obj_leases *ls, struct lease *lease)
 	ult_cond_broadcast(&ls->changed);
 }
 
-/** Counts those of a container, and with @recalls asks for them. */
+/** Counts those of a container, and with @recalls asks for them. @param recalled_by_ns  0, or only those count that were by then */
 static uint32_t
-cont_leases(struct obj_leases *ls, const struct lease_key *key, bool recalled_only, bool recalls)
+cont_leases(struct obj_leases *ls, const struct lease_key *key, uint64_t recalled_by_ns, bool recalls)
 {
 	struct lease *lease;
 	uint32_t      nr = 0;
@@ -203,7 +203,7 @@ cont_leases(struct obj_leases *ls, const struct lease_key *key, bool recalled_on
 	d_list_for_each(lease, &ls->all, link) {
 		if (!same_cont(&lease->key, key))
 			continue;
-		nr += !recalled_only || lease->recalled_ns != 0;
+		nr += recalled_by_ns == 0 || (lease->recalled_ns != 0 && lease->recalled_ns <= recalled_by_ns);
 		if (recalls)
 			lease_recall(ls, lease);
 	}
@@ -274,7 +274,7 @@ obj_lease_pass_copy(struct obj_call *call)
 
 	if (!call->hdl->sch_pool->spc_pool->sp_filling && !call->hdl->sch_pool->spc_pool->sp_moving)
 		return 0; /* a block is mended */
-	return cont_leases(&call->tls->leases, &key, false, true) > 0 || is_in_grace(call) ? -DER_AGAIN : 0;
+	return cont_leases(&call->tls->leases, &key, 0, true) > 0 || is_in_grace(call) ? -DER_AGAIN : 0;
 }
 
 int
@@ -285,7 +285,7 @@ obj_leases_pass_scan(const struct ds_pool_child *child, const unsigned char cont
 
 	uuid_copy(key.pool, child->spc_pool->sp_uuid);
 	uuid_copy(key.cont, cont);
-	if (cont_leases(ls, &key, false, true) > 0 || cont_is_in_grace(ls, vos))
+	if (cont_leases(ls, &key, 0, true) > 0 || cont_is_in_grace(ls, vos))
 		return -DER_AGAIN;
 	return obj_read_leases_pass_scan(child, cont, vos);
 }
@@ -307,17 +307,40 @@ obj_lease_change_end(struct obj_call *call)
 	obj_read_lease_change_end(call);
 }
 
-MAY_YIELD void
+/** Returns false if the caller has waited long enough. */
+MAY_YIELD static bool
+recall_wait(struct obj_leases *ls, const struct ds_pool_child *child, uint64_t until_ns)
+{
+	if (plat_boot_ns() >= until_ns || ds_pool_is_stopping(child->spc_pool))
+		return false;
+	changed_wait(ls, TICK_NS);
+	return true;
+}
+
+MAY_YIELD int
 obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsigned char cont[16])
 {
 	struct lease_key key = {0};
-	uint64_t         until_ns = plat_boot_ns() + LIFE_NS;
+	struct vos_cont *vos;
+	uint64_t         until_ns = plat_boot_ns() + LIFE_NS, recalled_ns;
+	bool             awaits_claims;
+	int              rc = vos_cont_open(child->spc_vos, cont, &vos);
 
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	awaits_claims = cont_is_in_grace(ls, vos);
+	vos_cont_close(vos);
+	while (awaits_claims && plat_boot_ns() < ls->grace_ns)
+		if (!recall_wait(ls, child, until_ns))
+			return -DER_AGAIN;
 	uuid_copy(key.pool, child->spc_pool->sp_uuid);
 	uuid_copy(key.cont, cont);
-	(void)cont_leases(ls, &key, false, true);
-	while (cont_leases(ls, &key, true, false) > 0 && plat_boot_ns() < until_ns && !ds_pool_is_stopping(child->spc_pool))
-		changed_wait(ls, TICK_NS);
+	(void)cont_leases(ls, &key, 0, true);
+	recalled_ns = plat_boot_ns();
+	while (cont_leases(ls, &key, recalled_ns, false) > 0)
+		if (!recall_wait(ls, child, until_ns))
+			return -DER_AGAIN;
+	return 0;
 }
 
 MAY_YIELD void
@@ -454,7 +477,7 @@ linger(struct obj_call *call)
 		if (call->hdl->sch_pool->spc_dtx == NULL || !dtx_pause(call->hdl->sch_pool, TICK_NS))
 			break;
 	d_list_del(&self.link);
-	if (cont_leases(ls, &self.key, false, false) == 0 && !is_in_grace(call))
+	if (cont_leases(ls, &self.key, 0, false) == 0 && !is_in_grace(call))
 		(void)!vos_cont_set_lent(obj_call_vos(call), VOS_LEASES_WRITE, false);
 }
 
