@@ -95,7 +95,7 @@ cache_set_until(void *arg, uint64_t until_ns)
 
 /** There is no kernel to notify. */
 static void
-cache_flush(void *arg, bool renews)
+cache_flush(void *arg, bool with_pages)
 {
 }
 

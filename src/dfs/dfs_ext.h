@@ -227,9 +227,9 @@ typedef void (*dfs_lease_cb_t)(void *arg, ino_t dir, bool begins);
 void dfs_leases_watch(dfs_t *dfs, dfs_lease_cb_t cb, void *arg);
 /** For a caller that keeps answers of the write-back cache. Other clients can change those without a recall once the lease ends. */
 struct dfs_lease_end_ops {
-	/** The lease of @dir is ending. The cache may still answer until @answers_until_ns. Must not wait or call libdfs. */
-	void (*on_dir)(void *arg, daos_obj_id_t dir, uint64_t answers_until_ns);
-	/** Follows on_dir() for all directories of the lease, before the lease is returned. May wait, but not for libdfs. */
+	/** A directory or new file leaves its lease. The cache may still answer until @answers_until_ns. Must not wait. */
+	void (*on_object)(void *arg, daos_obj_id_t oid, uint64_t answers_until_ns);
+	/** Follows on_object(), before other clients can reach the objects. May wait, but not for libdfs. */
 	void (*flush)(void *arg);
 };
 /** Before the first lease. */

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import concurrent.futures, contextlib, errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
+import concurrent.futures, contextlib, ctypes, errno, fcntl, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
@@ -288,6 +288,39 @@ os.kill({daemon_of(one)}, 9)"""
         c.run('fusermount3', '-uz', one)
         c.mounts.remove(one)
         assert ((other / 'f').read_text(), (other / 'f').stat().st_mode & 0o777) == ('secret', 0o600)
+
+
+def test_what_is_moved_into_a_new_directory_is_not_hidden_from_those_that_have_it_open():
+    """They follow it there, and never use the leased directory."""
+    def exchange(old, new):
+        new.touch()
+        assert ctypes.CDLL(None).renameat2(-1, bytes(new), -1, bytes(old), 2) == 0
+
+    def moved(name, make, move):
+        make(other / name)
+        fd = os.open(other / name, os.O_RDONLY)
+        stack.callback(os.close, fd)
+        (other / f'{name}.top').mkdir()
+        (one / f'{name}.top/new').mkdir()
+        move(one / name, path := one / f'{name}.top/new/moved')
+        path.stat()
+        return fd, path
+
+    with Cluster() as c, contextlib.ExitStack() as stack:
+        start(c)
+        one, other, modes = leased(c), plain(c), {}
+        for name, make, move in (('file', pathlib.Path.touch, os.rename), ('dir', os.mkdir, os.rename), ('swap', pathlib.Path.touch, exchange)):
+            fd, path = moved(name, make, move)
+            os.fchmod(fd, 0o700)
+            modes[name] = path.stat().st_mode & 0o777
+        fd, path = moved('linked', lambda path: path.write_text('kept'), os.rename)
+        os.fstat(fd)
+        os.link(str(fd), other / 'keep', src_dir_fd=(fds := os.open('/proc/self/fd', os.O_RDONLY)))
+        os.close(fds)
+        stack.close()
+        path.unlink()
+        unmount(c, one)
+        assert (modes, (other / 'keep').stat().st_nlink, (other / 'keep').read_text()) == (dict.fromkeys(modes, 0o700), 1, 'kept')
 
 
 def test_a_name_is_made_by_one_of_those_that_fight_for_it():

@@ -349,6 +349,33 @@ def test_what_was_made_under_a_write_lease_is_recalled():
     assert (c.one / 'made/dir/file').read_bytes() == b'filled' and (c.one / 'made/dir/other').exists()
 
 
+@pytest.mark.parametrize('leaves', [False, True])
+def test_a_mapping_of_a_file_that_was_made_under_a_write_lease_is_recalled(leaves):
+    """With @leaves, the file moves out of the directory while the lease lasts."""
+    code = '''import mmap, os, sys
+made, ours, theirs = sys.argv[1:]
+fd = os.open(made, os.O_CREAT | os.O_RDWR)
+os.write(fd, b'old')
+memory = mmap.mmap(fd, 3, prot=mmap.PROT_READ)
+assert memory[:] == b'old'
+if made != ours:
+    os.rename(made, ours)
+    assert memory[:] == b'old'
+other = os.open(theirs, os.O_WRONLY)
+os.write(other, b'new')
+os.fsync(other)
+print(memory[:])'''
+    c = system()
+    c.daos('cont', 'create', 'tank', cont := f'mapped{leaves:d}', '--type', 'POSIX', check=True)
+    with (mounted(c, leased(c, 'mapper', cont=cont, env={'DFS_TEST_NO_FLUSH_TIMER': '1'})) as one,
+          mounted(c, leased(c, 'writer', '--disable-caching', cont=cont)) as other):
+        for dir in ('made', 'moved'):
+            (other / dir).mkdir()
+        (one / 'made/first').touch()
+        name = 'moved/file' if leaves else 'made/file'
+        assert c.run(sys.executable, '-c', code, one / 'made/file', one / name, other / name, check=True).out == "b'new'\n"
+
+
 def test_a_recall_leaves_mount_points_and_working_directories_alone():
     c = system()
     (c.plain / 'outer/inner').mkdir(parents=True)

@@ -245,8 +245,10 @@ static int
 move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
 	struct dfs_delta reservation = {0};
-	int              rc = dfs_reserve_move(m->parent, m->name, m->new_parent, m->new_name, false, &reservation);
+	int              rc = wb_move_prepare(m->dfs, m->parent->oid, m->name, m->new_parent->oid);
 
+	if (rc == 0)
+		rc = dfs_reserve_move(m->parent, m->name, m->new_parent, m->new_name, false, &reservation);
 	if (rc == 0)
 		rc = names_run(m->parent, m->name, m->new_parent, m->new_name, move_tx, m, m->moved_dirs);
 	if (rc == 0) {
@@ -387,6 +389,8 @@ exchange_run(dfs_t *dfs, struct exchange *x)
 	struct dfs_delta reservation = {0};
 	int              rc = names_check(dfs, &x->parents[0], x->names[0], &x->parents[1], x->names[1]);
 
+	for (unsigned i = 0; rc == 0 && i < 2; i++)
+		rc = wb_move_prepare(dfs, x->parents[i]->oid, x->names[i], x->parents[1 - i]->oid);
 	if (rc == 0)
 		rc = dfs_reserve_move(x->parents[0], x->names[0], x->parents[1], x->names[1], true, &reservation);
 	if (rc == 0)

@@ -16,8 +16,8 @@ struct dfs_read_cache_ops {
 	void (*recall)(void *arg, uint32_t slot, bool will_change);
 	/** The cache may answer until @until_ns, by plat_boot_ns(). With 0, and when that time has come, it drops everything. */
 	void (*set_until)(void *arg, uint64_t until_ns);
-	/** Returns when no program can see what was dropped so far. It must not wait for libdfs. @renews: a renewal follows */
-	void (*flush)(void *arg, bool renews);
+	/** Returns when no program can see what was dropped so far. It must not wait for libdfs. @with_pages: also in mappings */
+	void (*flush)(void *arg, bool with_pages);
 	/** A target does not know the container's handle. May be NULL. */
 	void (*on_no_handle)(void *arg);
 };

@@ -15,6 +15,7 @@
 #include "base/errno_map.h"
 #include "base/invariants.h"
 #include "client/client_layout.h"
+#include "dfs/session/dfs_session.h"
 #include "object/client/obj_client.h"
 #include "object/session/obj_client_read_lease.h"
 #include "placement/placement.h"
@@ -304,31 +305,44 @@ dfs_obj_entry_slots(const dfs_obj_t *obj, struct dfs_entry_slots *ret_slots)
 	return is_known;
 }
 
-/** The write-back cache has answered for this directory without asking the engines, so they would not recall those answers. */
+/**
+ * The write-back cache has answered for this object without asking the engines, so they would not recall those answers. The
+ * attributes of a file go with its entry, so only the pages of an open one are left. If the lease only expires, they stay watched.
+ */
 static void
-write_lease_ends(void *arg, daos_obj_id_t dir, uint64_t answers_until_ns)
+write_lease_ends(void *arg, daos_obj_id_t oid, uint64_t answers_until_ns)
 {
 	struct dfs_read_leases *leases = arg;
+	bool                    is_file = daos_is_array(oid);
 
+	if (is_file && !dfs_session_is_pinned(leases->dfs, dfs_oid2ino(oid)))
+		return;
 	pthread_mutex_lock(&leases->lock);
 	if (answers_until_ns > leases->blocked_ns)
 		leases->blocked_ns = answers_until_ns;
-	slot_recall(leases, obj_read_lease_slot(dir), true);
-	slot_recall(leases, obj_read_lease_dkeys_slot(obj_read_lease_slot(dir)), true);
+	slot_recall(leases, obj_read_lease_slot(oid), !is_file || answers_until_ns == 0);
+	if (!is_file)
+		slot_recall(leases, obj_read_lease_dkeys_slot(obj_read_lease_slot(oid)), true);
 	pthread_mutex_unlock(&leases->lock);
 }
 
 static MAY_YIELD void
-cache_flush(void *arg)
+write_lease_flush(void *arg)
 {
 	struct dfs_read_leases *leases = arg;
 
-	leases->conf.ops->flush(leases->conf.arg, false);
+	leases->conf.ops->flush(leases->conf.arg, true);
 }
 
-static const struct dfs_lease_end_ops write_lease_ops = {.on_dir = write_lease_ends, .flush = cache_flush};
+static const struct dfs_lease_end_ops write_lease_ops = {.on_object = write_lease_ends, .flush = write_lease_flush};
 
 /* ---- one session ---- */
+
+static MAY_YIELD void
+cache_flush(struct dfs_read_leases *leases)
+{
+	leases->conf.ops->flush(leases->conf.arg, false);
+}
 
 static MAY_YIELD int
 step_send(struct keeper *keeper, enum obj_read_lease_step step, struct dc_read_lease_recalls *ret_recalls)

@@ -476,7 +476,7 @@ name_report_aside(struct wb_cache *wb, const struct wb_merge *merge, struct wb_n
 		D_ERROR("conflict: \"%s\" in directory \"%s\" cannot have that name, and is kept as \"%s\"\n", name->text,
 			dir->name, wb_merge_place(merge, name).name);
 	if (merge->dir_is_removed && wb->end_ops != NULL)
-		wb->end_ops->on_dir(wb->end_arg, wb->dfs->root.oid, 0);
+		wb->end_ops->on_object(wb->end_arg, wb->dfs->root.oid, 0);
 	wb_name_report_file(wb, name, WB_LOSS_ASIDE);
 	if (name->child != NULL) {
 		name->child->state = WB_DIR_ASIDE;

@@ -37,7 +37,18 @@ lease_put(struct wb_lease *lease)
 	free(lease);
 }
 
-/** Tells the watcher that other clients may soon change the directories of @lease. Drops the lock meanwhile. */
+static int
+name_end_report(struct d_hash_node *node, void *arg)
+{
+	const struct wb_name  *name = CONTAINER_OF(node, struct wb_name, node);
+	const struct wb_cache *wb = arg;
+
+	if (name->file != NULL)
+		wb->end_ops->on_object(wb->end_arg, name->file->oid, name->dir->lease->until_ns);
+	return 0;
+}
+
+/** Tells the watcher that other clients may soon change the directories and new files of @lease. Drops the lock meanwhile. */
 static MAY_YIELD void
 lease_end_report(struct wb_cache *wb, struct wb_lease *lease)
 {
@@ -45,8 +56,10 @@ lease_end_report(struct wb_cache *wb, struct wb_lease *lease)
 
 	if (wb->end_ops == NULL)
 		return;
-	d_list_for_each(dir, &lease->dirs, link)
-		wb->end_ops->on_dir(wb->end_arg, dir->oid, lease->until_ns);
+	d_list_for_each(dir, &lease->dirs, link) {
+		wb->end_ops->on_object(wb->end_arg, dir->oid, lease->until_ns);
+		(void)d_hash_foreach(&dir->names, name_end_report, wb);
+	}
 	wb_unlock(wb);
 	wb->end_ops->flush(wb->end_arg);
 	wb_lock(wb);

@@ -660,12 +660,40 @@ name_prepare_bypass(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 	return name != NULL && name->child != NULL ? wb_lease_end_wait(wb, name->dir->lease) : rc;
 }
 
+/** True if no other client can have the object of @text open, as long as @lease lasts. */
+static bool
+name_is_private(const struct wb_dir *dir, const char *text, const struct wb_lease *lease)
+{
+	const struct wb_name *name = wb_name_find(dir, text);
+
+	return dir != NULL && dir->lease == lease && (dir->depth > 0 || (name != NULL && name->file != NULL));
+}
+
+/** A client that has the object open follows it to its new place. In a created directory, nothing would recall the lease. */
+MAY_YIELD int
+wb_move_prepare(dfs_t *dfs, daos_obj_id_t from, const char *text, daos_obj_id_t to)
+{
+	struct wb_cache *wb = dfs->wb;
+	struct wb_dir   *dir;
+	int              rc = 0;
+
+	if (wb == NULL)
+		return 0;
+	wb_lock(wb);
+	dir = wb_dir_find(wb, to);
+	if (dir != NULL && dir->depth > 0 && !name_is_private(wb_dir_find(wb, from), text, dir->lease))
+		rc = wb_lease_end_wait(wb, dir->lease);
+	wb_unlock(wb);
+	return rc;
+}
+
 MAY_YIELD int
 wb_bypass_begin(dfs_t *dfs, daos_obj_id_t oid, const char *text, enum dfs_use use)
 {
 	struct wb_cache *wb = dfs->wb;
 	struct wb_name  *name;
 	struct wb_dir   *dir;
+	daos_obj_id_t    leaving = DAOS_OBJ_NIL; /* a new file that may get a name outside the lease */
 	int              rc;
 
 	if (wb == NULL)
@@ -684,12 +712,18 @@ wb_bypass_begin(dfs_t *dfs, daos_obj_id_t oid, const char *text, enum dfs_use us
 		name->version++;
 		name->listed = listed;
 		name->plain &= use == DFS_USE_ATTRS;
-		if (use == DFS_USE_NAME)
+		if (use == DFS_USE_NAME && name->file != NULL) {
+			leaving = name->file->oid;
 			wb_name_detach_file(wb, name);
+		}
 	} else if (dir != NULL) {
 		dir->complete = false;
 	}
 	wb_unlock(wb);
+	if (wb->end_ops != NULL && !daos_obj_id_is_nil(leaving)) {
+		wb->end_ops->on_object(wb->end_arg, leaving, 0);
+		wb->end_ops->flush(wb->end_arg);
+	}
 	return rc;
 }
 

@@ -80,6 +80,8 @@ MAY_YIELD int wb_flush_dir(dfs_t *dfs, daos_obj_id_t dir) MUST_CHECK;
 /** Flushes the dirty names of all directories. */
 MAY_YIELD int wb_flush_all(dfs_t *dfs) MUST_CHECK;
 
+/** Call it before the engines move the object of @name from directory @from to directory @to. */
+MAY_YIELD int wb_move_prepare(dfs_t *dfs, daos_obj_id_t from, const char *name, daos_obj_id_t to) MUST_CHECK;
 /** Flushes what a call on an entry needs, and invalidates what it changes. Call wb_bypass_end() afterwards, also after an error. */
 MAY_YIELD int wb_bypass_begin(dfs_t *dfs, daos_obj_id_t dir, const char *name, enum dfs_use use) MUST_CHECK;
 /** Ends what wb_bypass_begin() began. @param rc  the result of the call */

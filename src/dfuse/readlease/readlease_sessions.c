@@ -33,10 +33,10 @@ cache_set_until(void *rl, uint64_t until_ns)
 }
 
 static MAY_YIELD void
-cache_flush(void *rl, bool renews)
+cache_flush(void *rl, bool with_pages)
 {
 	readlease_flush(rl);
-	if (renews)
+	if (with_pages)
 		readlease_pages_flush(rl);
 }
 
