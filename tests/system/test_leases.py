@@ -456,6 +456,55 @@ def test_a_holder_that_was_away_removes_nothing_that_others_have_made():
         wait_until('the holder sees it', lambda: (one / 'theirs').exists())
 
 
+def test_a_holder_that_was_away_frees_no_file_that_others_have_written():
+    def remove_and_replace():
+        (one / 'kept').unlink()
+        (one / 'theirs').unlink()
+        (one / 'new').rename(one / 'data')
+
+    def append():
+        for name in ('theirs', 'data'):
+            with open(other / name, 'a') as file:
+                file.write(', synced')
+                file.flush()
+                os.fsync(file.fileno())
+
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other = without_timer(c), plain(c)
+        for name in ('data', 'new'):
+            (one / name).write_text(name)
+        result = stalled(c, one, remove_and_replace, append)
+        found = {path.name.split('-')[0]: path.read_text() for path in other.iterdir() if path.is_file()}
+        assert (result, found) == (errno.EIO, {'theirs': 'theirs, synced', 'data': 'data, synced', 'data.conflict': 'new'})
+
+
+def test_names_are_stored_before_another_mount_gets_the_lock():
+    """A look would recall the names, so each holder is killed first."""
+    def lockf(file, kind):
+        fcntl.lockf(file, kind, 1)
+
+    cases = {'unlock': (lockf, fcntl.LOCK_UN), 'weaken': (lockf, fcntl.LOCK_SH), 'close': (lockf, None), 'flock': (fcntl.flock, None)}
+    with Cluster() as c:
+        start(c)
+        for name, (lock, then) in cases.items():
+            c.cont('tank', name)  # the read leases of a killed mount keep out write leases
+            other = c.mount('tank', name, '--disable-caching', name=name)
+            (other / 'dir').mkdir()
+            one = c.mount('tank', name, env={'DFS_TEST_NO_FLUSH_TIMER': '1'})
+            with open(other / 'lock', 'w+') as theirs, open(one / 'lock', 'r+') as ours:
+                fcntl.lockf(theirs, fcntl.LOCK_EX, 1, 1)  # another byte, so that the file is shared
+                lock(ours, fcntl.LOCK_EX)
+                (one / 'dir/made').mkdir()
+                ours.close() if then is None else lock(ours, then)
+                lock(theirs, fcntl.LOCK_SH)
+                os.kill(daemon_of(one), signal.SIGKILL)
+                outcome(type(ours).close, ours)
+            c.run('fusermount3', '-uz', one)
+            c.mounts.remove(one)
+        assert [name for name in cases if not (c.dir / name / 'dir/made').exists()] == []
+
+
 def test_a_holder_that_was_away_changes_no_attributes_of_what_others_have_made():
     def replace():
         os.mkfifo(other / 'new', 0o600)

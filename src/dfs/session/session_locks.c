@@ -463,6 +463,20 @@ dfs_lock_test(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const stru
 /* ---- releasing ---- */
 
 int
+dfs_lock_prepare_release(dfs_t *dfs, uint64_t ino)
+{
+	struct locked_file *file = file_enter(dfs->session, ino, false);
+	bool                hands_over = false;
+
+	if (file == NULL)
+		return 0;
+	for (uint32_t i = 0; file->claim == CLAIM_SHARED && i < file->held.nr; i++)
+		hands_over |= file->held.v[i].type == CONT_LOCK_WRITE;
+	file_leave(file); /* recalls need the file while the names are on their way */
+	return hands_over ? wb_flush_all(dfs) : 0;
+}
+
+int
 dfs_lock_release(dfs_t *dfs, uint64_t ino, const struct cont_lock *range)
 {
 	struct locked_file *file = file_enter(dfs->session, ino, false);

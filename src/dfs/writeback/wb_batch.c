@@ -200,13 +200,13 @@ lease_is_valid(const struct batch_tx *s)
 	return lease_valid;
 }
 
-/** Converts the errno of a failed read into the DER of the batch. */
+/** Converts the errno of a failed read into the DER of the batch. Damage and a closed handle do not pass. */
 static int
 read_der(int err)
 {
-	if (err == ERESTART)
-		return -DER_TX_RESTART;
-	return err == EPERM ? -DER_NO_PERM : -DER_AGAIN;
+	if (err == EINVAL)
+		return -DER_NO_HDL;
+	return err == ERESTART || err == EPERM || err == EIO ? daos_errno2der(err) : -DER_AGAIN;
 }
 
 /** Gives each name its fate. DER_ALREADY: the batch is stored. */
@@ -240,11 +240,11 @@ names_verify(struct batch_tx *s)
 	d_list_for_each(name, &s->dir->batch, link)
 		replaces |= name->had;
 	rc = replaces ? daos_obj_query_max_epoch(s->oh, s->th, &newest, NULL) : 0;
-	s->compares = rc == 0 && replaces && !lease_is_valid(s);
+	s->compares = daos_rc_is_damage(rc) || (rc == 0 && replaces && !lease_is_valid(s));
 	return s->compares ? names_compare(s) : rc;
 }
 
-/** Removes the records of the directories that the batch removes. DER_EXIST: another client has created something in one. */
+/** Removes the records of the directories that the batch removes. DER_EXIST: one is not known to be empty. */
 static int
 dirs_retire(const struct batch_tx *s)
 {
@@ -254,7 +254,7 @@ dirs_retire(const struct batch_tx *s)
 	d_list_for_each(name, &s->dir->batch, link)
 		if (err == 0 && name->fate == WB_FATE_STORE && name->had_dir && !wb_name_is_stored(name))
 			err = dfs_dir_retire(s->wb->dfs, s->th, name->had_oid);
-	if (err == ENOTEMPTY)
+	if (err == ENOTEMPTY || err == EIO)
 		return -DER_EXIST;
 	return err == 0 ? 0 : read_der(err);
 }
@@ -371,6 +371,8 @@ orphans_add(const struct batch_tx *s)
 		if (!is_orphan || err != 0)
 			continue;
 		err = dfs_orphan_add(s->wb->dfs, s->th, s->oh, file->was_plain ? NULL : text, &file->last_entry, &gone);
+		if (err == EIO) /* its extended attributes are unreadable */
+			err = dfs_orphan_add(s->wb->dfs, s->th, s->oh, NULL, &file->last_entry, &gone);
 		file->gone.kind = gone.kind;
 	}
 	return err == 0 ? 0 : read_der(err);

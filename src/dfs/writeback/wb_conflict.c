@@ -2,11 +2,13 @@
 /**
  * Merges a late batch with the changes that other clients have made since its lease expired. Their changes always stay, because
  * they may be synced. A new object that cannot have its name gets another one, and a conflicting removal or attribute is dropped.
+ * What is too damaged to compare (EIO) counts as changed.
  *
  * These functions run in the transaction of the batch, without the lock. The names of a batch do not change.
  */
 #include "dfs/writeback/wb_cache.h"
 
+#include "base/hlc.h"
 #include "dfs/dfs_ctime.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
@@ -121,15 +123,59 @@ is_our_entry(const struct wb_name *name, const struct dfs_entry *found)
 	       (dfs_is_same_time(&found->ctime, &name->entry.ctime) || wb_batch_old_name(name->dir, found->oid) == NULL);
 }
 
-static int
+static bool
+batch_unlinks(const struct wb_dir *dir, daos_obj_id_t oid)
+{
+	const struct wb_file *file;
+
+	d_list_for_each(file, &dir->batch_unlinked, link)
+		if (dfs_same_oid(file->oid, oid))
+			return true;
+	return false;
+}
+
+/**
+ * A write does not change the entry. Other clients got to the file only after the lease had expired, by more than clocks differ.
+ * Call this after the entry was read: a later lookup makes the transaction fail.
+ */
+static MAY_YIELD int
+file_is_untouched(const struct wb_merge *m, const struct dfs_entry *entry, bool *ret_untouched)
+{
+	dfs_t             *dfs = m->dir_obj->dfs;
+	daos_array_stbuf_t data = {0};
+	daos_handle_t      oh;
+	uint64_t           until_ns, now_ns, real_ns = plat_realtime_ns();
+	int                rc;
+
+	wb_lock(dfs->wb);
+	until_ns = m->dir->lease->until_ns;
+	wb_unlock(dfs->wb);
+	now_ns = plat_boot_ns();
+	*ret_untouched = now_ns < until_ns;
+	if (*ret_untouched)
+		return 0;
+	rc = dfs_array_open(dfs, entry->oid, DAOS_OO_RO, entry->chunk_size ?: dfs->attr.da_chunk_size, &oh);
+	if (rc != 0)
+		return daos_der2errno(rc);
+	rc = daos_array_stat(oh, DAOS_TX_NONE, &data, NULL);
+	(void)daos_array_close(oh, NULL);
+	*ret_untouched = data.st_max_epoch <= hlc_from_unix_ns(real_ns - (now_ns - until_ns));
+	return daos_der2errno(rc);
+}
+
+static MAY_YIELD int
 name_compare(const struct wb_merge *m, struct wb_name *name)
 {
 	struct dfs_entry found;
-	bool             is_empty = true;
+	bool             may_go = true;
 	int rc = name->had || is_present(name) ? dfs_entry_fetch_tx(m->dir_obj->oh, m->th, name->text, false, &found) : ENOENT;
 
 	if (rc == ENOENT) {
 		name->found = name->had ? WB_FOUND_REMOVED : WB_FOUND_UNCHANGED;
+		return 0;
+	}
+	if (rc == EIO && !m->dir->commit_in_doubt) { /* otherwise the entry may be ours, and its object would get a second name */
+		name->found = WB_FOUND_CHANGED;
 		return 0;
 	}
 	if (rc != 0)
@@ -140,9 +186,11 @@ name_compare(const struct wb_merge *m, struct wb_name *name)
 		return 0;
 	}
 	if (name->had_dir && !wb_name_is_stored(name))
-		rc = dfs_dir_is_empty(m->dir_obj->dfs, m->th, name->had_oid, &is_empty);
-	name->found = is_empty ? WB_FOUND_UNCHANGED : WB_FOUND_CHANGED;
-	return rc;
+		rc = dfs_dir_is_empty(m->dir_obj->dfs, m->th, name->had_oid, &may_go);
+	else if (S_ISREG(found.mode) && batch_unlinks(m->dir, found.oid))
+		rc = file_is_untouched(m, &found, &may_go);
+	name->found = rc == 0 && may_go ? WB_FOUND_UNCHANGED : WB_FOUND_CHANGED;
+	return rc == EIO ? 0 : rc;
 }
 
 /** @param keeps_old  some data did not fit. It may be a copy of any file that the batch removes, so the batch removes none. */
@@ -254,6 +302,8 @@ substitute_get(struct wb_merge *m, const struct dfs_entry *owner, daos_obj_id_t 
 					   .mtime = now,
 					   .ctime = dfs_ctime_at(dfs, now)};
 		rc = dfs_oid_new(dfs, &dfs->root, S_IFDIR, OC_UNKNOWN, &entry.oid);
+		if (rc == EIO) /* the pool service may have no leader */
+			return EAGAIN;
 		if (rc == 0)
 			rc = entry_insert_at(m, &place, entry);
 	}

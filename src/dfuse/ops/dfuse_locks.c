@@ -74,12 +74,20 @@ request_pauses(void *arg, bool begins)
 	return fuse_session_exited(request->d->session) ? ENOLCK : 0;
 }
 
+/** A lock can protect any name. After an error, the write lease still makes the next owner wait. */
+static MAY_YIELD void
+names_write_back(const struct dfuse_inode *inode)
+{
+	(void)!dfs_lock_prepare_release(inode->cont->dfs, number_of(inode));
+}
+
 static MAY_YIELD void
 write_back(struct dfuse *d, struct dfuse_inode *inode)
 {
 	dfuse_behind_flush(inode);
 	if (dfuse_pages_may_be_dirty(inode))
 		dfuse_pages_drop(d, inode, 0);
+	names_write_back(inode);
 }
 
 static MAY_YIELD int
@@ -197,6 +205,7 @@ give_up_at_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t owner)
 		return 0;
 	dfuse_abandoned_await_close(d, run);
 	dfuse_behind_flush(inode);
+	names_write_back(inode);
 	dfuse_wal_leave(d, inode);
 	return dfs_lock_release(inode->cont->dfs, number_of(inode), &all);
 }
@@ -226,8 +235,10 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 MAY_YIELD void
 dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh)
 {
-	if (inode->cont != NULL)
-		dfs_lock_release_tagged(inode->cont->dfs, number_of(inode), fh);
+	if (inode->cont == NULL)
+		return;
+	names_write_back(inode);
+	dfs_lock_release_tagged(inode->cont->dfs, number_of(inode), fh);
 }
 
 bool

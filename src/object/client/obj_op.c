@@ -734,15 +734,15 @@ wants_address(int rc)
 }
 
 /**
- * A stale map is nothing that a user could do something about, so it counts as a timeout. So does each error of a write that a
- * caller of libdfs could not tell from a final one. Such a caller may want to keep its data, and try again.
+ * A stale map is nothing that a user could do something about, so it counts as a timeout. So does each passing error that a
+ * caller of libdfs could not tell from damage. Such a caller may want to keep its data, and try again.
  */
 static void
 give_up(struct obj_op *op, int rc)
 {
 	if (rc == -DER_NO_HDL)
 		dc_cont_note_refusal(op->obj->cont);
-	if (rc == -DER_STALE || (op->kind->changes && daos_rc_is_transient(rc) && daos_der2errno(rc) == EIO))
+	if (rc == -DER_STALE || (daos_rc_is_transient(rc) && daos_der2errno(rc) == EIO))
 		rc = -DER_TIMEDOUT;
 	tse_task_complete(op->task, rc);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** A process dies just after it has committed a part of a batch. The next one gets its journal, and must report the other part. */
+/**
+ * Batches that can be stored only in part. If the process dies just after the commit, the next one gets its journal, and must
+ * report the other part.
+ */
 #include "dfs_mounted.h"
 
 #include "dfs/writeback/wb_cache.h"
@@ -11,6 +14,7 @@
 #define RECORD_NR    64u
 #define RECORD_BYTES 8192u
 #define TOO_LARGE    "the pool has no space for this"
+#define UNREADABLE   "unreadable"
 
 struct journal {
 	struct dfs_journal ops;
@@ -35,11 +39,34 @@ static struct {
 
 static struct journal left; /* what the next process gets */
 static _Atomic bool   dies_after_commit;
+static _Atomic int    read_rc; /* of the name UNREADABLE */
 
 /* ---- faults ---- */
 
 __typeof__(daos_array_write) __wrap_daos_array_write, __real_daos_array_write;
 __typeof__(daos_tx_commit)   __wrap_daos_tx_commit, __real_daos_tx_commit;
+__typeof__(daos_obj_fetch)     __wrap_daos_obj_fetch, __real_daos_obj_fetch;
+__typeof__(daos_obj_list_akey) __wrap_daos_obj_list_akey, __real_daos_obj_list_akey;
+
+static int
+read_fault(const daos_key_t *dkey)
+{
+	return dkey->iov_len == strlen(UNREADABLE) && memcmp(dkey->iov_buf, UNREADABLE, dkey->iov_len) == 0 ? read_rc : 0;
+}
+
+int
+__wrap_daos_obj_fetch(daos_handle_t oh, daos_handle_t th, uint64_t flags, daos_key_t *dkey, unsigned int nr, daos_iod_t *iods,
+		      d_sg_list_t *sgls, daos_iom_t *maps, daos_event_t *ev)
+{
+	return read_fault(dkey) ?: __real_daos_obj_fetch(oh, th, flags, dkey, nr, iods, sgls, maps, ev);
+}
+
+int
+__wrap_daos_obj_list_akey(daos_handle_t oh, daos_handle_t th, daos_key_t *dkey, uint32_t *nr, daos_key_desc_t *kds,
+			  d_sg_list_t *sgl, daos_anchor_t *anchor, daos_event_t *ev)
+{
+	return read_fault(dkey) ?: __real_daos_obj_list_akey(oh, th, dkey, nr, kds, sgl, anchor, ev);
+}
 
 int
 __wrap_daos_array_write(daos_handle_t oh, daos_handle_t th, daos_array_iod_t *iod, d_sg_list_t *sgl, daos_event_t *ev)
@@ -190,12 +217,72 @@ a_file_is_stored_aside_once(void **state)
 	assert_string_equal(mounted_read("/aside/small"), "old");
 }
 
+/** Removes UNREADABLE and creates "new" in the cache. Returns the result of a sync whose reads of the first name give @rc. */
+static MAY_YIELD int
+sync_with_fault(const char *dir, int rc, bool is_late)
+{
+	dfs_obj_t *file;
+	int        err;
+
+	mounted_make(dir, S_IFDIR | 0755, NULL);
+	process_start(dir);
+	OK(dfs_open(process.dfs, process.dir, UNREADABLE, S_IFREG | 0644, O_CREAT | O_RDWR, 0, 0, NULL, &file));
+	OK(dfs_setxattr(process.dfs, file, "user.a", "b", 1, 0));
+	OK(dfs_release(file));
+	file_make("new", "stored");
+	OK(dfs_remove(process.dfs, process.dir, UNREADABLE, false, NULL));
+	wb_lock(process.dfs->wb);
+	read_rc = rc;
+	if (is_late)
+		wb_dir_find(process.dfs->wb, process.dir->oid)->lease->until_ns = plat_boot_ns();
+	wb_unlock(process.dfs->wb);
+	err = dfs_obj_sync(process.dir);
+	read_rc = 0;
+	process_stop();
+	return err;
+}
+
+static MAY_YIELD void
+a_file_with_damaged_attributes_is_removed(void **state)
+{
+	OK(sync_with_fault("/attributes", -DER_CSUM, false));
+	assert_string_equal(mounted_read("/attributes/new"), "stored");
+	assert_int_equal(dfs_sys_access(m.sys, "/attributes/" UNREADABLE, F_OK, 0), ENOENT);
+}
+
+static MAY_YIELD void
+a_late_batch_leaves_only_a_damaged_entry_alone(void **state)
+{
+	assert_int_equal(sync_with_fault("/entry", -DER_CSUM, true), EIO);
+	assert_string_equal(mounted_read("/entry/new"), "stored");
+	OK(dfs_sys_access(m.sys, "/entry/" UNREADABLE, F_OK, 0));
+}
+
+static MAY_YIELD void
+a_batch_ends_with_its_handle(void **state)
+{
+	assert_int_equal(sync_with_fault("/evicted", -DER_NO_HDL, true), EIO);
+	assert_int_equal(dfs_sys_access(m.sys, "/evicted/new", F_OK, 0), ENOENT); /* it was not tried again */
+}
+
+static MAY_YIELD void
+a_batch_outlasts_a_timeout(void **state)
+{
+	assert_int_equal(sync_with_fault("/timeout", -DER_TIMEDOUT, false), EIO);
+	assert_string_equal(mounted_read("/timeout/new"), "stored");
+	assert_int_equal(dfs_sys_access(m.sys, "/timeout/" UNREADABLE, F_OK, 0), ENOENT);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_dropped_file_is_reported),
 		cmocka_unit_test(a_file_is_stored_aside_once),
+		cmocka_unit_test(a_file_with_damaged_attributes_is_removed),
+		cmocka_unit_test(a_late_batch_leaves_only_a_damaged_entry_alone),
+		cmocka_unit_test(a_batch_ends_with_its_handle),
+		cmocka_unit_test(a_batch_outlasts_a_timeout),
 	};
 
 	setenv("DFS_TEST_NO_FLUSH_TIMER", "1", 1);
