@@ -293,17 +293,15 @@ calendar_time_of(const struct calendar *cal, uint64_t epoch)
 	return shifted(epoch, -calendar_lead_s(cal, epoch));
 }
 
-/** The step of the first run is not one that this calendar has seen. */
+/** Steps back first cancel the steps forward. The step of the first run is not one that this calendar has seen. */
 uint64_t
 calendar_latest_time_of(const struct calendar *cal, uint64_t epoch)
 {
-	int64_t steps_s = 0, doubt_s = 0;
+	int64_t steps_s = 0;
 
-	for (size_t i = cal->run_nr; i-- > 1 && is_in_doubt(cal, i);) {
+	for (size_t i = cal->run_nr; i-- > 1 && is_in_doubt(cal, i);)
 		steps_s += cal->runs[i].from <= epoch ? cal->runs[i].step_s : 0;
-		doubt_s = MAX_OF(doubt_s, -steps_s);
-	}
-	return shifted(epoch, bounded(doubt_s - calendar_lead_s(cal, epoch)));
+	return shifted(epoch, bounded(MAX_OF(-steps_s, 0) - calendar_lead_s(cal, epoch)));
 }
 
 bool

@@ -59,7 +59,7 @@ int64_t calendar_lead_s(const struct calendar *cal, uint64_t epoch);
 uint64_t calendar_time_of(const struct calendar *cal, uint64_t epoch);
 /** The same, without the steps back before @epoch that are still in doubt. So a slow system time does not make it too early. */
 uint64_t calendar_latest_time_of(const struct calendar *cal, uint64_t epoch);
-/** The inverse of calendar_time_of(). A time at which the pool did not run gives the last epoch before it. False: @time is ambiguous. */
+/** Inverts calendar_time_of(). A time at which the pool did not run gives the last epoch before it. False: @time is ambiguous. */
 bool calendar_epoch_of(const struct calendar *cal, uint64_t time, uint64_t *ret_epoch) MUST_CHECK;
 
 /** Returns an epoch since which at least @span has passed by the last reading, or 0. */

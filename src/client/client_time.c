@@ -72,13 +72,47 @@ client_latest_time_of(daos_handle_t coh, daos_epoch_t epoch)
 	return time;
 }
 
+/** A process with shared handles knows at first only that there are leads. Its epochs tell no time then. */
+static bool
+lacks_calendar(daos_handle_t coh)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	bool            lacks;
+
+	if (cont == NULL)
+		return true;
+	pthread_mutex_lock(&cont->dc_pool->dp_lock);
+	lacks = cont->dc_pool->dp_has_leads && cont->dc_pool->dp_calendar == NULL;
+	pthread_mutex_unlock(&cont->dc_pool->dp_lock);
+	dc_cont_put(cont);
+	return lacks;
+}
+
 struct timespec
 client_latest_time(daos_handle_t coh, struct timespec now)
 {
 	struct timespec latest = client_latest_time_of(coh, 0);
 
 	/* A smaller lead of the epochs is in no calendar. */
-	return latest.tv_sec - now.tv_sec > (time_t)(HLC_KEPT_LEAD_NS / NSEC_PER_SEC) ? latest : now;
+	return latest.tv_sec - now.tv_sec > (time_t)(HLC_KEPT_LEAD_NS / NSEC_PER_SEC) && !lacks_calendar(coh) ? latest : now;
+}
+
+uint64_t
+client_time_before_steps_back(daos_handle_t coh)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	uint64_t        epoch, latest;
+	bool            has_stepped_back;
+
+	if (cont == NULL)
+		return 0;
+	epoch = present_epoch(cl, cont->dc_pool);
+	latest = dc_calendar_latest_time_of(cont->dc_pool, epoch);
+	has_stepped_back = latest > dc_calendar_time_of(cont->dc_pool, epoch);
+	dc_cont_put(cont);
+	return has_stepped_back ? hlc_to_unix_ns(latest) : 0;
 }
 
 int

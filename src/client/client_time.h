@@ -12,6 +12,8 @@ struct timespec client_known_time_of(daos_handle_t coh, daos_epoch_t epoch);
 struct timespec client_latest_time_of(daos_handle_t coh, daos_epoch_t epoch);
 /** Returns the latest time that it may be now for the pool, if that is clearly after this host's @now. Otherwise @now. No wait. */
 struct timespec client_latest_time(daos_handle_t coh, struct timespec now);
+/** Returns what time it would be without the steps back that are in doubt, in nanoseconds since 1970. 0: there are none */
+uint64_t client_time_before_steps_back(daos_handle_t coh);
 /**
  * Requests a time that has surely come, in nanoseconds since 1970. Whatever deletes data at a date must use it.
  * Errors: NOTSUPPORTED the service is of an earlier release | those of a request

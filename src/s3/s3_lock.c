@@ -46,7 +46,8 @@ s3_time_bounds(const struct s3_bucket *b, int64_t *ret_earliest_ms, int64_t *ret
 	if (rc != 0) /* Servers of an earlier release leave it to the gateway. */
 		return rc == -DER_NOTSUPPORTED ? 0 : EIO;
 	*ret_earliest_ms = MIN_OF(*ret_earliest_ms, (int64_t)(confirmed_ns / NSEC_PER_MSEC));
-	*ret_latest_ms = MAX_OF(*ret_latest_ms, (int64_t)(s3_timespec_ns(client_latest_time_of(b->coh, 0)) / NSEC_PER_MSEC));
+	*ret_latest_ms =
+		MAX_OF(*ret_latest_ms, (int64_t)(MAX_OF(confirmed_ns, client_time_before_steps_back(b->coh)) / NSEC_PER_MSEC));
 	return 0;
 }
 

@@ -157,6 +157,10 @@ def test_fast_clocks_end_no_retention_and_apply_no_rule():
         assert code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version)) == 'AccessDenied'
         c.restart_with(0, 3 * DAY)
         assert code(lambda: s3.call('delete_object', Bucket='vault', Key='key', VersionId=version)) == 'AccessDenied'
+        s3.call('put_object_lock_configuration', Bucket='vault', ObjectLockConfiguration={
+            'ObjectLockEnabled': 'Enabled', 'Rule': {'DefaultRetention': {'Mode': 'COMPLIANCE', 'Days': 1}}})
+        s3.call('put_object', Bucket='vault', Key='default', Body=b'x')
+        assert s3.call('head_object', Bucket='vault', Key='default')['ObjectLockRetainUntilDate'] < now + datetime.timedelta(days=2)
         c.set_clock('web', 3 * DAY)
         mnt = c.mount('tank', 'logs', '--disable-caching')
         for _ in range(2):  # The first pass may have begun before the jump.

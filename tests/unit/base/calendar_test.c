@@ -207,6 +207,9 @@ a_step_back_is_in_doubt_too(void **state)
 	run_with(7200, 100);
 	run_with(0, 100);
 	assert_int_equal(calendar_latest_time_of(&cal, cal.epoch), true_s * SECOND);
+	run_with(3650 * DAY_S, 100);
+	run_with(-10, 100); /* The correction goes a little too far. */
+	assert_int_equal(calendar_latest_time_of(&cal, cal.epoch), true_s * SECOND);
 }
 
 static void

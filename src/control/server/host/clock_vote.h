@@ -7,8 +7,8 @@
 
 #include "platform/platform_time.h"
 
-#define CLOCK_HOLD_NS  (30 * NSEC_PER_SEC) /**< A step forward must have had a majority for this long. */
-#define CLOCK_WAIT_NS  (30 * NSEC_PER_SEC) /**< A host that has booted waits this long for the others. */
+#define CLOCK_HOLD_NS (30 * NSEC_PER_SEC) /**< A step forward must have had a majority for this long. */
+#define CLOCK_WAIT_NS (30 * NSEC_PER_SEC) /**< A host that has booted waits this long for the others. */
 
 struct clock_ballot {
 	int64_t  wall_ns;
