@@ -217,9 +217,14 @@ size_set_rw(struct size_set *set, tse_task_func_t func, uint64_t cell_bytes, boo
 	return client_part_start(set->task, func, &args, sizeof(args), done, set);
 }
 
+/** A leader that has lost keys of the chunk cannot test the condition. The call has already punched, so it must still succeed. */
 static void
-size_set_extended(void *set, int rc)
+size_set_extended(void *arg, int rc)
 {
+	struct size_set *set = arg;
+
+	if (rc == -DER_IO && (rc = size_set_rw(set, dc_obj_update_task, set->array->cell_bytes, true, size_set_end)) == 0)
+		return;
 	size_set_end(set, rc == -DER_EXIST ? 0 : rc);
 }
 

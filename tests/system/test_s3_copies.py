@@ -231,9 +231,10 @@ def test_an_undo_does_not_break_versions(site):
     assert [(v[1], v[-1]) for v in all_versions(site, b) if v[0] == 'folder/k'] == [(first, b'one')]
 
 
-@pytest.mark.parametrize('options', [['--keep-new'], []], ids=['keep-new', 'whole'])
+@pytest.mark.parametrize('options', ['--to=begun --keep-new', '--to=begun', '--to=empty'])
 def test_an_undo_leaves_unfinished_uploads_alone(site, options):
     b = site.bucket()
+    snapshot(site, b, 'empty')
     path, pieces = f'/{b}/k', [bytes([n]) * (5 << 20) for n in (1, 2)] + [LARGE]
     upload_id = re.search('<UploadId>(.*?)<', site.must('POST', path, b'', uploads='').body.decode())[1]
 
@@ -242,7 +243,7 @@ def test_an_undo_leaves_unfinished_uploads_alone(site, options):
     etags = {1: send(1)}
     snapshot(site, b, 'begun')
     etags[2] = send(2)
-    site.c.daos('fs', 'undo', f'daos://tank/{b}/', '--to', 'begun', *options, check=True)
+    site.c.daos('fs', 'undo', f'daos://tank/{b}/', *options.split(), check=True)
     etags[3] = send(3)
     site.must('POST', path, part_list(etags), uploadId=upload_id)
     assert site.must('GET', path).body == b''.join(pieces)

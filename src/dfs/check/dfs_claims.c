@@ -24,8 +24,8 @@
 #include "platform/platform.h"
 
 #define EXCHANGE_PREFIX ".dfs-exchange-"
-#define SURVEY_NR_MAX 10
-#define LIST_NR       256u
+#define SURVEY_NR_MAX   10
+#define LIST_NR         256u
 
 /** A directory that the survey has read, with the name through which it first came there. */
 struct folder {

@@ -164,6 +164,8 @@ note_tx(daos_handle_t th, void *arg)
 		rc = dfs_place_confirm(obj->dfs, DAOS_TX_NONE, &noted, obj->oid);
 	if (rc == ENOENT)
 		rc = dfs_place_put(row.oh, th, row.key, &now);
+	else if (rc == 0)
+		rc = EALREADY; /* This spares the commit. */
 	dfs_row_close(&row);
 	return rc;
 }
@@ -171,7 +173,9 @@ note_tx(daos_handle_t th, void *arg)
 int
 dfs_place_note(dfs_obj_t *obj)
 {
-	return dfs_tx_run(obj->dfs, note_tx, obj);
+	int rc = dfs_tx_run(obj->dfs, note_tx, obj);
+
+	return rc == EALREADY ? 0 : rc;
 }
 
 int

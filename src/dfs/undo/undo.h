@@ -47,6 +47,8 @@ bool undo_fits(daos_handle_t coh, struct daos_undo *undo, const struct undo_spac
 struct undo_name;
 /** Are gateways still writing objects there? They rely on each byte that they have written, so an undo must change none. */
 bool undo_is_unfinished(const struct undo_name *parent, const struct undo_name *at);
+/** Such a directory stays, even if the past state lacks it. */
+bool undo_may_hold_unfinished(const struct undo_name *at);
 /** EXDEV: @path is in an S3 bucket, and its older versions have changed since the past state. */
 int undo_check_bucket(dfs_t *dfs, const char *path, const struct daos_undo *undo) MUST_CHECK;
 

@@ -16,6 +16,12 @@ undo_is_unfinished(const struct undo_name *parent, const struct undo_name *at)
 	       (strcmp(parent->path, "/" HIDDEN_DIR "/uploads") == 0 && at->now.obj != NULL);
 }
 
+bool
+undo_may_hold_unfinished(const struct undo_name *at)
+{
+	return strcmp(at->path, "/" HIDDEN_DIR) == 0 || strcmp(at->path, "/" HIDDEN_DIR "/uploads") == 0;
+}
+
 int
 undo_check_bucket(dfs_t *dfs, const char *path, const struct daos_undo *undo)
 {

@@ -12,9 +12,10 @@
 #define NAMES_AT_ONCE 64
 
 enum undo_pass {
-	PASS_RESTORE, /* leaves out files for which a quota is too small, or whose name a later directory has */
+	PASS_RESTORE,  /* leaves out files for which a quota is too small, or whose name a later directory has */
+	PASS_DISPLACE, /* for the latter files */
 	PASS_REMOVE,
-	PASS_RESTORE_AGAIN, /* for those files */
+	PASS_RESTORE_AGAIN, /* for the former, after the removals have freed quota */
 };
 
 struct tree_walk {
@@ -75,7 +76,7 @@ name_close(struct undo_name *at)
 static int
 absorb_error(struct tree_walk *w, const char *path, int rc)
 {
-	if (rc == EDQUOT && w->pass == PASS_RESTORE) {
+	if (rc == EDQUOT && w->pass < PASS_REMOVE) {
 		w->postponed_nr++;
 		return 0;
 	}
@@ -98,8 +99,6 @@ was_file(const struct undo_name *parent, const char *name)
 	return dir != NULL && dfs_entry_fetch(dir->oh, name, false, &entry) == 0 && !S_ISDIR(entry.mode);
 }
 
-static int remove_tree(struct tree_walk *w, struct undo_name *at);
-
 static int
 visit_child(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 {
@@ -112,7 +111,7 @@ visit_child(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 	if (v->walk->pass == PASS_REMOVE && was_file(v->dir, name))
 		return 0;
 	rc = name_open(v->dir, name, &at);
-	if (rc == 0 && (v->visit == remove_tree || !undo_is_unfinished(v->dir, &at)))
+	if (rc == 0 && !undo_is_unfinished(v->dir, &at))
 		rc = v->visit(v->walk, &at);
 	rc = absorb_error(v->walk, at.path != NULL ? at.path : name, rc);
 	name_close(&at);
@@ -169,9 +168,9 @@ remove_new_names(struct tree_walk *w, struct undo_name *at)
 {
 	int rc;
 
-	if (at->past.obj == NULL)
+	if (at->past.obj == NULL && !undo_may_hold_unfinished(at))
 		return remove_tree(w, at);
-	if (dir_of(&at->past) == NULL || dir_of(&at->now) == NULL)
+	if (at->past.obj != dir_of(&at->past) || dir_of(&at->now) == NULL)
 		return 0;
 	rc = visit_children((struct dir_visit){w, at, remove_new_names}, at->now.obj);
 	return rc != 0 ? rc : reset_dir_mtime(at->now.obj, at->now.st.st_mtim);
@@ -251,13 +250,25 @@ past_read_all(const struct undo_node *past)
 static int
 restore_file_over_dir(struct tree_walk *w, struct undo_name *at)
 {
-	if ((w->undo->du_flags & DAOS_UNDO_KEEP_NEW) || (w->pass == PASS_RESTORE_AGAIN && w->first_error != 0))
+	if (w->undo->du_flags & DAOS_UNDO_KEEP_NEW)
 		return EISDIR;
 	if (w->pass == PASS_RESTORE && !undo_is_dry(w->undo)) {
 		w->blocked_nr++;
 		return past_read_all(&at->past);
 	}
-	return remove_tree(w, at) ?: restore_file(w, at);
+	return w->first_error != 0 ? EISDIR : remove_tree(w, at) ?: restore_file(w, at);
+}
+
+static int
+displace_dirs(struct tree_walk *w, struct undo_name *at)
+{
+	struct timespec mtime = at->now.st.st_mtim;
+
+	if (at->past.obj == NULL || dir_of(&at->now) == NULL)
+		return 0;
+	if (dir_of(&at->past) == NULL)
+		return restore_file_over_dir(w, at);
+	return visit_children((struct dir_visit){w, at, displace_dirs}, at->past.obj) ?: reset_dir_mtime(at->now.obj, mtime);
 }
 
 /** A directory gets its permissions before its files, so that private files do not appear in a public directory. */
@@ -345,11 +356,14 @@ run_passes(struct tree_walk *w, dfs_t *past, const char *path)
 		rc = visit_path(w, past, path, true, restore_name);
 	else if (rc == ENODATA && (w->undo->du_flags & DAOS_UNDO_MAY_REMOVE))
 		rc = 0;
+	w->pass = PASS_DISPLACE;
+	if (rc == 0 && w->blocked_nr > 0)
+		rc = visit_path(w, past, path, false, displace_dirs);
 	w->pass = PASS_REMOVE;
 	if (rc == 0 && w->first_error == 0 && !(w->undo->du_flags & DAOS_UNDO_KEEP_NEW))
 		rc = visit_path(w, past, path, false, remove_new_names);
 	w->pass = PASS_RESTORE_AGAIN;
-	if (rc == 0 && (w->postponed_nr > 0 || (w->blocked_nr > 0 && w->first_error == 0)))
+	if (rc == 0 && w->postponed_nr > 0)
 		rc = visit_path(w, past, path, true, restore_name);
 	return rc != 0 ? rc : w->first_error;
 }

@@ -743,7 +743,7 @@ dc_obj_update_at_end_task(tse_task_t *task)
 int
 dc_obj_update_beyond_task(tse_task_t *task)
 {
-	return not_faked(task);
+	return dc_obj_update_task(task); /* With one client, the condition holds. */
 }
 
 int

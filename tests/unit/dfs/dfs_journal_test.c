@@ -43,8 +43,8 @@ static _Atomic int    read_rc; /* of the name UNREADABLE */
 
 /* ---- faults ---- */
 
-__typeof__(daos_array_write) __wrap_daos_array_write, __real_daos_array_write;
-__typeof__(daos_tx_commit)   __wrap_daos_tx_commit, __real_daos_tx_commit;
+__typeof__(daos_array_write)   __wrap_daos_array_write, __real_daos_array_write;
+__typeof__(daos_tx_commit)     __wrap_daos_tx_commit, __real_daos_tx_commit;
 __typeof__(daos_obj_fetch)     __wrap_daos_obj_fetch, __real_daos_obj_fetch;
 __typeof__(daos_obj_list_akey) __wrap_daos_obj_list_akey, __real_daos_obj_list_akey;
 
