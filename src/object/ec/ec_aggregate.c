@@ -12,6 +12,9 @@
  * For each container, each replica member records the epoch of the oldest write that it has not examined. It runs a ULT for the
  * container while such writes exist. It examines the whole container once after the engine starts, and once under each new pool
  * map, because it may then lead other groups.
+ *
+ * A group that lacks a member is not aggregated, because its cells could survive fewer failures than its replicas do. The ULT then
+ * stays until the map changes.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/ec/ec_offload.h"
@@ -42,6 +45,7 @@ struct aggregator {
 	uint32_t              version; /**< The version of the pool map at the last pass. */
 	daos_epoch_t          from;    /**< Writes from this epoch on are unexamined. DAOS_EPOCH_MAX if there are none. */
 	daos_epoch_t          newest;
+	bool                  awaits_map; /**< A pass under that map has skipped a group that lacks a member. */
 	struct ds_pool_child *child; /**< A reference while the ULT runs, and NULL otherwise. */
 };
 
@@ -54,6 +58,8 @@ struct pass {
 	daos_unit_oid_t       cells;   /**< The leader's cell shard. */
 	uint32_t              version; /**< The version of the pool map under which the object's view at at.epoch is complete. */
 	int                   rc;      /**< The error for which a part of the container was skipped. */
+	bool                  is_degraded; /**< A member of the object's group lacks its cells. */
+	bool                  lacks_space; /**< The rest of the pass only removes cells, which makes room. */
 };
 
 /* ---- one entry of a list at a time ---- */
@@ -364,9 +370,11 @@ cells_drop(struct pass *pass, uint64_t lo, uint64_t hi, daos_epoch_t epoch)
 static int
 pass_tolerate(struct pass *pass, int rc)
 {
-	if (rc == -DER_INPROGRESS)
-		pass->rc = rc;
-	return rc == -DER_INPROGRESS || daos_rc_is_damage(rc) ? 0 : rc;
+	if (rc != -DER_INPROGRESS && rc != -DER_NOSPACE)
+		return daos_rc_is_damage(rc) ? 0 : rc;
+	pass->rc = rc;
+	pass->lacks_space |= rc == -DER_NOSPACE;
+	return 0;
 }
 
 static struct cursor
@@ -385,6 +393,9 @@ stripes_aggregate(struct pass *pass)
 	uint64_t      next = 0; /* The first stripe that has not been examined. */
 	int           rc = 0;
 
+	pass->agg->awaits_map |= pass->is_degraded;
+	if (pass->is_degraded || pass->lacks_space)
+		return 0;
 	while (cursor_next(pass, &cur, &rc)) {
 		uint64_t recs, last;
 
@@ -392,7 +403,7 @@ stripes_aggregate(struct pass *pass)
 			continue;
 		recs = pass->ec.data_nr * obj_ec_cell_recs(&pass->ec, cur.ent.rsize);
 		last = MIN_OF((cur.ent.recx.rx_idx + cur.ent.recx.rx_nr - 1) / recs, UINT64_MAX / recs - 1);
-		for (next = MAX_OF(next, cur.ent.recx.rx_idx / recs); next <= last && rc == 0; next++)
+		for (next = MAX_OF(next, cur.ent.recx.rx_idx / recs); next <= last && rc == 0 && !pass->lacks_space; next++)
 			rc = pass_tolerate(
 				pass, stripe_aggregate(pass, (daos_recx_t){.rx_idx = next * recs, .rx_nr = recs}, cur.ent.rsize));
 	}
@@ -507,7 +518,8 @@ obj_pass(struct pass *pass)
 	if (rc != 0 || !group.leads || (cells.own & ~cells.fills) == 0 || dtx_cells_check(&cells) != 0)
 		return rc;
 	pass->cells = uoid_of_cells(oid, (uint32_t)__builtin_ctz(cells.own & ~cells.fills));
-	pass->version = group.version;
+	pass->version = group.version; /* Under a newer map, the pass's updates are refused. */
+	pass->is_degraded = (uint32_t)__builtin_popcount(cells.full) < cells.slot_nr;
 	/* Without a complete view, the pass could see cells but miss their stub. */
 	rc = dtx_view_begin(pass->hdl, uoid_of_keys(oid), &epoch);
 	while (cursor_next(pass, &cur, &rc)) {
@@ -550,6 +562,7 @@ aggregate_once(struct aggregator *agg)
 	int          rc;
 
 	agg->from = agg->newest > epoch ? epoch : DAOS_EPOCH_MAX;
+	agg->awaits_map = agg->awaits_map && from != 0;
 	rc = cont_pass(agg, from, epoch);
 	if (rc == 0)
 		agg->version = version;
@@ -565,10 +578,13 @@ aggregator_ult(void *arg)
 	struct ds_pool_child *child = agg->child;
 	uint32_t              failed_nr = 0;
 
-	while (agg->from != DAOS_EPOCH_MAX && failed_nr < FAILED_MAX && dtx_pause(child, REST_NS << failed_nr)) {
+	while ((agg->from != DAOS_EPOCH_MAX || agg->awaits_map) && failed_nr < FAILED_MAX &&
+	       dtx_pause(child, REST_NS << failed_nr)) {
 		int rc;
 
 		if (child->spc_pool->sp_filling) /* A rebuild retains old versions, so aggregation would free no space. */
+			continue;
+		if (agg->from == DAOS_EPOCH_MAX && agg->version == child->spc_pool->sp_map_version)
 			continue;
 		rc = aggregate_once(agg);
 		failed_nr = rc == 0 ? 0 : failed_nr + 1;

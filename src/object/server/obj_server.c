@@ -650,7 +650,7 @@ space_await(struct obj_call *call, uint64_t begun_ns, uint64_t *since)
 	uint64_t now_ns = plat_now_ns(), until_ns = now_ns + MIN_OF(OBJ_RECLAIM_SHARE * (now_ns - begun_ns), OBJ_RECLAIM_NS_MAX);
 	int      rc = ds_cont_reclaim(call->hdl, since);
 
-	if (rc == -DER_NOSPACE)
+	if (rc == -DER_NOSPACE && !(call->in->flags & OBJ_RF_AGGREGATE)) /* EC aggregation can wait, so it is worth no history. */
 		rc = ds_cont_reclaim_history(call->hdl, since);
 	while (rc == 0 && plat_now_ns() < until_ns && ds_cont_reclaim(call->hdl, since) == 0)
 		;

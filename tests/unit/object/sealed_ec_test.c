@@ -4,8 +4,12 @@
 #include "sealed_fixture.h"
 
 #include <daos_pipeline.h>
+#include <semaphore.h>
+#include <stdatomic.h>
 #include <unistd.h>
 #include "bio/bio_ram.h"
+#include "object/ec/ec_server.h"
+#include "pool/pool_internal.h"
 
 #define CELL   (16u << 10)
 #define STRIPE (2 * CELL)
@@ -289,6 +293,138 @@ parcels_are_folded_as_they_were_sealed(void **state)
 	end();
 }
 
+/* ---- when stripes must stay replicas ---- */
+
+/** What EC aggregation has done. Each of these tests has its own cluster. */
+static struct {
+	atomic_bool members_are_full;
+	atomic_uint tried_stripes; /**< a bit for each */
+	atomic_uint trim_nr;
+	sem_t       encoded, dropped;
+} seen;
+
+__typeof__(obj_ec_update_run)       __real_obj_ec_update_run, __wrap_obj_ec_update_run;
+__typeof__(ds_cont_reclaim_history) __real_ds_cont_reclaim_history, __wrap_ds_cont_reclaim_history;
+
+int
+__wrap_obj_ec_update_run(struct obj_call *call, uint64_t flags)
+{
+	const daos_iod_t *iod = ((const struct obj_rw_in *)call->rpc->cr_input)->iods.v;
+	bool              aggregates = (call->in->flags & OBJ_RF_AGGREGATE) != 0, encodes = aggregates && iod->iod_size != 0;
+	int               rc;
+
+	if (encodes)
+		seen.tried_stripes |= 1u << (iod->iod_recxs->rx_idx / STRIPE % 32);
+	if (encodes && call->member && seen.members_are_full)
+		return -DER_NOSPACE;
+	rc = __real_obj_ec_update_run(call, flags);
+	if (rc == 0 && aggregates && !call->member)
+		sem_post(encodes ? &seen.encoded : &seen.dropped);
+	return rc;
+}
+
+int
+__wrap_ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
+{
+	seen.trim_nr++;
+	return __real_ds_cont_reclaim_history(hdl, since);
+}
+
+static int
+watch_start(void **state)
+{
+	seen.members_are_full = false;
+	seen.tried_stripes = seen.trim_nr = 0;
+	assert_int_equal(sem_init(&seen.encoded, 0, 0), 0);
+	assert_int_equal(sem_init(&seen.dropped, 0, 0), 0);
+	return start(state);
+}
+
+static bool
+happens(sem_t *event)
+{
+	return sem_timedwait(event, &(struct timespec){.tv_sec = time(NULL) + 60}) == 0;
+}
+
+/** Stripes 0 and 1 are replicas, and the cells of stripe 2 have no stub. A pass drops those after it has come by the other two. */
+static void
+put_work_for_a_pass(uint8_t *buf)
+{
+	daos_recx_t last = {2 * STRIPE, STRIPE};
+	daos_iod_t  punch = {.iod_name = {"a", 1, 1}, .iod_type = DAOS_IOD_ARRAY, .iod_nr = 1, .iod_recxs = &last};
+
+	fill(buf, 2 * STRIPE, false);
+	for (uint32_t off = 0; off < 2 * STRIPE; off += CELL)
+		put("a", off, buf + off, CELL);
+	put("a", last.rx_idx, buf, STRIPE);
+	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &punch, NULL, NULL), 0);
+}
+
+static void
+expect_encoding(const uint8_t *buf)
+{
+	assert_true(happens(&seen.encoded) && happens(&seen.encoded));
+	expect("a", 0, buf, 2 * STRIPE);
+	assert_int_equal(daos_obj_verify(coh, oid, DAOS_EPOCH_MAX), 0);
+}
+
+static void
+a_full_member_keeps_its_history_and_drops_cells(void **state)
+{
+	static uint8_t buf[2 * STRIPE];
+	bool           has_dropped;
+
+	begin("cksum:off" CELLS, OC_EC_2P1G1);
+	seen.members_are_full = true;
+	put_work_for_a_pass(buf);
+	has_dropped = happens(&seen.dropped);
+	assert_int_equal(seen.trim_nr, 0);
+	assert_true(has_dropped);
+	assert_int_equal(seen.tried_stripes, 1);
+	seen.members_are_full = false;
+	expect_encoding(buf);
+	end();
+}
+
+MAY_YIELD static int
+map_change_ult(void *in)
+{
+	d_rank_list_t service = {.rl_ranks = &(d_rank_t){0}, .rl_nr = 1};
+	crt_rpc_t    *rpc;
+	int           rc = ds_pool_svc_call(&service, POOL_OPC(POOL_MAP_CHANGE), in, sizeof(struct pool_map_change_in), 60, &rpc);
+
+	if (rc == 0)
+		crt_req_decref(rpc);
+	return rc;
+}
+
+static void
+map_change(uint32_t change, d_rank_t rank)
+{
+	struct pool_map_change_in in = {.change = change, .ranks = &(d_rank_list_t){.rl_ranks = &rank, .rl_nr = 1}, .force = true};
+
+	uuid_copy(in.pool.b, pool_uuid);
+	assert_int_equal(dss_ult_execute(tc_engine(tc, 0), DSS_TAG_SYS, map_change_ult, &in), 0);
+}
+
+/** The group spans all engines, so nothing is rebuilt until the member returns. No write follows that. */
+static void
+a_degraded_group_keeps_its_replicas_until_it_is_whole(void **state)
+{
+	static uint8_t buf[2 * STRIPE];
+	d_rank_t       parity;
+
+	begin("cksum:off" CELLS, OC_EC_2P2G1);
+	parity = rank_of(3);
+	map_change(POOL_MAP_EXCLUDE, parity);
+	put_work_for_a_pass(buf);
+	assert_true(happens(&seen.dropped));
+	assert_int_equal(seen.tried_stripes, 0);
+	map_change(POOL_MAP_REINTEGRATE, parity);
+	expect_encoding(buf);
+	end();
+}
+
 int
 main(void)
 {
@@ -304,6 +440,10 @@ main(void)
 		cmocka_unit_test(a_buffer_that_changes_after_its_parity_is_refused),
 		cmocka_unit_test(late_parity_is_waited_for),
 	};
+	const struct CMUnitTest watched[] = {
+		cmocka_unit_test_setup_teardown(a_full_member_keeps_its_history_and_drops_cells, watch_start, stop),
+		cmocka_unit_test_setup_teardown(a_degraded_group_keeps_its_replicas_until_it_is_whole, watch_start, stop),
+	};
 
-	return cmocka_run_group_tests(tests, start, stop);
+	return cmocka_run_group_tests(watched, NULL, NULL) + cmocka_run_group_tests(tests, start, stop);
 }
