@@ -128,6 +128,13 @@ bio_dev_set_faulty_fn(struct bio_dev *dev, void (*fn)(void *arg), void *arg)
 }
 
 void
+bio_blob_set_known_damage_fn(struct bio_blob *blob, bool (*fn)(void *arg, uint64_t blk_off, uint64_t blk_nr), void *arg)
+{
+	blob->known_damage_fn = fn;
+	blob->known_damage_arg = arg;
+}
+
+void
 bio_dev_set_err_limit(struct bio_dev *dev, uint64_t err_nr)
 {
 	dev->err_limit = err_nr;

@@ -27,6 +27,11 @@ const char    *bio_fault_text(enum bio_fault fault);
 /** The first write or flush that fails makes the device faulty. By default it only counts towards the error limit. */
 void bio_dev_forbid_write_errors(struct bio_dev *dev);
 /**
+ * A failed read of @blob does not count towards the error limit if @fn knows of damage in its blocks. Otherwise the retries of one
+ * bad sector would make the device faulty. @fn runs where the request completes, and must not yield.
+ */
+void bio_blob_set_known_damage_fn(struct bio_blob *blob, bool (*fn)(void *arg, uint64_t blk_off, uint64_t blk_nr), void *arg);
+/**
  * A request that the device leaves unanswered for @seconds makes it faulty. 0, the default: no limit. Time in which the
  * process is stopped does not count. With a limit, the thread of an xstream never waits for the device in the kernel.
  * Such a request fails with NVME_IO. If its memory is from bio_buf_get() or bio_mem_alloc(), the owner may then only release it.

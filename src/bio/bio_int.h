@@ -76,6 +76,8 @@ struct bio_blob {
 	uint64_t            bytes;
 	struct bio_entry_df entry;
 	uint64_t            cached_nr;                            /**< blocks of it that the context's cache has */
+	bool (*known_damage_fn)(void *arg, uint64_t blk_off, uint64_t blk_nr); /**< NULL: each failed read counts */
+	void *known_damage_arg;
 };
 
 enum bio_op { BIO_OP_READ, BIO_OP_WRITE, BIO_OP_FLUSH };
@@ -99,7 +101,7 @@ struct bio_io {
 	enum bio_op    op;
 	bool           flush;    /**< a flush is still to be done */
 	bool           flushes;  /**< one was asked for */
-	uint64_t       bytes;
+	uint64_t           off, bytes;
 	uint32_t       pending;  /**< completions outstanding */
 	uint32_t       retry_nr;
 	d_list_t           timed_link; /**< on the context's timed_ios or abandoned, if the device has a time limit */

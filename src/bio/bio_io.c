@@ -379,6 +379,7 @@ io_create(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const
 	io->op       = op;
 	io->flush    = flush;
 	io->flushes  = flush;
+	io->off = off;
 	io->bytes    = total;
 	io->pending  = 0;
 	io->retry_nr = 0;
@@ -453,6 +454,15 @@ count(uint64_t *counter, uint64_t n)
 	__atomic_fetch_add(counter, n, __ATOMIC_RELAXED);
 }
 
+static bool
+met_known_damage(const struct bio_io *io)
+{
+	const struct bio_blob *blob = io->blob;
+
+	return io->op == BIO_OP_READ && io->rc == -DER_IO && blob->known_damage_fn != NULL &&
+	       blob->known_damage_fn(blob->known_damage_arg, io->off / BIO_BLOCK_BYTES, io->bytes / BIO_BLOCK_BYTES);
+}
+
 static void
 count_done(struct bio_io *io)
 {
@@ -467,7 +477,7 @@ count_done(struct bio_io *io)
 	}
 	if (io->flushes)
 		count(&h->flush_nr, 1);
-	if (io->rc != 0)
+	if (io->rc != 0 && !met_known_damage(io))
 		io->rc = bio_dev_note_error(io->blob->dev, io->op, io->rc);
 }
 
@@ -606,7 +616,7 @@ bio_read_now(struct bio_blob *blob, uint64_t off, void *buf, size_t bytes)
 	struct iovec   iov = {buf, bytes};
 	struct bio_seg segs[ARRAY_NR(blob->entry.extents)];
 	struct iovec   parts[ARRAY_NR(segs)];
-	struct bio_io  io = {.blob = blob, .op = BIO_OP_READ, .bytes = bytes, .segs = segs, .iov = parts};
+	struct bio_io  io = {.blob = blob, .op = BIO_OP_READ, .off = off, .bytes = bytes, .segs = segs, .iov = parts};
 
 	io.rc = bio_dev_refuses(blob->dev, BIO_OP_READ) ? -DER_NVME_IO : check_args(blob, off, &iov, 1);
 	if (io.rc != 0)

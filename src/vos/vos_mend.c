@@ -6,6 +6,7 @@
  * If it then matches its checksum, it is right, wherever the bytes came from. It cannot match if the damage is in bytes that were
  * overwritten and reclaimed, which nobody has any more, or if it was copied as lost. It gets a new checksum then, provided that
  * each piece was read exactly: at an epoch that both copies keep, and at which a reader here would read these very bytes.
+ * If the pieces fill a block that was not copied as lost, a mismatch has no such excuse, and the next member is asked.
  *
  * A parcel is mended as a whole: vos_sealed.c. A packed block has values of many keys: each is read exactly and comes back into the
  * heap, and the block goes with the last.
@@ -24,6 +25,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "base/crc32c.h"
 #include "base/invariants.h"
 #include "base/log.h"
 #include "bio/bio.h"
@@ -54,6 +56,7 @@ struct repair {
 	struct vos_piece_pos     piece;
 	bool                     has_cont, has_oid; /**< The walk is past the first one. */
 	bool                     has_skipped;       /**< keys behind a lost page */
+	bool                     is_unread;         /**< The device has failed to read the block. */
 	char                    *patched; /**< a block: as it was read, with the pieces put in */
 	char                    *fresh;   /**< another: the pieces, and zeroes */
 };
@@ -206,7 +209,7 @@ exact_read(const struct repair *m, struct vos_wanted *w, const struct vos_ext *x
 
 /** Put its bytes into both images of the block, if they are to be had. True: they were read exactly. */
 MAY_YIELD static bool
-part_get(struct repair *m, const struct vos_ext *x, uint64_t blk)
+part_get(struct repair *m, const struct vos_ext *x, uint64_t blk, uint32_t member)
 {
 	const struct vos_mender *mender = m->mender;
 	uint64_t                 start = blk * BIO_BLOCK_BYTES;
@@ -218,6 +221,7 @@ part_get(struct repair *m, const struct vos_ext *x, uint64_t blk)
 	D_ASSERT(lo < hi);
 	if (buf == NULL)
 		return false;
+	w.member = member;
 	w.need_off = lo - x->addr;
 	w.need_bytes = hi - lo;
 	if (exact_read(m, &w, x, buf) || mender->read(mender->arg, &w, buf) == 0) {
@@ -256,26 +260,49 @@ block_read(struct repair *m, uint64_t blk)
 		return rc;
 	memset(m->patched, 0, BIO_BLOCK_BYTES);
 	rc = bio_readv(m->pool->data, blk * BIO_BLOCK_BYTES, &(struct iovec){m->patched, BIO_BLOCK_BYTES}, 1);
+	m->is_unread = rc != 0;
 	return rc == 0 && vos_csum_matches(m->pool, blk, m->patched);
+}
+
+/** Must the right bytes of @parts match the block's checksum? @found_crc is that of the block as it was read. */
+static bool
+csum_decides(const struct repair *m, const struct parts *parts, uint32_t found_crc)
+{
+	static const char zeros[BIO_BLOCK_BYTES];
+	uint64_t          start = parts->blk * BIO_BLOCK_BYTES, bytes = 0;
+	uint32_t          lost_crc = ~vos_csum_get(m->pool, parts->blk);
+
+	for (const struct vos_ext *x = parts->list.exts; x < parts->list.exts + parts->list.nr; x++)
+		bytes += MIN_OF(x->addr + vos_ext_bytes(x), start + BIO_BLOCK_BYTES) - MAX_OF(x->addr, start);
+	/* A block that was copied as lost and without a checksum held zeros. So it is recognized even if it has decayed since. */
+	return bytes == BIO_BLOCK_BYTES && lost_crc != found_crc && lost_crc != d_crc32c(0, zeros, BIO_BLOCK_BYTES);
 }
 
 /** DATA_LOSS: the other copies do not help. */
 MAY_YIELD static int
 block_restore(struct repair *m, const struct parts *parts)
 {
-	bool exact = true;
-	int  rc = block_read(m, parts->blk);
+	bool     exact = true;
+	uint32_t found_crc;
+	int      rc = block_read(m, parts->blk);
 
 	D_ASSERT(parts->list.nr > 0);
 	if (rc != 0)
 		return MIN_OF(rc, 0);
+	found_crc = d_crc32c(0, m->patched, BIO_BLOCK_BYTES);
 	memset(m->fresh, 0, BIO_BLOCK_BYTES);
-	for (uint32_t i = 0; i < parts->list.nr; i++)
-		exact = part_get(m, &parts->list.exts[i], parts->blk) && exact;
-	if (vos_csum_matches(m->pool, parts->blk, m->patched))
-		return block_write(m->pool, parts->blk, m->patched);
-	if (exact || vos_csum_matches(m->pool, parts->blk, m->fresh))
-		return block_write(m->pool, parts->blk, m->fresh);
+	for (uint32_t member = 0; exact && member < VOS_MEND_MEMBER_MAX; member++) {
+		bool agrees;
+
+		for (uint32_t i = 0; i < parts->list.nr; i++)
+			exact = part_get(m, &parts->list.exts[i], parts->blk, member) && exact;
+		if (vos_csum_matches(m->pool, parts->blk, m->patched))
+			return block_write(m->pool, parts->blk, m->patched);
+		/* If two copies have the same bytes, it is the checksum that is wrong. */
+		agrees = !m->is_unread && d_crc32c(0, m->fresh, BIO_BLOCK_BYTES) == found_crc;
+		if (vos_csum_matches(m->pool, parts->blk, m->fresh) || (exact && (agrees || !csum_decides(m, parts, found_crc))))
+			return block_write(m->pool, parts->blk, m->fresh);
+	}
 	return -DER_DATA_LOSS;
 }
 

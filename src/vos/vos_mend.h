@@ -35,7 +35,7 @@ struct vos_wanted {
 	/** Not 0: instead of the records the parcel that holds the first of them, seal and payload, which have so many bytes. As it
 	 *  is, also if damaged, and from the other full member with this number. NONEXIST: there are fewer. */
 	uint64_t parcel_bytes;
-	uint32_t member;
+	uint32_t member; /**< For records: so many of the other full members are passed over. */
 	/** If @need_bytes is not 0, only these bytes of the value matter. Damage in its other bytes is no reason to fail. */
 	uint64_t need_off, need_bytes;
 };

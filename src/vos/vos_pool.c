@@ -11,7 +11,7 @@
 #include <string.h>
 #include "base/crc32c.h"
 #include "base/log.h"
-#include "bio/bio.h"
+#include "bio/bio_fault.h"
 #include "umem/umem_loss.h"
 #include "umem/umem_probe.h"
 #include "vos/vos_internal.h"
@@ -190,6 +190,17 @@ pool_blob_open(struct vos_pool *pool, uint32_t role, struct bio_blob **ret_blob)
 	return bio_blob_open(pool->store->ctx, vos_store_dev(pool->store, &id), &id, ret_blob);
 }
 
+static bool
+has_known_damage(void *arg, uint64_t blk_off, uint64_t blk_nr)
+{
+	const struct vos_pool *pool = arg;
+
+	for (uint64_t blk = blk_off; pool->damage.stat.left_nr > 0 && blk < blk_off + blk_nr; blk++)
+		if (blk < pool->df->data_blk_nr && vos_damage_has(pool, blk))
+			return true;
+	return false;
+}
+
 /** A DRAM record with what devices hold of the pool opened, the heap not yet. */
 static int
 pool_new(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
@@ -217,6 +228,8 @@ pool_new(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
 	}
 	if (rc == 0 && store->data != NULL) {
 		rc = pool_blob_open(pool, BIO_ROLE_DATA, &pool->data);
+		if (rc == 0)
+			bio_blob_set_known_damage_fn(pool->data, has_known_damage, pool);
 		if (rc == -DER_NONEXIST)
 			rc = 0; /* a pool without data blob; the root says so too */
 	}

@@ -167,7 +167,7 @@ read_fragments(struct obj_peer peer, const struct dtx_group *group, const struct
 		int worst = -DER_NONEXIST;
 
 		fragment.is_intact = false;
-		for (uint32_t i = 0; i < group->full_nr && !fragment.is_intact; i++) {
+		for (uint32_t i = w->member; i < group->full_nr && !fragment.is_intact; i++) {
 			int one;
 
 			peer.who = group->others[i];
@@ -207,7 +207,7 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 		return -DER_AGAIN;
 	if (wanted->exact && !learn_rollbacks(peer.child, wanted->cont))
 		return -DER_AGAIN;
-	for (uint32_t i = 0; i < group.full_nr && rc != 0; i++) {
+	for (uint32_t i = wanted->member; i < group.full_nr && rc != 0; i++) {
 		peer.who = group.others[i];
 		if (peer.who.rank == asked->who.rank && peer.who.tgt_idx == asked->who.tgt_idx)
 			continue;
@@ -275,8 +275,8 @@ obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, 
 		return obj_csum_read_raw(child, wanted, buf);
 	if (child->spc_dtx == NULL)
 		return -DER_NOTSUPPORTED;
-	if (uoid_has_cells(wanted->oid.id_shard))
-		return read_cells(child, wanted, true, buf);
+	if (uoid_has_cells(wanted->oid.id_shard)) /* No other member has the same cell. */
+		return wanted->member > 0 ? -DER_NONEXIST : read_cells(child, wanted, true, buf);
 	rc = read_from_others(&nobody, wanted, buf, -DER_CSUM);
 	return rc != 0 && !wanted->exact && read_from_suppliers(nobody, wanted, buf) ? 0 : rc;
 }

@@ -9,7 +9,8 @@ test('vos/timeline_paged', vos_timeline_test, suite: 'vos', protocol: 'exitcode'
 foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend', 'draft', 'full',
   'surplus']
   exe = executable('test_vos_' + name, 'test_vos_' + name + '.c', include_directories: inc,
-    link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep], c_args: name == 'model' ? ['-O2'] : []) # the model computes much
+    link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep], link_args: name == 'mend' ? ['-Wl,--wrap=bio_ram_readv'] : [],
+    c_args: name == 'model' ? ['-O2'] : []) # the model computes much
   test('vos/' + name, exe, suite: 'vos', protocol: 'exitcode', timeout: 300)
   if name in ['model', 'ops', 'dtx', 'power', 'mend', 'draft']
     test('vos/' + name + '_paged', exe, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Two stores get the same writes, and reclaim at different times. Bits turn in the first, which mends itself from the second. */
 #include "vos_test_util.h"
+#include "bio/bio_ram.h"
 #include "vos/vos_internal.h"
 #include "vos/vos_offer.h"
 #include "vos/vos_salvage.h"
@@ -15,6 +16,8 @@ struct pair {
 	daos_epoch_t now;
 	uint32_t     failed_nr;
 	bool         away;                 /**< the other one is */
+	uint32_t     wrong_nr;             /**< So many members return a wrong bit. */
+	uint32_t     member_nr;            /**< The other store plays them all. */
 	void (*meanwhile)(struct pair *p); /**< once, while it is asked */
 };
 
@@ -71,14 +74,17 @@ other_read(void *arg, const struct vos_wanted *w, void *buf)
 {
 	struct pair *p = arg;
 	void (*meanwhile)(struct pair * p) = p->meanwhile;
+	int rc;
 
 	p->meanwhile = NULL;
 	if (meanwhile != NULL)
 		meanwhile(p);
-	if (p->away || (w->exact && !vos_cont_epoch_kept(p->other.cont, w->epoch)))
+	if (p->away || w->member >= p->member_nr || (w->exact && !vos_cont_epoch_kept(p->other.cont, w->epoch)))
 		return -DER_UNREACH;
 	memset(buf, 0x55, w->iod.iod_recxs == NULL ? SINGLE : w->iod.iod_recxs[0].rx_nr * RSIZE);
-	return io(p->other.cont, false, w->epoch, 0, w->iod.iod_recxs == NULL ? (daos_recx_t){0} : w->iod.iod_recxs[0], buf);
+	rc = io(p->other.cont, false, w->epoch, 0, w->iod.iod_recxs == NULL ? (daos_recx_t){0} : w->iod.iod_recxs[0], buf);
+	((char *)buf)[w->need_off] ^= w->member < p->wrong_nr;
+	return rc;
 }
 
 static void
@@ -142,6 +148,7 @@ pair_init(void **state)
 	rig_init(&p->own, RIG_RAM, &(struct rig_size){8 << 20, 16 << 20});
 	rig_init(&p->other, RIG_VOLATILE, &(struct rig_size){32 << 20, 0});
 	p->rnd = rnd_init("mend", 1);
+	p->member_nr = 1;
 	*state = p;
 	return 0;
 }
@@ -311,6 +318,127 @@ a_lost_copy_accepts_only_the_right_bytes(void **state)
 	}
 }
 
+/** RSIZE whole blocks. */
+static void
+write_blocks(struct pair *p, uint64_t own_flags)
+{
+	write_both(p, 0, BIO_BLOCK_BYTES, own_flags);
+}
+
+static void
+bytes_that_the_checksum_refutes_are_refused(void **state)
+{
+	struct pair *p = *state;
+	uint64_t     nr;
+
+	write_blocks(p, 0);
+	nr = rot(p);
+	p->wrong_nr = 1;
+	assert_int_equal(scrub_and_mend(p).left_nr, nr);
+	assert_int_equal(compare(p, p->now), -DER_CSUM);
+	p->member_nr = 2;
+	assert_int_equal(scrub_and_mend(p).left_nr, 0);
+	assert_int_equal(compare(p, p->now), 0);
+}
+
+static void
+two_equal_copies_overrule_a_wrong_checksum(void **state)
+{
+	struct pair     *p = *state;
+	struct vos_pool *pool = p->own.pool;
+
+	write_blocks(p, 0);
+	assert_int_equal(umem_wait_proven(pool->umem, umem_last_seq(pool->umem)), 0);
+	for (uint64_t blk = 0; blk < pool->df->data_blk_nr; blk++) {
+		static const char other_bytes[BIO_BLOCK_BYTES] = {1};
+
+		if ((pool->bitmap[blk / 64] >> (blk % 64) & 1) == 0)
+			continue;
+		vos_tx_begin(pool);
+		assert_int_equal(vos_tx_end(pool, NULL, vos_csum_put(pool, blk, other_bytes, NULL, 1, false)), 0);
+	}
+	assert_int_equal(compare(p, p->now), -DER_CSUM);
+	assert_int_equal(scrub_and_mend(p).left_nr, 0);
+	assert_int_equal(compare(p, p->now), 0);
+}
+
+static void
+whole_blocks_that_were_copied_as_lost_are_mended(void **state)
+{
+	struct pair *p = *state;
+
+	for (int rots = 0; rots <= 1; rots++) {
+		write_blocks(p, VOS_UPDATE_COPY | VOS_UPDATE_LOST);
+		if (rots)
+			assert_true(rot(p) > 0);
+		assert_int_equal(compare(p, p->now), -DER_CSUM);
+		assert_int_equal(scrub_and_mend(p).left_nr, 0);
+		assert_int_equal(compare(p, p->now), 0);
+	}
+}
+
+/** Blocks of a device that begin with these bytes cannot be read. */
+static const char *unreadable;
+static size_t      unreadable_bytes;
+
+__typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
+
+int
+__wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)
+{
+	const uint8_t *at = bio_ram_data(ram) + off, *end = at;
+
+	for (int i = 0; i < nr; i++)
+		end += iov[i].iov_len;
+	for (; unreadable != NULL && at < end; at += BIO_BLOCK_BYTES)
+		if (memcmp(at, unreadable, unreadable_bytes) == 0)
+			return -DER_IO;
+	return __real_bio_ram_readv(ram, off, iov, nr);
+}
+
+#define ERR_LIMIT 10
+
+static void
+one_bad_sector_does_not_make_the_disk_faulty(void **state)
+{
+	static char  first[6 * RSIZE], buf[ARRAY_BYTES];
+	struct pair *p = *state;
+
+	write_both(p, 0, 10000, 0);
+	assert_int_equal(io(p->other.cont, false, p->now, 0, (daos_recx_t){0, 6}, first), 0);
+	assert_int_equal(umem_wait_proven(p->own.pool->umem, umem_last_seq(p->own.pool->umem)), 0);
+	bio_dev_set_err_limit(p->own.dev, ERR_LIMIT);
+	unreadable = first;
+	unreadable_bytes = sizeof(first);
+	p->away = true;
+	for (int i = 0; i < 2 * ERR_LIMIT; i++) {
+		assert_int_equal(scrub_and_mend(p).left_nr, 1);
+		assert_int_equal(io(p->own.cont, false, p->now, 0, (daos_recx_t){0, 10000}, buf), -DER_IO);
+	}
+	assert_false(bio_dev_is_faulty(p->own.dev));
+	assert_int_equal(io(p->own.cont, false, p->now, 0, (daos_recx_t){5000, 5000}, buf), 0);
+	p->away = false;
+	assert_int_equal(scrub_and_mend(p).left_nr, 0);
+	unreadable = NULL;
+	assert_int_equal(compare(p, p->now), 0);
+}
+
+static void
+many_bad_sectors_make_the_disk_faulty(void **state)
+{
+	struct pair *p = *state;
+
+	write_both(p, 0, ARRAY_BYTES / RSIZE, 0);
+	assert_int_equal(umem_wait_proven(p->own.pool->umem, umem_last_seq(p->own.pool->umem)), 0);
+	assert_int_equal(vos_pool_scrub(p->own.pool, &(struct vos_scrub){0}, UINT32_MAX), 0); /* It loads the checksums. */
+	bio_dev_set_err_limit(p->own.dev, ERR_LIMIT);
+	unreadable = "";
+	unreadable_bytes = 0;
+	assert_int_equal(vos_pool_scrub(p->own.pool, &(struct vos_scrub){0}, UINT32_MAX), -DER_NVME_IO);
+	unreadable = NULL;
+	assert_true(bio_dev_is_faulty(p->own.dev));
+}
+
 static int
 group(void)
 {
@@ -321,6 +449,11 @@ group(void)
 		cmocka_unit_test_setup_teardown(damage_is_stored_until_it_is_repaired, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(a_lost_copy_accepts_only_the_right_bytes, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(an_epoch_is_not_kept_while_it_is_reclaimed, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(bytes_that_the_checksum_refutes_are_refused, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(two_equal_copies_overrule_a_wrong_checksum, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(whole_blocks_that_were_copied_as_lost_are_mended, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(one_bad_sector_does_not_make_the_disk_faulty, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(many_bad_sectors_make_the_disk_faulty, pair_init, pair_fini),
 	};
 
 	return cmocka_run_group_tests_name("vos/mend", tests, NULL, NULL);
