@@ -231,7 +231,10 @@ lifetime_find(struct rebuild_copy *copy, const struct vos_wanted *theirs, daos_e
 			if (lo >= hi || out->epochs.v[i] < theirs->epoch)
 				continue;
 			/* A list names a death only if its cause may be gone. */
-			*end = MIN_OF(*end, out->epochs.v[i] > theirs->epoch ? out->epochs.v[i] : out->deaths.v[i] ?: DAOS_EPOCH_MAX);
+			if (out->epochs.v[i] > theirs->epoch)
+				*end = MIN_OF(*end, out->epochs.v[i]);
+			else if (out->deaths.v[i] != 0)
+				*end = MIN_OF(*end, out->deaths.v[i]);
 			found_nr += out->epochs.v[i] == theirs->epoch ? hi - lo : 0;
 		}
 		crt_req_decref(rpc);
@@ -248,15 +251,19 @@ rebuild_own_read(struct rebuild_copy *copy, const struct vos_wanted *theirs, voi
 {
 	daos_epoch_t        end = MIN_OF(copy->round->work.whole_to, copy->epoch);
 	struct ds_cont_hdl *hdl; /* It makes sure that the target knows all rollbacks. */
-	int                 rc =
-                theirs->epoch < end ? ds_cont_hdl_informed(copy->round->child->spc_pool->sp_uuid, copy->cont, &hdl) : -DER_NONEXIST;
+	int                 rc;
 
+	if (theirs->epoch >= end)
+		return -DER_NONEXIST;
+	rc = ds_cont_hdl_informed(copy->round->child->spc_pool->sp_uuid, copy->cont, &hdl);
 	if (rc != 0)
 		return rc;
 	rc = own_read_at(copy, theirs, theirs->epoch, buf);
-	if (rc == -DER_NONEXIST && (rc = lifetime_find(copy, theirs, &end)) == 0)
-		rc = vos_cont_is_rolled_back(copy->vos, theirs->epoch, end) ? -DER_NONEXIST
-									    : own_read_at(copy, theirs, end - 1, buf);
+	if (rc == -DER_NONEXIST && (rc = lifetime_find(copy, theirs, &end)) == 0) {
+		/* The source forgets an overwrite that a rollback hides, and this target may still have it. */
+		end = vos_cont_unhidden_end(copy->vos, theirs->epoch, end);
+		rc = end > theirs->epoch ? own_read_at(copy, theirs, end - 1, buf) : -DER_NONEXIST;
+	}
 	ds_cont_hdl_put(hdl);
 	return rc;
 }

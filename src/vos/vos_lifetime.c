@@ -142,12 +142,14 @@ vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoc
 	return cont->timeline.rollbacks.nr > 0 ? epoch : first;
 }
 
-bool
-vos_cont_is_rolled_back(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t to)
+daos_epoch_t
+vos_cont_unhidden_end(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t end)
 {
-	const struct vos_rollback *next = vos_rollbacks_next(&cont->timeline.rollbacks, from);
+	const struct vos_rollbacks *rollbacks = &cont->timeline.rollbacks;
 
-	return next != NULL && next->at <= to;
+	for (uint32_t i = rollbacks->nr; i > 0 && rollbacks->v[i - 1].at >= from; i--)
+		end = MIN_OF(end, rollbacks->v[i - 1].to + 1);
+	return MAX_OF(from, end);
 }
 
 void

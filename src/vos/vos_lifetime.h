@@ -25,7 +25,7 @@ MAY_YIELD int vos_key_note_change(struct vos_cont *cont, daos_unit_oid_t oid, co
 daos_epoch_t vos_cont_floor(const struct vos_cont *cont);
 /** Returns the first snapshot or moment from @epoch on, but at most @floor. After a rollback it returns @epoch itself. */
 daos_epoch_t vos_cont_first_reader(const struct vos_cont *cont, daos_epoch_t epoch, daos_epoch_t floor);
-/** Was the container rolled back at an epoch from @from up to @to? */
-bool vos_cont_is_rolled_back(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t to);
+/** Returns the first epoch from @from on that any rollback hides, also one after @end, but at most @end. */
+daos_epoch_t vos_cont_unhidden_end(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t end);
 /** From its next pass on, aggregation merges no extent from before @epoch into a newer one. This is not stored. */
 void vos_cont_keep_epochs(struct vos_cont *cont, daos_epoch_t epoch);

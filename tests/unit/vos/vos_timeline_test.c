@@ -4,6 +4,7 @@
  * stopped half-way, and meets writes.
  */
 #include "vos_test_util.h"
+#include "vos/vos_lifetime.h"
 #include "vos/vos_timeline.h"
 
 #define KEY_NR    8U /**< The bits of a key's number choose its object, its dkey and its akey. Odd keys are single values. */
@@ -280,6 +281,35 @@ a_rollback_restores_the_record_size(void **state)
 	rig_fini(&w.rig);
 }
 
+/** A replica that has left at @left still has the overwrite, and must not take its bytes for those of the first write. */
+static void
+a_later_rollback_ends_the_epochs_that_replicas_share(void **state)
+{
+	daos_epoch_t first, snapshot, overwrite, left, after;
+
+	begin(false);
+	assert_int_equal(put(0, (daos_recx_t){0, 1}, REC_BYTES, 1), 0);
+	first = w.now.epoch;
+	snapshot = first + 10;
+	keep(snapshot);
+	assert_int_equal(put(0, (daos_recx_t){0, 1}, REC_BYTES, 2), 0);
+	overwrite = w.now.epoch;
+	left = overwrite + 10;
+	keep(left + 10);
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, first, left), left);
+
+	roll_back(&w.kept[1]);
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, first, left), left);
+	roll_back(&w.kept[0]); /* It is not the next rollback, and reaches further back. */
+	after = w.now.epoch + 1;
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, first, left), snapshot + 1);
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, first, after), snapshot + 1);
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, first, snapshot), snapshot);
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, overwrite, left), overwrite);
+	assert_int_equal(vos_cont_unhidden_end(w.rig.cont, after, after + 10), after + 10);
+	rig_fini(&w.rig);
+}
+
 static bool
 never(void *arg)
 {
@@ -318,6 +348,7 @@ group_run(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(all_kept_states_stay_and_the_rest_goes),
 		cmocka_unit_test(a_rollback_restores_the_record_size),
+		cmocka_unit_test(a_later_rollback_ends_the_epochs_that_replicas_share),
 		cmocka_unit_test(a_history_keeps_one_version_for_each_second),
 	};
 
