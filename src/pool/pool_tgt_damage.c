@@ -83,6 +83,7 @@ struct damage {
 
 	enum damage_kind kind;
 	bool             wants_resync; /**< KIND_RANGES: another target may have its keys */
+	uint32_t         asked_at;     /**< the map's version when it asked for the present resync; 0: none */
 
 	enum damage_outcome told; /**< by the last event */
 	struct damage      *next; /**< of the same pool */
@@ -366,6 +367,19 @@ may_leave(const struct damage *d)
 	return may;
 }
 
+/** The resync can begin before the reply arrives. */
+MAY_YIELD static int
+resync_ask(struct damage *d)
+{
+	int rc;
+
+	d->asked_at = d->pool->sp_map_version;
+	rc = pool_tgt_ask_resync(d->pool, d->tgt);
+	if (rc == -DER_RF) /* After another error, the service may have agreed all the same. */
+		d->asked_at = 0;
+	return rc;
+}
+
 MAY_YIELD static enum damage_outcome
 ranges_step(struct damage *d)
 {
@@ -378,7 +392,9 @@ ranges_step(struct damage *d)
 		return DAMAGE_GONE;
 	if (rc == 0 && !d->wants_resync) /* Otherwise a copy has brought new ranges meanwhile. */
 		return DAMAGE_REPAIRED;
-	if (wanted && (rc != -DER_DATA_LOSS || !may_leave(d) || pool_tgt_ask_resync(d->pool, d->tgt) != 0))
+	if (d->asked_at != d->pool->sp_map_version && d->pool->sp_tgt_status[d->tgt] == PO_COMP_ST_UPIN)
+		d->asked_at = 0;
+	if (wanted && (rc != -DER_DATA_LOSS || !may_leave(d) || resync_ask(d) != 0))
 		d->wants_resync = true;
 	return rc == -DER_TRUNC ? DAMAGE_LACKS_LIST : DAMAGE_LACKS_KEYS;
 }
@@ -522,6 +538,26 @@ MAY_YIELD int
 ds_pool_child_lost_keys(struct ds_pool_child *child)
 {
 	return dss_ult_execute(child->spc_pool->sp_engine, DSS_TAG_SYS, lost_keys_on_sys, child);
+}
+
+static int
+asked_on_sys(void *arg)
+{
+	const struct ds_pool_child *child = arg;
+
+	for (const struct damage *d = CONTAINER_OF(child->spc_pool, struct pool_entry, pub)->damages; d != NULL; d = d->next)
+		if (d->tgt == child->spc_tgt_idx && d->asked_at != 0)
+			return -DER_ALREADY;
+	return 0;
+}
+
+MAY_YIELD int
+ds_pool_child_asked_resync(struct ds_pool_child *child, bool *ret_asked)
+{
+	int rc = dss_ult_execute(child->spc_pool->sp_engine, DSS_TAG_SYS, asked_on_sys, child);
+
+	*ret_asked = rc == -DER_ALREADY;
+	return *ret_asked ? 0 : rc;
 }
 
 const char *

@@ -18,6 +18,7 @@
 #include "rebuild/rebuild_copy.h"
 
 #define REPLY_NR     128u
+#define CELLS_NR_MAX 8u /**< The ranges that one round adds to an object. Each change logs all of them. */
 #define OBJECT_BYTES offsetof(struct vos_lost_range, span) /**< They name the object, and order the lists. */
 
 /* ---- the source ---- */
@@ -344,6 +345,42 @@ cells_range_add(struct vos_lost_list *list, const struct vos_lost_range *range)
 	return vos_lost_list_add(list, range);
 }
 
+/** Has this round already stored a range that says as much as @range? */
+static bool
+cells_are_noted(const struct vos_lost_list *list, const struct vos_lost_range *range)
+{
+	for (size_t i = 0; i < list->nr; i++)
+		if (list->v[i].found_epoch == range->found_epoch &&
+		    is_covered(&(struct vos_lost_list){&list->v[i], 1}, &range->span, range->epoch))
+			return true;
+	return false;
+}
+
+/** If this round has too many ranges, one span replaces all of them. That costs no read, because reads of cells ignore ranges. */
+static void
+cells_ranges_limit(struct vos_lost_list *list, struct vos_lost_range wide)
+{
+	size_t found_nr = 0, left_nr = 0;
+
+	for (const struct vos_lost_range *range = list->v; range < list->v + list->nr; range++) {
+		if (range->found_epoch != wide.found_epoch)
+			continue;
+		found_nr++;
+		wide.epoch = MAX_OF(wide.epoch, range->epoch);
+		if (memcmp(&range->span.lo, &wide.span.lo, sizeof(wide.span.lo)) < 0)
+			wide.span.lo = range->span.lo;
+		if (memcmp(&range->span.hi, &wide.span.hi, sizeof(wide.span.hi)) > 0)
+			wide.span.hi = range->span.hi;
+	}
+	if (found_nr <= CELLS_NR_MAX)
+		return;
+	for (size_t i = 0; i < list->nr; i++)
+		if (!is_covered(&(struct vos_lost_list){&wide, 1}, &list->v[i].span, list->v[i].epoch))
+			list->v[left_nr++] = list->v[i];
+	list->v[left_nr] = wide;
+	list->nr = left_nr + 1;
+}
+
 MAY_YIELD int
 rebuild_lost_cells(struct rebuild_copy *copy, const struct vos_wanted *cells)
 {
@@ -356,7 +393,10 @@ rebuild_lost_cells(struct rebuild_copy *copy, const struct vos_wanted *cells)
 	uuid_copy(range.cont, copy->cont);
 	vos_span_of(copy->to, &cells->dkey, &cells->iod.iod_name, &range.span);
 	is_new = !is_covered(&own, &range.span, range.epoch); /* An old range must not cause one resync after the other. */
-	rc = rc ?: cells_range_add(&own, &range) ?: vos_lost_set(child->spc_vos, copy->cont, copy->to, &own);
+	if (rc == 0 && !cells_are_noted(&own, &range) && (rc = cells_range_add(&own, &range)) == 0) {
+		cells_ranges_limit(&own, range);
+		rc = vos_lost_set(child->spc_vos, copy->cont, copy->to, &own);
+	}
 	free(own.v);
 	return rc == 0 && is_new ? ds_pool_child_lost_keys(child) : rc;
 }
@@ -470,9 +510,9 @@ object_fill(struct rebuild_round *round, const struct vos_lost_range *first)
 	return rc == -DER_NONEXIST ? 0 : rc; /* The container was destroyed. */
 }
 
-/** Does this target have a replica of keys that are in @theirs? */
+/** Does this target have a replica of keys that are in @theirs? @was_away: it returns, and not at its own request. */
 static bool
-can_supply(const struct rebuild_round *round, const struct vos_lost_list *theirs)
+can_supply(const struct rebuild_round *round, const struct vos_lost_list *theirs, bool was_away)
 {
 	struct vos_lost_list own = {0};
 	bool                 can = false;
@@ -483,7 +523,7 @@ can_supply(const struct rebuild_round *round, const struct vos_lost_list *theirs
 		if (!is_member(round, range->oid) || vos_lost_get(round->child->spc_vos, range->cont, range->oid, &own) != 0)
 			continue;
 		/* Two targets with lost cells must not make each other resync for ever. */
-		can = uoid_has_cells(range->oid.id_shard) ? vos_pool_lost_nr(round->child->spc_vos) == 0
+		can = uoid_has_cells(range->oid.id_shard) ? was_away || vos_pool_lost_nr(round->child->spc_vos) == 0
 							  : !is_covered(&own, &range->span, 0);
 	}
 	free(own.v);
@@ -494,15 +534,19 @@ MAY_YIELD int
 rebuild_lost_fill(struct rebuild_round *round)
 {
 	struct vos_lost_list all = {0};
+	bool                 has_asked = false, was_away;
 	int                  rc = vos_lost_get_all(round->child->spc_vos, &all);
 
 	for (size_t i = 0; i < all.nr && rc == 0; i += run_at(&all, i, &all.v[i], OBJECT_BYTES).nr)
 		rc = is_member(round, all.v[i].oid) ? object_fill(round, &all.v[i]) : 0;
-	if (all.nr > 0)
+	if (all.nr > 0) {
 		ds_cont_copied(round->child);
+		rc = rc ?: ds_pool_child_asked_resync(round->child, &has_asked);
+	}
 	free(all.v);
+	was_away = !has_asked && pool_map_target(round->map, round->self)->status == PO_COMP_ST_UP;
 	for (uint32_t id = 0; id < pool_map_target_nr(round->map) && rc == 0; id++)
-		if (id != round->self && can_supply(round, &round->work.sources[id].lost))
+		if (id != round->self && can_supply(round, &round->work.sources[id].lost, was_away))
 			rc = source_ask(round, id, true);
 	return rc;
 }
