@@ -176,7 +176,8 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         places = blocks_on(disk_of(corrupt))
         if grows and not has_checksum and not are_neighbours(places, damaged[-1], FILE_BLOCKS):
             pytest.skip('the missed write is no neighbour on the disk, so it was not merged')
-        if not grows and not are_neighbours(blocks_on(disk_of(intact)), *damaged[:2]) and not are_neighbours(places, *damaged[2:]):
+        intact_has_merged = are_neighbours(blocks_on(disk_of(intact)), *damaged[:2])
+        if not grows and not intact_has_merged and not are_neighbours(places, *damaged[2:]):
             pytest.skip('no pieces are neighbours on the disk, so none were merged')
         turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
         if not has_checksum:  # Rot in the unused bytes spoils it. Earlier releases stored none at all.
@@ -191,6 +192,8 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         reintegrate(intact)
         reintegrate(corrupt)
         expect_right(unreadable() == [], 'the last intact copy of a block is gone')
+        if not grows and not intact_has_merged:
+            pytest.skip('the blocks are right, but the returning rank had merged none, so it never read at a later epoch')
 
 
 def test_replicas_that_have_merged_differently_are_not_copied():
