@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The ranges that stand for lost cells, with a list in memory as the shard. The linker drops the rest of the file. */
-#include "rebuild/rebuild_lost.c"
+#include "rebuild/rebuild_lost.c" /* NOLINT(bugprone-suspicious-include): the functions under test are static */
 
 #include <setjmp.h>
 #include <stdarg.h>
