@@ -4,6 +4,7 @@ import concurrent.futures, contextlib, ctypes, errno, fcntl, os, pathlib, random
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
+from wrong_clock import WrongClocks
 
 LEASE_S = 4
 LONG_AGO = 1000000
@@ -469,9 +470,13 @@ def test_a_holder_that_was_away_frees_no_file_that_others_have_written():
                 file.flush()
                 os.fsync(file.fileno())
 
-    with Cluster() as c:
+    class Skewed(WrongClocks, Cluster):
+        pass
+
+    with Skewed() as c:
         start(c, cached=('attr', 'dentry'))
-        one, other = without_timer(c), plain(c)
+        c.set_clock('fast', 3600)  # The holder must judge by the epochs of the engines.
+        one, other = c.mount(env={'DFS_TEST_NO_FLUSH_TIMER': '1', **c.clock_env('fast')}), plain(c)
         for name in ('data', 'new'):
             (one / name).write_text(name)
         result = stalled(c, one, remove_and_replace, append)

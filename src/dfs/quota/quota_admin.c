@@ -485,6 +485,8 @@ change_try(dfs_t *dfs, struct change *c)
 	rc = gets_limit ? EEXIST : dfs_ledger_each_row(dfs, row_has_limit, &c->to.id);
 	if (rc == EEXIST)
 		return change_store(dfs, c, c->dir != NULL && dfs_account_has_limit(&account) != gets_limit);
+	if (rc != 0 && c->own_round != 0 && c->head.round == c->own_round) /* The limit stays, and needs the usage. */
+		(void)!count_all(dfs);
 	if (rc != 0)
 		return rc;
 	if (c->head.round == c->own_round)

@@ -144,7 +144,8 @@ file_is_untouched(const struct wb_merge *m, const struct dfs_entry *entry, bool 
 	dfs_t             *dfs = m->dir_obj->dfs;
 	daos_array_stbuf_t data = {0};
 	daos_handle_t      oh;
-	uint64_t           until_ns, now_ns, real_ns = plat_realtime_ns();
+	uint64_t           until_ns, now_ns;
+	daos_epoch_t       present = dfs_decided_at(m->th); /* An engine has chosen it, so this host's clock plays no part. */
 	int                rc;
 
 	wb_lock(dfs->wb);
@@ -159,7 +160,7 @@ file_is_untouched(const struct wb_merge *m, const struct dfs_entry *entry, bool 
 		return daos_der2errno(rc);
 	rc = daos_array_stat(oh, DAOS_TX_NONE, &data, NULL);
 	(void)daos_array_close(oh, NULL);
-	*ret_untouched = data.st_max_epoch <= hlc_from_unix_ns(real_ns - (now_ns - until_ns));
+	*ret_untouched = data.st_max_epoch <= present - MIN_OF(present, hlc_span_from_ns(now_ns - until_ns));
 	return daos_der2errno(rc);
 }
 

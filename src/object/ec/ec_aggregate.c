@@ -571,6 +571,17 @@ aggregate_once(struct aggregator *agg)
 	return rc;
 }
 
+MAY_YIELD static bool
+cont_exists(const struct aggregator *agg)
+{
+	struct vos_cont *cont;
+	int              rc = vos_cont_open(agg->child->spc_vos, agg->cont, &cont);
+
+	if (rc == 0)
+		vos_cont_close(cont);
+	return rc != -DER_NONEXIST;
+}
+
 MAY_YIELD static void
 aggregator_ult(void *arg)
 {
@@ -584,8 +595,10 @@ aggregator_ult(void *arg)
 
 		if (child->spc_pool->sp_filling) /* A rebuild retains old versions, so aggregation would free no space. */
 			continue;
-		if (agg->from == DAOS_EPOCH_MAX && agg->version == child->spc_pool->sp_map_version)
+		if (agg->from == DAOS_EPOCH_MAX && agg->version == child->spc_pool->sp_map_version) {
+			agg->awaits_map = cont_exists(agg);
 			continue;
+		}
 		rc = aggregate_once(agg);
 		failed_nr = rc == 0 ? 0 : failed_nr + 1;
 		if (rc != 0)

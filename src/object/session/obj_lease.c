@@ -323,13 +323,12 @@ obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsi
 	struct lease_key key = {0};
 	struct vos_cont *vos;
 	uint64_t         until_ns = plat_boot_ns() + LIFE_NS, recalled_ns;
-	bool             awaits_claims;
-	int              rc = vos_cont_open(child->spc_vos, cont, &vos);
+	bool             awaits_claims = false;
 
-	if (rc != 0)
-		return rc == -DER_NONEXIST ? 0 : rc;
-	awaits_claims = cont_is_in_grace(ls, vos);
-	vos_cont_close(vos);
+	if (vos_cont_open(child->spc_vos, cont, &vos) == 0) { /* A shard on a dead disk could store no batch anyway. */
+		awaits_claims = cont_is_in_grace(ls, vos);
+		vos_cont_close(vos);
+	}
 	while (awaits_claims && plat_boot_ns() < ls->grace_ns)
 		if (!recall_wait(ls, child, until_ns))
 			return -DER_AGAIN;

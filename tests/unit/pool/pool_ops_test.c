@@ -529,7 +529,7 @@ snapshot_is_taken_back(void **state)
 				      .opc = CONT_OPC(CONT_TGT_SNAPS), .rank = CRT_FAULT_ANY_RANK,
 				      .prob_ppm = 1000000, .fires_max = 1};
 
-	lost.fires_max++; /* the recall of leases comes first, and may fail */
+	lost.interval = 2; /* the recall of leases comes first */
 	a.in.snap.cont = box.cont;
 	a.in.snap.cont_hdl = box.hdl;
 	assert_int_equal(crt_fault_set(crt, &lost), 0);
