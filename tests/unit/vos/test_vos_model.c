@@ -936,8 +936,10 @@ model_test(enum rig_kind kind, uint32_t thresh, uint64_t single_max, uint64_t se
 			assert_int_equal(vos_pool_check(m->rig.pool), 0);
 	}
 	assert_int_equal(vos_pool_check(m->rig.pool), 0);
-	if (m->power_losses)
+	if (m->power_losses) { /* The device may have failed in a checkpoint that no step has noticed. */
+		power_cycle(m);
 		bio_ram_fail_after(m->rig.ram, UINT64_MAX);
+	}
 	all_gone_check(m);
 	rig_fini(&m->rig);
 	free(m->hist);
