@@ -670,6 +670,8 @@ obj_call_change(struct obj_call *call, int (*change)(struct obj_call *call, cons
 		rc = space_await(call, begun_ns, &since);
 		if (rc != 0)
 			return rc;
+		if (!call->member && (call->in->flags & OBJ_RF_AGGREGATE)) /* It needs its own epoch, so a later pass repeats it. */
+			return -DER_NOSPACE;
 		begun_ns = plat_now_ns();
 		/* What came back was merged up to some moment since: no change may come before it. The epoch of a member is its
 		 * leader's, who may have given up meanwhile; if it is too old by now, EP_OLD tells the leader to begin anew. */
