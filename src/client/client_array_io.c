@@ -140,6 +140,19 @@ static int  array_io_part_start(struct array_io_part *part);
 static void array_io_pending_drop(struct array_io *io);
 
 static void
+array_io_part_add(struct array_io *io, struct array_io_part *part)
+{
+	int rc;
+
+	io->pending_nr++;
+	rc = array_io_part_start(part);
+	if (rc != 0) {
+		io->pending_nr--;
+		io->rc = rc;
+	}
+}
+
+static void
 array_io_size_found(void *arg, int rc)
 {
 	struct array_io *io = arg;
@@ -149,12 +162,7 @@ array_io_size_found(void *arg, int rc)
 	for (uint32_t i = 0; i < io->plan.piece_nr && io->rc == 0 && daos_handle_is_inval(io->args.th); i++) {
 		if (array_io_gap_end(&io->parts[i]) == 0)
 			continue;
-		io->pending_nr++;
-		rc = array_io_part_start(&io->parts[i]);
-		if (rc != 0) {
-			io->pending_nr--;
-			io->rc = rc;
-		}
+		array_io_part_add(io, &io->parts[i]);
 	}
 	array_io_pending_drop(io);
 }
@@ -330,12 +338,7 @@ array_io_start(void *arg, int rc)
 			io->holes = true;
 			continue;
 		}
-		io->pending_nr++;
-		rc = array_io_part_start(&io->parts[i]);
-		if (rc != 0) {
-			io->pending_nr--;
-			io->rc = rc;
-		}
+		array_io_part_add(io, &io->parts[i]);
 	}
 	array_io_pending_drop(io);
 }

@@ -221,7 +221,7 @@ settle_advice(daos_handle_t coh, int err)
 	if (daos_cont_query_damage(coh, &damage) == 0 && damage != DAOS_DAMAGE_NONE)
 		return "An administrator must first bring the excluded ranks back, or run `dmg pool accept-loss`";
 	if (err == EROFS)
-		return "A follower's copy must be made anew, and a bucket with object lock needs the right to set its ACL";
+		return "A follower's copy must be created again, and a bucket with object lock needs the right to set its ACL";
 	if (err == ENOSPC)
 		return "That needs free space, and room for one more snapshot";
 	return "Repair what `daos container list-damaged` names, with `daos filesystem fix-sb` or `check`";

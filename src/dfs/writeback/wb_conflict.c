@@ -2,7 +2,7 @@
 /**
  * Merges a late batch with the changes that other clients have made since its lease expired. Their changes always stay, because
  * they may be synced. A new object that cannot have its name gets another one, and a conflicting removal or attribute is dropped.
- * What is too damaged to compare (EIO) counts as changed.
+ * An entry or a file that cannot be read (EIO) counts as changed.
  *
  * These functions run in the transaction of the batch, without the lock. The names of a batch do not change.
  */

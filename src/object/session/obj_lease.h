@@ -49,9 +49,9 @@ int obj_lease_pass_copy(struct obj_call *call) MUST_CHECK;
 /** A change has passed, and is under way until obj_lease_change_end(), which may be called for any request. */
 void obj_lease_change_begin(struct obj_call *call);
 void obj_lease_change_end(struct obj_call *call);
-/** Until what is lent of a container has come back or run out, also from before a restart. AGAIN: not within some seconds */
+/** Waits until a container's leases are returned or expired, including those from before a restart. AGAIN: not yet */
 MAY_YIELD int obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsigned char cont[16]) MUST_CHECK;
-/** Recalls those of all containers, and nothing is lent for a while: the engine is about to stop. */
+/** Recalls the leases of all containers, and grants none for a while, because the engine is about to stop. */
 MAY_YIELD void obj_leases_settle(struct obj_leases *ls);
 /** The leases of the calling target. */
 struct obj_leases *obj_leases_own(void);

@@ -467,7 +467,7 @@ a_rollback_at_any_step_of_a_removal_restores_the_quota(void **state)
 	static const enum removal removals[] = {REMOVAL_LISTED, REMOVAL_UNLISTED, REMOVAL_BY_RENAME, REMOVAL_OF_DIRECTORY};
 
 	has_quota = true;
-	for (size_t i = 0; i < ARRAY_NR(removals); i++) /* Quotas need a notice, so nothing is exempt. */
+	for (size_t i = 0; i < ARRAY_NR(removals); i++) /* With quotas, each removal uses the list of orphans. */
 		for (uint32_t step = 1; removal_roll_back(removals[i], 4, step); step++)
 			;
 	has_quota = false;

@@ -346,7 +346,7 @@ happens(sem_t *event)
 	return sem_timedwait(event, &(struct timespec){.tv_sec = time(NULL) + 60}) == 0;
 }
 
-/** Stripes 0 and 1 are replicas, and the cells of stripe 2 have no stub. A pass drops those after it has come by the other two. */
+/** Stripes 0 and 1 are replicas. Stripe 2 is punched, so a pass drops its cells after it has visited the other two. */
 static void
 put_work_for_a_pass(uint8_t *buf)
 {
