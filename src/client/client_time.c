@@ -19,11 +19,19 @@ calendar_request(daos_handle_t coh, uint32_t timeout_s, uint64_t *ret_confirmed_
 	return client_run(dc_calendar_request, &args, sizeof(args), NULL);
 }
 
+/** Returns a reference, or NULL for a bad handle. */
+static struct dc_cont *
+cont_get(daos_handle_t coh)
+{
+	struct client *cl = client_current();
+
+	return cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+}
+
 static struct timespec
 time_of(daos_handle_t coh, daos_epoch_t epoch, bool may_wait)
 {
-	struct client  *cl = client_current();
-	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct dc_cont *cont = cont_get(coh);
 	struct timespec time;
 	uint64_t        unused_ns;
 
@@ -51,22 +59,21 @@ client_known_time_of(daos_handle_t coh, daos_epoch_t epoch)
 
 /** Not the client's own logical clock, which stays ahead after its wall clock has been. */
 static daos_epoch_t
-present_epoch(struct client *cl, struct dc_pool *pool)
+present_epoch(struct dc_pool *pool)
 {
 	uint64_t origin = pool->dp_svc.ds_origin;
 
-	return origin != 0 ? origin + hlc_span_from_ns(plat_now_ns()) : hlc_get(client_hlc(cl));
+	return origin != 0 ? origin + hlc_span_from_ns(plat_now_ns()) : hlc_get(client_hlc(client_current()));
 }
 
 struct timespec
 client_latest_time_of(daos_handle_t coh, daos_epoch_t epoch)
 {
-	struct client  *cl = client_current();
-	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct dc_cont *cont = cont_get(coh);
 	struct timespec time = {0};
 
 	if (cont != NULL) {
-		hlc_to_timespec(dc_calendar_latest_time_of(cont->dc_pool, epoch ?: present_epoch(cl, cont->dc_pool)), &time);
+		hlc_to_timespec(dc_calendar_latest_time_of(cont->dc_pool, epoch ?: present_epoch(cont->dc_pool)), &time);
 		dc_cont_put(cont);
 	}
 	return time;
@@ -76,8 +83,7 @@ client_latest_time_of(daos_handle_t coh, daos_epoch_t epoch)
 static bool
 lacks_calendar(daos_handle_t coh)
 {
-	struct client  *cl = client_current();
-	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct dc_cont *cont = cont_get(coh);
 	bool            lacks;
 
 	if (cont == NULL)
@@ -101,14 +107,13 @@ client_latest_time(daos_handle_t coh, struct timespec now)
 uint64_t
 client_time_before_steps_back(daos_handle_t coh)
 {
-	struct client  *cl = client_current();
-	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	struct dc_cont *cont = cont_get(coh);
 	uint64_t        epoch, latest;
 	bool            has_stepped_back;
 
 	if (cont == NULL)
 		return 0;
-	epoch = present_epoch(cl, cont->dc_pool);
+	epoch = present_epoch(cont->dc_pool);
 	latest = dc_calendar_latest_time_of(cont->dc_pool, epoch);
 	has_stepped_back = latest > dc_calendar_time_of(cont->dc_pool, epoch);
 	dc_cont_put(cont);

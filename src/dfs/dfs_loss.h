@@ -40,9 +40,11 @@ int dfs_loss_check_since(const struct dfs_loss_mark *mark) MUST_CHECK;
 /** These two enclose each call of a listing. With @has_names, the error waits for the next call. */
 void dfs_loss_before_list(daos_anchor_t *anchor);
 int  dfs_loss_after_list(dfs_obj_t *dir, daos_anchor_t *anchor, bool has_names) MUST_CHECK;
-/** dfs_iterate() without that error, for the walks that examine or repair what remains (dfs_dir.c). */
-int dfs_iterate_remaining(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op,
-			  void *arg) MUST_CHECK;
+/**
+ * Calls @op with each name of @dir from @from on, or from the start if that is NULL. It does not report the loss, because its
+ * callers examine or repair what remains (dfs_dir.c).
+ */
+int dfs_each_remaining(dfs_obj_t *dir, const daos_anchor_t *from, dfs_filler_cb_t op, void *arg) MUST_CHECK;
 
 /** Records the end of a file that has survived a loss, so that no later hole counts as lost. A failure can only cause errors. */
 void dfs_loss_before_write(dfs_obj_t *file);

@@ -203,17 +203,12 @@ static int
 sweep_table(struct check *c, daos_obj_id_t oid)
 {
 	const struct dfs_entry entry = {.oid = oid, .mode = S_IFDIR}; /* its keys are listed like names */
-	daos_anchor_t          anchor = DAOS_ANCHOR_INIT;
 	dfs_obj_t             *table;
 	int                    rc = dfs_obj_from_entry(c->dfs, c->dfs->super_oid, "", O_RDWR, &entry, &table);
 
 	if (rc != 0)
 		return rc;
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = 256;
-
-		rc = dfs_iterate_remaining(c->dfs, table, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), sweep_row, NULL);
-	}
+	rc = dfs_each_remaining(table, NULL, sweep_row, NULL);
 	(void)dfs_release(table);
 	return rc;
 }

@@ -25,7 +25,6 @@
 
 #define EXCHANGE_PREFIX ".dfs-exchange-"
 #define SURVEY_NR_MAX   10
-#define LIST_NR         256u
 
 /** A directory that the survey has read, with the name through which it first came there. */
 struct folder {
@@ -118,17 +117,6 @@ claim_add(struct survey *s, struct claim claim, const struct dfs_entry *entry, c
 	return 0;
 }
 
-static int
-keys_each(dfs_t *dfs, dfs_obj_t *dir, dfs_filler_cb_t cb, void *arg)
-{
-	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = 0;
-
-	while (rc == 0 && !daos_anchor_is_eof(&anchor))
-		rc = dfs_iterate_remaining(dfs, dir, &anchor, &(uint32_t){LIST_NR}, (size_t)LIST_NR * (DFS_MAX_NAME + 1), cb, arg);
-	return rc;
-}
-
 static struct folder *
 folder_find(const struct survey *s, daos_obj_id_t oid)
 {
@@ -155,7 +143,8 @@ folder_read(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t visit, v
 		free(s->current);
 		return ENOMEM;
 	}
-	return keys_each(dfs, dir, visit, visit_arg) ?: dfs_loss_find(dir, &s->current->loss); /* The listing finds a split. */
+	/* The listing finds a split. */
+	return dfs_each_remaining(dir, NULL, visit, visit_arg) ?: dfs_loss_find(dir, &s->current->loss);
 }
 
 static int
@@ -195,7 +184,7 @@ table_read(struct survey *s, uint32_t number)
 
 	if (rc != 0)
 		return rc;
-	rc = keys_each(s->view, table, table_row_note, s);
+	rc = dfs_each_remaining(table, NULL, table_row_note, s);
 	(void)dfs_release(table);
 	return rc;
 }

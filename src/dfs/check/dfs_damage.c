@@ -13,7 +13,6 @@
 #include "dfs/check/dfs_tree.h"
 #include "object/client/obj_client.h"
 
-#define LIST_NR          256
 #define CHUNKS_PER_GROUP 64 /**< a file with so many chunks for each group is taken to have data in every group */
 
 struct damage_walk {
@@ -401,18 +400,12 @@ relay_name(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 }
 
 static int
-list_part(dfs_t *dfs, dfs_obj_t *dir, uint32_t part, struct name_relay *relay)
+list_part(dfs_obj_t *dir, uint32_t part, struct name_relay *relay)
 {
 	daos_anchor_t anchor;
-	int           rc = 0;
 
 	dfs_dir_part_anchor(dir, part, &anchor);
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = LIST_NR;
-
-		rc = dfs_iterate_remaining(dfs, dir, &anchor, &nr, (size_t)LIST_NR * (DFS_MAX_NAME + 1), relay_name, relay);
-	}
-	return rc;
+	return dfs_each_remaining(dir, &anchor, relay_name, relay);
 }
 
 /** Lists the intact groups of @oid, which is @dir or its tail. Reports the directory if there are others. */
@@ -432,7 +425,7 @@ list_object(struct damage_walk *walk, dfs_obj_t *dir, daos_obj_id_t oid, struct 
 
 		damage = MAX_OF(damage, of_group);
 		if (of_group == DAOS_DAMAGE_NONE)
-			rc = list_part(dir->dfs, dir, first_part + grp, relay);
+			rc = list_part(dir, first_part + grp, relay);
 		if (rc == EIO && relay->rc == 0) {
 			is_unreadable = true;
 			rc = 0;

@@ -119,15 +119,7 @@ dfs_tree_read(dfs_t *dfs, dfs_obj_t *top, const struct dfs_tree_reader *reader, 
 static int
 list_all_names(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t visit_name, void *visit_arg, void *arg)
 {
-	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = 0;
-
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = 256;
-
-		rc = dfs_iterate_remaining(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), visit_name, visit_arg);
-	}
-	return rc;
+	return dfs_each_remaining(dir, NULL, visit_name, visit_arg);
 }
 
 static int

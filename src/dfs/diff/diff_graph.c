@@ -3,8 +3,6 @@
 #include "dfs/diff/diff.h"
 #include "dfs/dfs_loss.h"
 
-#define NAMES_AT_ONCE 256u
-
 static bool
 inode_has_key(const struct d_hash_node *node, const void *key, size_t key_bytes)
 {
@@ -157,19 +155,13 @@ diff_dir_read(struct diff_run *run, daos_obj_id_t oid, uint32_t marks)
 	int                rc = 0;
 
 	for (enum diff_side side = DIFF_OLD; side < DIFF_SIDE_NR && rc == 0; side++) {
-		dfs_t        *dfs = run->mounts[side];
-		daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-		dfs_obj_t    *dir;
+		dfs_t     *dfs = run->mounts[side];
+		dfs_obj_t *dir;
 
 		rc = dfs_obj_from_entry(dfs, dfs->super_oid, "", O_RDONLY, &(struct dfs_entry){.mode = S_IFDIR, .oid = oid}, &dir);
 		if (rc != 0)
 			return rc;
-		while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-			uint32_t nr = NAMES_AT_ONCE;
-
-			rc = dfs_iterate_remaining(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), listed_name_read,
-						   &reading);
-		}
+		rc = dfs_each_remaining(dir, NULL, listed_name_read, &reading);
 		(void)dfs_release(dir);
 	}
 	return rc;

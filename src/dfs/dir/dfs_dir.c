@@ -12,6 +12,7 @@
 #include "dfs/dfs_loss.h"
 
 #define LIST_NR_MAX 1024
+#define WALK_NR     256u /* A recursive walk keeps one such page for each level. */
 
 /* ---- listing ---- */
 
@@ -71,8 +72,8 @@ name_pass(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 	return n->op == NULL ? 0 : n->op(dfs, obj, name, n->arg);
 }
 
-int
-dfs_iterate_remaining(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op, void *arg)
+static int
+iterate_remaining(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op, void *arg)
 {
 	struct naming naming = {op, arg, size};
 	uint32_t      seen = 0;
@@ -98,6 +99,17 @@ dfs_iterate_remaining(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_
 }
 
 int
+dfs_each_remaining(dfs_obj_t *dir, const daos_anchor_t *from, dfs_filler_cb_t op, void *arg)
+{
+	daos_anchor_t anchor = from != NULL ? *from : (daos_anchor_t)DAOS_ANCHOR_INIT;
+	int           rc = 0;
+
+	while (rc == 0 && !daos_anchor_is_eof(&anchor))
+		rc = iterate_remaining(dir->dfs, dir, &anchor, &(uint32_t){WALK_NR}, (size_t)WALK_NR * (DFS_MAX_NAME + 1), op, arg);
+	return rc;
+}
+
+int
 dfs_iterate(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, size_t size, dfs_filler_cb_t op, void *arg)
 {
 	bool lists = dir_check(dfs, obj) == 0 && anchor != NULL && nr != NULL && *nr > 0 && size >= DFS_MAX_NAME;
@@ -105,7 +117,7 @@ dfs_iterate(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, siz
 
 	if (lists)
 		dfs_loss_before_list(anchor);
-	rc = dfs_iterate_remaining(dfs, obj, anchor, nr, size, op, arg);
+	rc = iterate_remaining(dfs, obj, anchor, nr, size, op, arg);
 	return rc == 0 && lists ? dfs_loss_after_list(obj, anchor, *nr > 0) : rc;
 }
 

@@ -215,16 +215,9 @@ dfs_ledger_end_doom(dfs_t *dfs, daos_handle_t th, uint64_t ino, daos_epoch_t dec
 int
 dfs_ledger_each_row(dfs_t *dfs, dfs_filler_cb_t fn, void *arg)
 {
-	dfs_obj_t     super = {.dfs = dfs, .oid = dfs->super_oid, .oh = dfs->super_oh, .mode = S_IFDIR};
-	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = 0;
+	dfs_obj_t super = {.dfs = dfs, .oid = dfs->super_oid, .oh = dfs->super_oh, .mode = S_IFDIR};
 
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = 256;
-
-		rc = dfs_iterate_remaining(dfs, &super, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), fn, arg);
-	}
-	return rc;
+	return dfs_each_remaining(&super, NULL, fn, arg);
 }
 
 int

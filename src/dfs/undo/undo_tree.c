@@ -8,8 +8,7 @@
 #include "dfs/dfs_snap.h"
 #include "dfs/dfs_loss.h"
 
-#define DEPTH_MAX     2048
-#define NAMES_AT_ONCE 64
+#define DEPTH_MAX 2048
 
 enum undo_pass {
 	PASS_RESTORE,  /* leaves out files for which a quota is too small, or whose name a later directory has */
@@ -122,15 +121,8 @@ visit_child(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
 static int
 visit_children(struct dir_visit v, dfs_obj_t *listed)
 {
-	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = ++v.walk->depth > DEPTH_MAX ? ELOOP : 0;
+	int rc = ++v.walk->depth > DEPTH_MAX ? ELOOP : dfs_each_remaining(listed, NULL, visit_child, &v);
 
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = NAMES_AT_ONCE;
-
-		rc = dfs_iterate_remaining(listed->dfs, listed, &anchor, &nr, (size_t)NAMES_AT_ONCE * (DFS_MAX_NAME + 1),
-					   visit_child, &v);
-	}
 	v.walk->depth--;
 	return rc == 0 && listed == v.dir->past.obj ? dfs_loss_check_names(listed) : rc;
 }
