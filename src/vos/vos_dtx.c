@@ -802,8 +802,8 @@ vos_dtx_note(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch)
 
 	if (vos_dtx_check(cont, id, NULL) != VOS_DTX_UNKNOWN)
 		return 0;
-	vos_tx_begin(cont->pool);
-	return vos_tx_end_async(cont->pool, NULL, vos_dtx_committed_add(cont, id, epoch), &seq);
+	vos_change_begin(cont->pool);
+	return vos_tx_end_async(cont->pool, NULL, vos_change_check(cont->pool, vos_dtx_committed_add(cont, id, epoch)), &seq);
 }
 
 MAY_YIELD int

@@ -205,9 +205,12 @@ vos_tx_end_settled(struct vos_pool *pool, struct vos_cont_df *cont, int rc, uint
 MAY_YIELD int
 vos_tx_end_async(struct vos_pool *pool, struct vos_cont_df *cont, int rc, uint64_t *ret_seq)
 {
+	uint64_t shown_before = pool->shown_seq, seq = umem_last_seq(pool->umem) + 1;
+
+	pool->shown_seq = seq; /* Others see the change while its commit waits for space in the log. */
 	rc = vos_tx_end_settled(pool, cont, rc, ret_seq);
-	if (rc == 0)
-		pool->shown_seq = MAX_OF(pool->shown_seq, *ret_seq);
+	if (umem_last_seq(pool->umem) < seq) /* An abort does not yield. */
+		pool->shown_seq = shown_before;
 	return rc;
 }
 

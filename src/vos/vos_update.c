@@ -784,8 +784,8 @@ change_note(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t epoc
 MAY_YIELD int
 vos_obj_note_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch)
 {
-	vos_tx_begin(cont->pool);
-	return vos_tx_end(cont->pool, cont->df, change_note(cont, &oid, epoch));
+	vos_change_begin(cont->pool);
+	return vos_tx_end(cont->pool, cont->df, vos_change_check(cont->pool, change_note(cont, &oid, epoch)));
 }
 
 MAY_YIELD int

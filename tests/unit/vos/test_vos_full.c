@@ -2,6 +2,8 @@
 /** A pool whose heap is full still commits what it has prepared, and still frees space. */
 #include "vos_test_util.h"
 #include "base/util.h"
+#include "umem/umem_ckpt.h"
+#include "umem/umem_log.h"
 #include "vos/vos_dtx.h"
 #include "vos/vos_headroom.h"
 #include "vos/vos_internal.h"
@@ -131,6 +133,65 @@ other_changes_leave_space_for_a_commit(void **state)
 }
 
 static void
+notes_of_a_rebuild_leave_space_for_a_commit(void **state)
+{
+	struct rig rig;
+	uint64_t   nr;
+
+	rig_init(&rig, RIG_VOLATILE, &heap_size);
+	assert_int_equal(put_key(&rig, 1, KEY_BYTES_MAX, VOS_DTX_PREPARE), 0);
+	nr = fill_with_updates(&rig, 2, 1000);
+	while (vos_dtx_note(rig.cont, &(struct dtx_id){.hlc = nr}, nr) == 0)
+		nr++;
+	while (vos_obj_note_change(rig.cont, object_nr(nr), nr) == 0)
+		nr++;
+	must_commit(&rig, 1);
+	rig_fini(&rig);
+}
+
+struct writer {
+	struct rig rig;
+	uint64_t   nr; /**< the epoch of its present change */
+	bool       may_stop;
+};
+
+static void
+prepare_until_stopped(void *arg)
+{
+	struct writer *w = arg;
+
+	for (; !w->may_stop; w->nr++) {
+		struct dtx_id id = id_nr(w->nr);
+
+		assert_int_equal(put_key(&w->rig, w->nr, KEY_BYTES_MAX, VOS_DTX_PREPARE), 0);
+		assert_int_equal(vos_dtx_abort(w->rig.cont, &id), 0);
+	}
+}
+
+/** A member that finds the change of a resent request confirms it after vos_cont_wait_durable(). */
+static void
+a_change_that_waits_for_the_log_is_not_yet_durable(void **state)
+{
+	struct writer w = {.nr = 1};
+	struct umem  *u;
+	struct ult   *ult;
+	uint64_t      unshown_nr;
+
+	rig_init(&w.rig, RIG_RAM, &(struct rig_size){16 << 20, 4 << 20});
+	u = w.rig.pool->umem;
+	ult_mutex_lock(&u->ckpt->lock);
+	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, prepare_until_stopped, &w, 0, &ult), 0);
+	while (d_list_empty(&u->log->space_waiters))
+		ult_yield();
+	unshown_nr = umem_last_seq(u) - w.rig.pool->shown_seq;
+	w.may_stop = true;
+	ult_mutex_unlock(&u->ckpt->lock);
+	ult_join(ult);
+	rig_fini(&w.rig);
+	assert_int_equal(unshown_nr, 0);
+}
+
+static void
 space_comes_back_after_punches_used_the_reserve(void **state)
 {
 	for (uint32_t reserve_pct = 0; reserve_pct <= 5; reserve_pct += 5) {
@@ -230,6 +291,8 @@ run_group(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_is_prepared_can_be_committed),
 		cmocka_unit_test(other_changes_leave_space_for_a_commit),
+		cmocka_unit_test(notes_of_a_rebuild_leave_space_for_a_commit),
+		cmocka_unit_test(a_change_that_waits_for_the_log_is_not_yet_durable),
 		cmocka_unit_test(space_comes_back_after_punches_used_the_reserve),
 		cmocka_unit_test(prepared_punches_can_be_committed),
 		cmocka_unit_test(a_container_is_destroyed_without_a_free_byte),
