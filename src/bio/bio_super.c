@@ -14,17 +14,25 @@
 
 static const uint64_t copy_off[2] = {0, BIO_SUPER_COPY_OFF};
 
+/** An unreadable copy counts as bad. Without a good copy the read error is returned, so that the device never looks empty. */
 static int
 super_load(struct bio_dev *dev, struct bio_super_df **ret_df, enum bio_super_state state[2])
 {
 	struct bio_super_df *df = aligned_alloc(BIO_BLOCK_BYTES, 2 * sizeof(*df));
-	int                  rc = df == NULL ? -DER_NOMEM : 0;
+	int                  read_rc = 0, rc = df == NULL ? -DER_NOMEM : 0;
 
 	for (int i = 0; rc == 0 && i < 2; i++) {
 		rc = bio_dev_pread(dev, copy_off[i], &df[i], sizeof(df[i]));
+		if (rc == -DER_IO) {
+			memset(&df[i], 0, sizeof(df[i]));
+			read_rc = rc;
+			rc = 0;
+		}
 		if (rc == 0)
 			state[i] = bio_super_judge(&df[i]);
 	}
+	if (rc == 0 && state[0] != BIO_SUPER_GOOD && state[1] != BIO_SUPER_GOOD)
+		rc = read_rc;
 	if (rc != 0) {
 		free(df);
 		return rc;

@@ -102,18 +102,19 @@ copy_read(struct bio_dev *dev, uint32_t copy, struct bio_table_df *t)
 int
 bio_table_read(struct bio_dev *dev)
 {
-	struct bio_table_df *other = aligned_alloc(BIO_BLOCK_BYTES, sizeof(*other));
+	struct bio_table_df *other = aligned_alloc(BIO_BLOCK_BYTES, sizeof(*other)), *copies[2] = {dev->table, other};
 	bool                 good[2] = {false, false};
-	int                  rc      = other == NULL ? -DER_NOMEM : 0;
+	int                  read_rc = 0, rc = other == NULL ? -DER_NOMEM : 0;
 
-	if (rc == 0)
-		rc = copy_read(dev, 0, dev->table);
-	if (rc == 0)
-		rc = copy_read(dev, 1, other);
-	if (rc == 0)
-		rc = table_check(dev, dev->table, &good[0]);
-	if (rc == 0)
-		rc = table_check(dev, other, &good[1]);
+	for (uint32_t copy = 0; rc == 0 && copy < 2; copy++) {
+		rc = copy_read(dev, copy, copies[copy]) ?: table_check(dev, copies[copy], &good[copy]);
+		if (rc == -DER_IO) { /* The other copy may be intact. */
+			read_rc = rc;
+			rc = 0;
+		}
+	}
+	if (rc == 0 && !good[0] && !good[1])
+		rc = read_rc;
 	if (rc != 0) {
 		free(other);
 		return rc;

@@ -42,6 +42,7 @@ struct replay {
 	uint8_t         *window; /**< block aligned */
 	uint64_t         window_vpos;
 	size_t           window_len;
+	uint64_t         flawed_to_vpos; /**< The end of the last window that had an unreadable block. */
 	uint64_t         end_vpos; /**< one lap behind the start */
 	uint64_t         gen;      /**< of the last batch; none of an earlier one can follow */
 	uint8_t         *large;    /**< a batch longer than a window */
@@ -49,24 +50,43 @@ struct replay {
 	void            *restored; /**< the last batch that was corrected */
 };
 
+MAY_YIELD static int
+window_read(struct replay *r, uint64_t vpos, size_t bytes)
+{
+	int rc = log_ring_io(r->log, vpos, r->window, bytes, false);
+
+	r->window_vpos = vpos;
+	r->window_len = rc == 0 ? bytes : 0;
+	return rc;
+}
+
+/** Reads ahead, except near an unreadable block: that may lie in the unused part of the ring. */
+MAY_YIELD static int
+window_move(struct replay *r, uint64_t vpos, size_t needed_bytes)
+{
+	size_t bytes = MIN_OF(WINDOW_BYTES, r->end_vpos - vpos);
+	int    rc;
+
+	if (vpos >= r->flawed_to_vpos) {
+		rc = window_read(r, vpos, bytes);
+		if (rc != -DER_IO)
+			return rc;
+		r->flawed_to_vpos = vpos + bytes;
+	}
+	return window_read(r, vpos, needed_bytes);
+}
+
 /** A pointer to [vpos, +bytes) of the ring, read through the window or on its own. */
 MAY_YIELD static int
 replay_map(struct replay *r, uint64_t vpos, size_t bytes, const uint8_t **ret_ptr)
 {
-	int rc;
-
 	if (vpos >= r->window_vpos && vpos + bytes <= r->window_vpos + r->window_len) {
 		*ret_ptr = r->window + (vpos - r->window_vpos);
 		return 0;
 	}
 	if (bytes <= WINDOW_BYTES) {
-		r->window_len  = MIN_OF(WINDOW_BYTES, r->end_vpos - vpos);
-		r->window_vpos = vpos;
-		rc             = log_ring_io(r->log, vpos, r->window, r->window_len, false);
-		*ret_ptr       = r->window;
-		if (rc != 0)
-			r->window_len = 0;
-		return rc;
+		*ret_ptr = r->window;
+		return window_move(r, vpos, bytes);
 	}
 	if (bytes > r->large_cap) {
 		free(r->large);
@@ -372,7 +392,11 @@ check_tail(struct replay *r, uint64_t stop_vpos)
 	int                        rc    = 0;
 
 	for (uint64_t vpos = stop_vpos + BIO_BLOCK_BYTES; vpos < end; vpos += BIO_BLOCK_BYTES) {
-		rc = replay_batch(r, vpos, &batch);
+		rc = replay_map(r, vpos, BIO_BLOCK_BYTES, &(const uint8_t *){NULL});
+		if (rc == -DER_IO) /* It could only have a batch if the readable block at @stop_vpos were damaged too. */
+			continue;
+		if (rc == 0)
+			rc = replay_batch(r, vpos, &batch);
 		if (rc != 0)
 			return rc;
 		if (batch != NULL) {

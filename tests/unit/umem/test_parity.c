@@ -2,6 +2,7 @@
 /** An aged heap restores its damaged pages, its page table and its headers by itself. */
 #include "parity_erase.h"
 #include "umem_fixture.h"
+#include "bio/bio_int.h"
 
 #define MIB        (1U << 20)
 #define ITEM_BYTES 4096U
@@ -214,6 +215,53 @@ no_stripe_is_safe_to_fill(struct rig *r)
 	items_compare(r);
 }
 
+static void
+bytes_hide(const struct rig *r, uint64_t dev_off, uint64_t bytes)
+{
+	unreadable = bio_ram_data(r->f.ram) + dev_off;
+	unreadable_end = unreadable + bytes;
+}
+
+MAY_YIELD static void
+unreadable_copies_of_the_device(struct rig *r)
+{
+	const uint64_t offs[] = {0, BIO_SUPER_COPY_OFF, BIO_TABLE_OFF(0), BIO_TABLE_OFF(1)};
+
+	for (size_t i = 0; i < ARRAY_NR(offs); i++) {
+		bytes_hide(r, offs[i], BIO_BLOCK_BYTES);
+		reopen(r);
+	}
+	items_compare(r);
+	fix_close(&r->f);
+	bytes_hide(r, 0, BIO_SUPER_COPY_OFF + BIO_BLOCK_BYTES);
+	assert_int_equal(fix_open(&r->f), -DER_IO); /* UNINIT would invite a format. */
+	unreadable = NULL;
+	assert_int_equal(fix_open(&r->f), 0);
+}
+
+/** The block at which the log ends may hold an acknowledged batch. Those behind it cannot. */
+MAY_YIELD static void
+unreadable_end_of_the_log(struct rig *r)
+{
+	uint64_t ring_off = (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES + UMEM_HDR_AREA, ring_bytes, head;
+
+	reopen(r);
+	assert_int_equal(bio_ram_track(r->f.ram), 0);
+	head = r->f.u->log->head_vpos;
+	ring_bytes = r->f.u->log->ring_bytes;
+	assert_true(item_write(r, 0));
+	bio_ram_fail_after(r->f.ram, 0);
+	fix_close(&r->f);
+	bio_ram_power_loss(r->f.ram, 1);
+	bytes_hide(r, ring_off + head % ring_bytes, BIO_BLOCK_BYTES);
+	assert_int_equal(fix_open(&r->f), -DER_IO);
+	bytes_hide(r, ring_off + (head + (uint64_t)16 * BIO_BLOCK_BYTES) % ring_bytes, BIO_BLOCK_BYTES);
+	assert_int_equal(fix_open(&r->f), 0);
+	assert_in_range(r->f.dev->health.err_nr, 1, 2);
+	unreadable = NULL;
+	items_compare(r);
+}
+
 MAY_YIELD static void
 table_and_headers(struct rig *r)
 {
@@ -312,6 +360,8 @@ main(void)
 		CASE(mirror_ends_and_returns),
 		CASE(writes_during_read_errors),
 		CASE(no_stripe_is_safe_to_fill),
+		CASE(unreadable_copies_of_the_device),
+		CASE(unreadable_end_of_the_log),
 	};
 
 	assert_int_equal(d_log_init(), 0);
