@@ -30,13 +30,22 @@ failure_note(struct pull *pull, const struct rebuild_item *item, int rc)
 {
 	const struct pool_target *source = pool_map_target(pull->round->map, item->entry.source);
 
-	pull->failure_nr += rc == -DER_NOSPACE ? FAILURE_NR_MAX : 1;
+	if (rc == -DER_NOSPACE && pull->rc == -DER_NOSPACE)
+		return;
+	pull->failure_nr++;
 	if (pull->rc == 0 || pull->rc == -DER_AGAIN || rc == -DER_NOSPACE)
 		pull->rc = rc;
 	D_INFO("pool " DF_UUID ": target %u could not copy object " DF_UOID " of container " DF_UUID
 	       " from target %u of rank %u: " DF_RC "; it tries again",
 	       DP_UUID(pull->round->child->spc_pool->sp_uuid), pull->round->child->spc_tgt_idx, DP_UOID(item->entry.oid),
 	       DP_UUID(item->entry.cont), source->tgt_idx, source->rank, DP_RC(rc));
+}
+
+/** A full target goes on with the shards that it already has, because their copy may remove more than it adds. */
+static bool
+is_worth_trying(const struct pull *pull, const struct rebuild_item *item)
+{
+	return item->state != REBUILD_ITEM_DONE && (pull->rc != -DER_NOSPACE || item->entry.is_own || item->own_nr > 0);
 }
 
 MAY_YIELD static void
@@ -51,7 +60,7 @@ items_copy(struct pull *pull)
 
 		pull->left_nr--;
 		work->next = (work->next + 1) % work->list.items.nr;
-		if (item->state == REBUILD_ITEM_DONE)
+		if (!is_worth_trying(pull, item))
 			continue;
 		rc = D_PLANTED(D_PLANTED_FULL_EARLY) ? 0 : rebuild_item_copy(round, item);
 		item->state = rc == 0 ? REBUILD_ITEM_DONE : REBUILD_ITEM_FAILED;
