@@ -144,8 +144,10 @@ obj_carry_out(struct obj_call *call, const struct obj_body *body, uint64_t flags
 		rc = obj_split_admit(call);
 	if (rc == 0)
 		rc = body->judge(call, dtx, flags, &io);
-	if (rc == 0 && lead != NULL && body->join != NULL)
+	if (rc == 0 && lead != NULL && body->join != NULL) {
 		rc = body->join(call, lead);
+		call->is_other_full = rc == -DER_NOSPACE;
+	}
 	if (rc == 0 && lead != NULL && how == VOS_DTX_PREPARE) /* also if there are no others: a part may get some before it ends */
 		dtx_lead_send(lead, &member_ops, call);
 	if (rc == 0 && body->fill != NULL)
@@ -178,7 +180,7 @@ lead_change(struct obj_call *call, const struct obj_body *body)
 	struct dtx_lead lead;
 	uint32_t        csum = 0;
 	bool            alone;
-	int             rc;
+	int             rc, end_rc;
 
 	D_ASSERT(call->joint && !call->member);
 	rc = dtx_lead_begin(&lead, call->hdl, &call->dti, obj_call_group(call), body->dkey, is_conditional(call, body));
@@ -206,10 +208,11 @@ lead_change(struct obj_call *call, const struct obj_body *body)
 		rc = dtx_await(call->hdl, &id);
 		return rc == 0 ? OBJ_CALL_REPEAT : rc;
 	}
-	rc = dtx_lead_end(&lead, rc, csum);
+	end_rc = dtx_lead_end(&lead, rc, csum);
+	call->is_other_full |= rc == 0 && end_rc == -DER_NOSPACE;
 	if (body->ended != NULL)
-		body->ended(call, &lead, rc);
-	return rc;
+		body->ended(call, &lead, end_rc);
+	return end_rc;
 }
 
 static MAY_YIELD int

@@ -650,11 +650,30 @@ space_await(struct obj_call *call, uint64_t begun_ns, uint64_t *since)
 	uint64_t now_ns = plat_now_ns(), until_ns = now_ns + MIN_OF(OBJ_RECLAIM_SHARE * (now_ns - begun_ns), OBJ_RECLAIM_NS_MAX);
 	int      rc = ds_cont_reclaim(call->hdl, since);
 
-	if (rc == -DER_NOSPACE && !(call->in->flags & OBJ_RF_AGGREGATE)) /* EC aggregation can wait, so it is worth no history. */
+	/* A full target gives up its own history. EC aggregation can wait, so it is worth none. */
+	if (rc == -DER_NOSPACE && !call->is_other_full && !(call->in->flags & OBJ_RF_AGGREGATE))
 		rc = ds_cont_reclaim_history(call->hdl, since);
 	while (rc == 0 && plat_now_ns() < until_ns && ds_cont_reclaim(call->hdl, since) == 0)
 		;
 	return rc;
+}
+
+static uint64_t
+free_bytes(const struct obj_call *call)
+{
+	struct vos_pool_info info;
+
+	vos_pool_query(call->hdl->sch_pool->spc_vos, &info);
+	return info.scm_free + info.nvme_free;
+}
+
+MAY_YIELD void
+obj_call_free_space(struct obj_call *call, uint64_t wait_ns)
+{
+	uint64_t since = 0, before = free_bytes(call), until_ns = plat_now_ns() + wait_ns;
+
+	while (space_await(call, plat_now_ns(), &since) == 0 && free_bytes(call) <= before && plat_now_ns() < until_ns)
+		;
 }
 
 MAY_YIELD int
@@ -673,6 +692,7 @@ obj_call_change(struct obj_call *call, int (*change)(struct obj_call *call, cons
 		if (!call->member && (call->in->flags & OBJ_RF_AGGREGATE)) /* It needs its own epoch, so a later pass repeats it. */
 			return -DER_NOSPACE;
 		begun_ns = plat_now_ns();
+		call->is_other_full = false;
 		/* What came back was merged up to some moment since: no change may come before it. The epoch of a member is its
 		 * leader's, who may have given up meanwhile; if it is too old by now, EP_OLD tells the leader to begin anew. */
 		if (!call->member)

@@ -58,6 +58,7 @@ struct obj_call {
 	bool                   member;   /**< it comes from the group's leader, and is to be prepared */
 	bool                   part;     /**< of a transaction that another group's leader decides */
 	bool                   cells;    /**< a change that touches cells of an erasure code, and goes to all members */
+	bool                   is_other_full;   /**< The last try found no space on another target. */
 	bool                   assumes_unsplit; /**< its client knows of no split map of the object */
 	struct obj_ec          ec;       /**< of an update or a transaction */
 	struct obj_ec_update  *ec_update; /**< of ec_write.c */
@@ -66,6 +67,7 @@ struct obj_call {
 	d_iov_t                late;      /**< update with OBJ_RF_LATE: a copy of the end of its bulk */
 	d_iov_t                note;      /**< for the records of a transaction of several groups */
 	uint32_t               part_nr;   /**< other groups of a transaction that is decided here */
+	uint32_t               full_part_nr; /**< How often one of them has lacked space. */
 	uint32_t               counts_as; /**< enum ds_pool_op */
 	uint64_t               begun_ns;
 	uint64_t               paced_ns;  /**< of a copy that may go on; 0: it has not come so far */
@@ -146,6 +148,8 @@ uint64_t obj_call_user_bytes(const struct obj_call *call);
  * again. */
 MAY_YIELD int obj_call_change(struct obj_call *call,
 			      int (*change)(struct obj_call *call, const void *in)) MUST_CHECK;
+/** For a change that cannot be repeated here: waits until some space has come back, none can, or @wait_ns have passed. */
+MAY_YIELD void obj_call_free_space(struct obj_call *call, uint64_t wait_ns);
 
 /* obj_server_draft.c */
 /** Makes call->draft of the header's. INVAL | REC2BIG | NOMEM */

@@ -25,6 +25,7 @@
 #include "vos/vos_sealed.h"
 
 #define PART_TIMEOUT_S 5
+#define FULL_TRY_NR    3u
 #define PART_NS_MAX    (10 * NSEC_PER_SEC) /**< then the client asks again */
 #define PAUSE_NS       (2 * NSEC_PER_MSEC)
 
@@ -310,6 +311,8 @@ join(struct obj_call *call, struct dtx_lead *lead)
 	}
 	D_ASSERT(at == in->ops.nr);
 	rc = join_all(call, lead, &j);
+	if (rc == -DER_NOSPACE && call->full_part_nr++ < FULL_TRY_NR) /* The part has freed some, but needs a later epoch. */
+		rc = -DER_TX_BUSY;
 	if (D_PLANTED(D_PLANTED_UNPROMISED))
 		rc = 0;
 	free(j.v);
@@ -493,7 +496,12 @@ take_part(struct obj_call *call, struct dtx_lead *lead, const struct dtx_note *n
 	call->member_in = in;
 	call->assumes_unsplit = assumes_unsplit(&in->ops);
 	d_iov_set(&call->note, (void *)note, sizeof(*note));
-	return dtx_part_promise(lead, obj_carry_out(call, &body, 0, VOS_DTX_PREPARE, lead, NULL));
+	rc = obj_carry_out(call, &body, 0, VOS_DTX_PREPARE, lead, NULL);
+	if (rc != -DER_NOSPACE)
+		return dtx_part_promise(lead, rc);
+	rc = dtx_part_promise(lead, rc);
+	obj_call_free_space(call, PART_TIMEOUT_S * NSEC_PER_SEC / 2); /* for the next try of the decider */
+	return rc;
 }
 
 static MAY_YIELD void
