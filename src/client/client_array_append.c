@@ -7,6 +7,9 @@
  *
  * A record that crosses the border of a chunk is stored by one transaction, so a client that pauses or dies leaves all of it or
  * nothing. The caller divides what is too large for that.
+ *
+ * A truncation punches chunks one after the other. An append that begins a chunk in between would stay behind a hole. So such an
+ * append is a transaction that reads the chunk before, and a truncation looks at the end again after its punches.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
 #include <endian.h>
@@ -29,6 +32,8 @@
 /* The largest record that one transaction stores. */
 #define WHOLE_BYTES_MAX    (4u << 20)
 #define WHOLE_CHUNK_NR_MAX 1000u
+
+#define CUT_NR_MAX 16 /* passes of one truncation; a steady writer of whole chunks must not starve it */
 
 struct append {
 	struct client_array *array;
@@ -134,7 +139,14 @@ piece_bytes(const struct append *a, size_t from)
 	return MIN_OF(a->bytes - from, chunk_cells - (a->off + from) % chunk_cells);
 }
 
-/** Without a transaction, the chunk must end where the piece begins. In one, the chunks of later pieces must be empty. */
+/** An empty chunk does not show that the array still reaches it. */
+static bool
+begins_at_border(const struct append *a, size_t from)
+{
+	return a->off + from > 0 && (a->off + from) % a->array->chunk_cells == 0;
+}
+
+/** Without a transaction, the chunk must end where the piece begins. In one, a chunk that the piece begins must be empty. */
 static int
 piece_write(const struct append *a, daos_handle_t th, size_t from)
 {
@@ -150,7 +162,7 @@ piece_write(const struct append *a, daos_handle_t th, size_t from)
 
 	if (rc != 0)
 		return rc;
-	args.flags = from >= piece_bytes(a, 0) ? DAOS_COND_AKEY_INSERT : 0;
+	args.flags = begins_at_border(a, from) ? DAOS_COND_AKEY_INSERT : 0;
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	client_array_akey(&iods[0].iod_name);
 	d_iov_set(&iov, (void *)(a->buf + from), recx.rx_nr);
@@ -162,7 +174,7 @@ piece_write(const struct append *a, daos_handle_t th, size_t from)
 	return client_run(daos_handle_is_valid(th) ? dc_obj_update_task : dc_obj_update_at_end_task, &args, sizeof(args), NULL);
 }
 
-/* ---- records that cross a border ---- */
+/* ---- records that cross a border, or begin at one ---- */
 
 static size_t
 record_bytes_max(const struct client_array *array)
@@ -187,7 +199,7 @@ client_array_append_fit(daos_handle_t oh, size_t bytes)
 static int
 end_confirm(struct append *a, daos_handle_t th)
 {
-	uint64_t      chunk_cells = a->array->chunk_cells, dkey_nr = a->off / chunk_cells + 1, end;
+	uint64_t      chunk_cells = a->array->chunk_cells, dkey_nr = a->off / chunk_cells + !begins_at_border(a, 0), end;
 	daos_recx_t   recx = {0};
 	d_iov_t       dkey, akey;
 	daos_handle_t oh;
@@ -200,6 +212,8 @@ end_confirm(struct append *a, daos_handle_t th)
 	if (rc != 0 && rc != -DER_NONEXIST)
 		return rc;
 	end = recx.rx_idx + recx.rx_nr;
+	if (begins_at_border(a, 0))
+		return end == chunk_cells ? 0 : -DER_EXIST;
 	if (end < a->off % chunk_cells || end >= chunk_cells)
 		return -DER_EXIST;
 	a->off += end - a->off % chunk_cells;
@@ -268,7 +282,7 @@ inner_write(const struct append *a)
 static int
 append_try(struct append *a)
 {
-	return piece_bytes(a, 0) == a->bytes ? inner_write(a) : crossing_write(a);
+	return piece_bytes(a, 0) == a->bytes && !begins_at_border(a, 0) ? inner_write(a) : crossing_write(a);
 }
 
 int
@@ -307,6 +321,36 @@ client_array_receipt_redeem(daos_handle_t oh, const struct client_array_receipt 
 	*bytes = MIN_OF(*bytes, record_bytes_max(array));
 	client_array_put(array);
 	return rc;
+}
+
+/* ---- changing the size beside appends ---- */
+
+/** EXIST: behind @size there is a hole, and then data from the border of a chunk on */
+static int
+stray_find(struct client_array *array, daos_handle_t oh, uint64_t size)
+{
+	uint64_t end = 0, hole = size, data = size;
+	int      rc = daos_array_get_size(oh, DAOS_TX_NONE, &end, NULL);
+
+	if (rc != 0 || end <= size || (end - 1) / array->chunk_cells == size / array->chunk_cells)
+		return rc == -DER_IO ? 0 : rc;        /* Lost keys hide the end from appends, too. */
+	while (rc == 0 && data == hole && data < end) /* An append may fill the hole between the two searches. */
+		rc = client_array_seek(oh, data, false, &hole) ?: client_array_seek(oh, hole, true, &data);
+	if (rc == 0 && data > hole && data % array->chunk_cells == 0)
+		return -DER_EXIST;
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+int
+client_array_truncate(daos_handle_t oh, uint64_t size)
+{
+	struct client_array *array = client_array_get(client_current(), oh);
+	int                  rc = array == NULL ? -DER_NO_HDL : -DER_EXIST;
+
+	for (unsigned nr = 0; rc == -DER_EXIST && nr < CUT_NR_MAX; nr++)
+		rc = daos_array_set_size(oh, DAOS_TX_NONE, size, NULL) ?: stray_find(array, oh, size);
+	client_array_put(array);
+	return rc == -DER_EXIST ? 0 : rc;
 }
 
 int

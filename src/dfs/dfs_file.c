@@ -313,12 +313,6 @@ dfs_get_size_by_oid(dfs_t *dfs, daos_obj_id_t oid, daos_size_t chunk_size, daos_
 	return daos_der2errno(rc);
 }
 
-static int
-array_size_set(daos_handle_t oh, uint64_t size)
-{
-	return daos_array_set_size(oh, DAOS_TX_NONE, size, NULL);
-}
-
 int
 dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 {
@@ -329,7 +323,7 @@ dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 	if (size == 0 && !client_array_is_head(obj->oid) && obj->findable_ns == DFS_HINT_STORED) /* This punches the hint, too. */
 		obj->findable_ns = 0;
 	dfs_loss_before_write(obj);
-	rc = dfs_charge_resize(obj, size, array_size_set) ?: dfs_loss_punched(obj, size, UINT64_MAX);
+	rc = dfs_charge_resize(obj, size, client_array_truncate) ?: dfs_loss_punched(obj, size, UINT64_MAX);
 	return change_confirm(obj, dfs_hint_after(obj, rc));
 }
 

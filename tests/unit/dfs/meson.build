@@ -37,9 +37,11 @@ if is_variable('testcluster_dep')
         dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dc_req_create,--wrap=obj_split_admit'),
       suite: 'dfs', protocol: 'exitcode', timeout: 300)
   endforeach
-  test('dfs/read_leases',
-    executable('dfs_read_leases_test', 'dfs_read_leases_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
+  foreach name : ['read_leases', 'rotation']
+    test('dfs/' + name,
+      executable(f'dfs_@name@_test', f'dfs_@name@_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
+        link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
+  endforeach
   test('dfs/ds3',
     executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
