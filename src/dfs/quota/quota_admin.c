@@ -337,15 +337,12 @@ row_clear(dfs_t *dfs, dfs_obj_t *super, const char *key, void *head)
 	return 0;
 }
 
-/** ECANCELED: @head is outdated, and nothing has changed */
+/** Removes accounts, charges and marks, after @head has turned quotas off. */
 static int
-quotas_end(dfs_t *dfs, struct dfs_ledger_head head)
+remains_clear(dfs_t *dfs, struct dfs_ledger_head head)
 {
-	int rc = round_begin(dfs, &head, DFS_LEDGER_OFF);
+	int rc = dfs_ledger_each_row(dfs, row_clear, &head);
 
-	if (rc != 0)
-		return rc;
-	rc = dfs_ledger_each_row(dfs, row_clear, &head);
 	if (rc == ECANCELED) /* a later command has taken over */
 		return mount_resync(dfs);
 	if (rc == 0)
@@ -368,7 +365,7 @@ dfs_quota_clear(dfs_t *dfs)
 	for (unsigned nr = 0; rc == ECANCELED && nr < TRY_NR_MAX; nr++) {
 		rc = dfs_head_get(dfs, DAOS_TX_NONE, &head);
 		if (rc == 0 && head.round != 0) /* otherwise the container never had quotas */
-			rc = quotas_end(dfs, head);
+			rc = round_begin(dfs, &head, DFS_LEDGER_OFF) ?: remains_clear(dfs, head);
 	}
 	return rc;
 }
@@ -417,7 +414,6 @@ struct change {
 	dfs_obj_t                 *dir; /**< NULL unless the account belongs to a directory below the root */
 	const char                *path;
 	struct dfs_ledger_head     head, next; /**< the head record before and after the change */
-	uint64_t                   own_round;  /**< that an earlier try has begun, or 0 */
 };
 
 /** Writes the head record even if it stays the same, so that this conflicts with the beginning of a round. */
@@ -462,38 +458,55 @@ change_store(dfs_t *dfs, struct change *c, bool needs_count)
 	return rc == 0 ? mount_resync(dfs) : rc;
 }
 
+static bool
+leaves_limit(const struct change *c, const struct dfs_account *account)
+{
+	for (unsigned r = 0; r < DFS_RESOURCE_NR; r++)
+		if ((c->to.limit[r] == DFS_QUOTA_KEEP ? account->limit[r] : c->to.limit[r]) != DFS_QUOTA_NONE)
+			return true;
+	return false;
+}
+
 /**
- * The last quota takes two tries. The first begins a round. Any limit that is stored after that ends the round, so the search of
- * the second try holds as long as the head record is unchanged. ECANCELED: try again
+ * Turns quotas off, unless a limit remains (EEXIST). The search is outside of @th, or reports of usage would restart it. That is
+ * safe, because whoever stores a limit writes the head record, which @th has read. ECANCELED
  */
+static int
+last_tx(daos_handle_t th, void *arg)
+{
+	struct change     *c = arg;
+	struct dfs_account account;
+	int                rc = head_require(c->dfs, th, &c->head);
+
+	if (rc == 0)
+		rc = dfs_account_get(c->dfs, DAOS_TX_NONE, c->to.id, 0, &account);
+	if (rc != 0 && rc != ENOENT)
+		return rc;
+	if (leaves_limit(c, &account))
+		return ECANCELED;
+	c->next = head_after(&c->head, DFS_LEDGER_OFF);
+	return dfs_ledger_each_row(c->dfs, row_has_limit, &c->to.id) ?: dfs_head_put(c->dfs, th, &c->next);
+}
+
+/** ECANCELED: try again */
 static int
 change_try(dfs_t *dfs, struct change *c)
 {
 	struct dfs_account account = {0};
-	bool               gets_limit = false;
+	bool               gets_limit;
 	int                rc = dfs_head_get(dfs, DAOS_TX_NONE, &c->head);
 
 	if (rc == 0 && c->head.state != DFS_LEDGER_OFF)
 		rc = dfs_account_get(dfs, DAOS_TX_NONE, c->to.id, c->head.round, &account);
 	if (rc != 0 && rc != ENOENT)
 		return rc;
-	for (unsigned r = 0; r < DFS_RESOURCE_NR; r++)
-		gets_limit |= (c->to.limit[r] == DFS_QUOTA_KEEP ? account.limit[r] : c->to.limit[r]) != DFS_QUOTA_NONE;
-	if (!dfs_account_has_limit(&account) &&
-	    !gets_limit) /* a round of our own needs a count if another client has removed the limit */
-		return (c->own_round != 0 && c->head.round == c->own_round ? count_all(dfs) : 0) ?: ENODATA;
-	rc = gets_limit ? EEXIST : dfs_ledger_each_row(dfs, row_has_limit, &c->to.id);
+	gets_limit = leaves_limit(c, &account);
+	if (!dfs_account_has_limit(&account) && !gets_limit)
+		return ENODATA;
+	rc = gets_limit ? EEXIST : dfs_ledger_tx(dfs, last_tx, c);
 	if (rc == EEXIST)
 		return change_store(dfs, c, c->dir != NULL && dfs_account_has_limit(&account) != gets_limit);
-	if (rc != 0 && c->own_round != 0 && c->head.round == c->own_round) /* The limit stays, and needs the usage. */
-		(void)!count_all(dfs);
-	if (rc != 0)
-		return rc;
-	if (c->head.round == c->own_round)
-		return quotas_end(dfs, c->head);
-	rc = round_begin(dfs, &c->head, DFS_LEDGER_COUNTING);
-	c->own_round = rc == 0 ? c->head.round : 0;
-	return rc ?: ECANCELED;
+	return rc ?: mount_resync(dfs) ?: remains_clear(dfs, c->next);
 }
 
 int

@@ -27,6 +27,9 @@ static void     usage_check(void);
 static _Thread_local unsigned calls_to_rival; /* 0: no second command is going to run */
 static void                   rival_run(void);
 
+static _Thread_local enum { WATCH_OFF, WATCH_ON, WATCH_LOOKING } watch;
+static void watched_check(void);
+
 /** All calls of libdaos begin with it. */
 int
 __wrap_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev, tse_task_t **ret_task)
@@ -36,6 +39,8 @@ __wrap_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t *ev
 		usage_check();
 	if (calls_to_rival > 0 && --calls_to_rival == 0)
 		rival_run();
+	if (watch == WATCH_ON)
+		watched_check();
 	return __real_dc_task_create(func, sched, ev, ret_task);
 }
 
@@ -840,6 +845,31 @@ a_quota_outlasts_the_removal_of_the_last_other_one(void **state)
 	race_at_each_call(5, NONE);
 }
 
+/** What another client finds if the command is killed here. */
+static void
+watched_check(void)
+{
+	dfs_quota_t quota;
+
+	watch = WATCH_LOOKING;
+	if (dfs_quota_report(mounts[1], DIR_AT("/"), take_first, &quota) != ENODATA) {
+		assert_int_equal(quota.dq_bytes, 100);
+		assert_true(quota.dq_counted);
+	}
+	watch = WATCH_ON;
+}
+
+static void
+the_last_quota_keeps_its_usage_until_it_is_gone(void **state)
+{
+	OK(file_make(mounts[0], NULL, "f", 100));
+	OK(dfs_quota_set(mounts[0], DIR_AT("/"), 1000, NONE));
+	watch = WATCH_ON;
+	OK(dfs_quota_set(mounts[0], DIR_AT("/"), NONE, NONE));
+	watch = WATCH_OFF;
+	assert_int_equal(dfs_quota_recount(mounts[0]), ENODATA);
+}
+
 static void
 a_quota_that_returns_outlasts_a_recount(void **state)
 {
@@ -875,6 +905,7 @@ main(void)
 		TEST(two_first_quotas_both_stay),
 		TEST(a_quota_outlasts_the_removal_of_the_last_other_one),
 		TEST(a_quota_that_returns_outlasts_a_recount),
+		TEST(the_last_quota_keeps_its_usage_until_it_is_gone),
 	};
 
 	return cmocka_run_group_tests_name("dfs/quota", tests, mounted_start, mounted_stop);
