@@ -3,7 +3,7 @@
  * Nobody knows the keys in a lost range, so only a punch of the whole object ends that range. The readable keys wait meanwhile in
  * another object, the *shelter*:
  *
- *  1. Each key that any replica can read is copied to the shelter, and is read back.
+ *  1. Each key that any replica can read is copied to the shelter, and is read back. The object's targets must have space for it.
  *  2. The superblock gets a mark that names the object, and that makes mounts fail.
  *  3. The object is punched. The keys are copied back, and are read back.
  *  4. The mark allows mounts again, and the shelter is removed. Until a relink has ended, no check deletes files without a name.
@@ -28,6 +28,18 @@
 
 #define MARK_AKEY "DFS_REWRITE"
 
+/* Upper estimates of what a target stores beside the keys and values. */
+#define KEY_BYTES          320u
+#define EXTENT_BYTES       128u
+#define BLOCK_BYTES        4096u
+#define META_RESERVE_BYTES (1u << 20) /* that a target keeps, whatever the pool's property says */
+
+/** What the copy takes in one replica. */
+struct cost {
+	uint64_t data_thresh, reserve_pct; /**< of the pool */
+	uint64_t bytes[DAOS_MEDIA_MAX];
+};
+
 struct rewrite {
 	daos_obj_id_t     oid, shelter_oid;
 	daos_handle_t     super, object, shelter; /**< these handles follow no split */
@@ -36,6 +48,7 @@ struct rewrite {
 	daos_handle_t     to;                    /**< gets the values that are read */
 	uint64_t          value_nr;              /**< that were written */
 	uint64_t          dkey_nr;               /**< in the shelter */
+	struct cost       cost;
 	bool              has_protected_objects; /**< of S3, with a key or a retention in an extended attribute */
 };
 
@@ -146,6 +159,75 @@ dfs_drop_note_relinked(dfs_t *dfs)
 	return daos_der2errno(rc == 0 && state == MARK_RELINK_DUE ? mark_set(&r, MARK_NONE) : rc);
 }
 
+/* ---- space ---- */
+
+static int
+cost_begin(struct cost *cost, daos_handle_t poh)
+{
+	struct daos_prop_entry entries[] = {{.dpe_type = DAOS_PROP_PO_DATA_THRESH}, {.dpe_type = DAOS_PROP_PO_SPACE_RB}};
+	int rc = daos_pool_query(poh, NULL, NULL, &(daos_prop_t){.dpp_nr = ARRAY_NR(entries), .dpp_entries = entries}, NULL);
+
+	*cost = (struct cost){.data_thresh = entries[0].dpe_val, .reserve_pct = entries[1].dpe_val};
+	return rc;
+}
+
+/** Each value counts with both its keys twice, because the index of changes stores them too. */
+static void
+cost_add(struct cost *cost, const daos_key_t *dkey, const daos_iod_t *iod, size_t bytes)
+{
+	cost->bytes[DAOS_MEDIA_SCM] += KEY_BYTES + 2 * (dkey->iov_len + iod->iod_name.iov_len) + iod->iod_nr * EXTENT_BYTES;
+	if (bytes >= cost->data_thresh)
+		cost->bytes[DAOS_MEDIA_NVME] += align_up(bytes, (size_t)BLOCK_BYTES);
+	else
+		cost->bytes[DAOS_MEDIA_SCM] += bytes + bytes / 4; /* the heap rounds sizes up */
+}
+
+/** Of several groups, one may get twice its share. NOSPACE */
+static int
+target_check_space(const struct cost *cost, daos_handle_t poh, const struct pl_shard *shard, uint32_t grp_nr)
+{
+	uint64_t           need[DAOS_MEDIA_MAX];
+	daos_target_info_t info;
+	int                rc = daos_pool_query_target(poh, shard->tgt_idx, shard->rank, &info, NULL);
+
+	if (rc != 0)
+		return rc;
+	for (unsigned m = 0; m < DAOS_MEDIA_MAX; m++)
+		need[m] = MIN_OF(cost->bytes[m], 2 * cost->bytes[m] / grp_nr);
+	if (info.ta_space.s_total[DAOS_MEDIA_NVME] == 0) {
+		need[DAOS_MEDIA_SCM] += need[DAOS_MEDIA_NVME];
+		need[DAOS_MEDIA_NVME] = 0;
+	}
+	for (unsigned m = 0; m < DAOS_MEDIA_MAX; m++) {
+		uint64_t reserve = info.ta_space.s_total[m] / 100 * cost->reserve_pct;
+		uint64_t wanted = need[m] + MAX_OF(reserve, m == DAOS_MEDIA_SCM ? META_RESERVE_BYTES : 0);
+
+		if (need[m] == 0 || wanted <= info.ta_space.s_free[m])
+			continue;
+		printf("DFS checker: target %u of rank %u needs %" PRIu64 " kB more free %s space; the object is unchanged\n",
+		       shard->tgt_idx, shard->rank, (wanted - info.ta_space.s_free[m]) / 1000 + 1,
+		       m == DAOS_MEDIA_SCM ? "metadata" : "data");
+		return -DER_NOSPACE;
+	}
+	return 0;
+}
+
+/** The punch may free nothing, because of a snapshot or a history. NOSPACE */
+static int
+space_check(const struct rewrite *r, const dfs_t *dfs)
+{
+	struct pl_layout *layout;
+	int               rc = client_obj_layout(dfs->coh, r->oid, &layout);
+
+	if (rc != 0)
+		return rc;
+	for (uint32_t i = 0; rc == 0 && i < layout->shard_nr; i++)
+		if (layout->shards[i].keeps)
+			rc = target_check_space(&r->cost, dfs->poh, &layout->shards[i], layout->grp_nr);
+	free(layout);
+	return rc;
+}
+
 /* ---- copying ---- */
 
 static int
@@ -156,6 +238,7 @@ value_put(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t bytes
 	int             rc = daos_obj_update(r->to, DAOS_TX_NONE, 0, dkey, 1, iod, &sgl, NULL);
 
 	r->value_nr++;
+	cost_add(&r->cost, dkey, iod, bytes);
 	return is_lost(rc) ? -DER_UNREACH : rc; /* The callers would take a failed write for a lost key, and drop that. */
 }
 
@@ -390,7 +473,9 @@ rewrite_run(struct rewrite *r, const dfs_t *dfs)
 	D_ASSERT(replica_nr > 0);
 	r->has_protected_objects =
 		dfs_has_feature(dfs, DFS_FEATURE_OBJECT_LOCK) || dfs_has_feature(dfs, DFS_FEATURE_ENCRYPTED_OBJECTS);
-	rc = shelter_fill(r, dfs->coh, replica_nr) ?: replicas_count(dfs->poh, dfs->coh, r->oid, &replica_nr, &version_after);
+	rc = cost_begin(&r->cost, dfs->poh) ?: shelter_fill(r, dfs->coh, replica_nr) ?: space_check(r, dfs);
+	if (rc == 0)
+		rc = replicas_count(dfs->poh, dfs->coh, r->oid, &replica_nr, &version_after);
 	if (rc == 0 && version_after != version) /* A read may have failed only because its replica was absent. */
 		rc = -DER_RF;
 	if (rc == 0)

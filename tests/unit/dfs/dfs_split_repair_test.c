@@ -93,6 +93,35 @@ a_shelter_that_has_lost_keys_replaces_nothing(void **state)
 	dir_verify(OLD_NR, "old0", NULL);
 }
 
+/** The snapshots keep each copy, so each rewrite has less space than the one before. */
+static void
+a_rewrite_does_not_begin_without_space_to_end(void **state)
+{
+	enum { LINK_NR = 300 };
+	unsigned done_nr = 0;
+	int      rc = 0;
+
+	for (unsigned i = 0; i < LINK_NR; i++) {
+		char       name[16], target[2000] = {0};
+		dfs_obj_t *link;
+
+		snprintf(name, sizeof(name), "link%u", i);
+		memset(target, 't', sizeof(target) - 1);
+		OK(dfs_open(splitter.fs, splitter.dir, name, S_IFLNK | 0777, O_RDWR | O_CREAT, 0, 0, target, &link));
+		OK(dfs_release(link));
+	}
+	while (rc == 0) {
+		OK(daos_cont_create_snap(splitter.coh, &(daos_epoch_t){0}, NULL, NULL));
+		rc = dfs_drop_lost_of(splitter.fs, world.head);
+		done_nr += rc == 0;
+	}
+	assert_int_equal(rc, ENOSPC);
+	assert_true(done_nr > 0);
+	container_stop(NULL);
+	mount_open(&splitter);
+	assert_true(dkey_nr_of(world.head) >= OLD_NR + LINK_NR);
+}
+
 static void
 the_check_recovers_or_frees_a_directory_without_a_name(void **state)
 {
@@ -166,6 +195,15 @@ a_repair_keeps_files_whose_names_collide(void **state)
 	OK(dfs_release(hidden));
 }
 
+static int
+small_world_start(void **state)
+{
+	world.tc = tc_start(&(struct tc_opts){.engine_nr = 1, .tgt_nr = 2});
+	tc_pool_create_sized(world.tc, "pool", 16u << 20, 16u << 20, NULL);
+	world.client = tc_client_start(world.tc);
+	return daos_pool_connect("pool", NULL, DAOS_PC_RW, &world.poh, NULL, NULL);
+}
+
 int
 main(void)
 {
@@ -178,6 +216,8 @@ main(void)
 		TEST_IN(replicated, the_check_recovers_or_frees_a_directory_without_a_name),
 		TEST_IN(replicated, a_repair_keeps_files_whose_names_collide),
 	};
+	const struct CMUnitTest full_tests[] = {TEST_IN(single, a_rewrite_does_not_begin_without_space_to_end)};
 
-	return cmocka_run_group_tests_name("repairs of split directories", tests, world_start, world_stop);
+	return cmocka_run_group_tests_name("repairs of split directories", tests, world_start, world_stop) +
+	       cmocka_run_group_tests_name("repairs in a full pool", full_tests, small_world_start, world_stop);
 }
