@@ -4,6 +4,7 @@
  * one is a single update or punch of that dkey, or part of a transaction, hence atomic
  * (dfs_internal.h, invariants 1 and 2).
  */
+#include "dfs/dfs_acl.h"
 #include "dfs/dfs_internal.h"
 
 #include <stdatomic.h>
@@ -11,6 +12,7 @@
 #include "container/cont_client.h"
 #include "dfs/dfs_bucket.h"
 #include "object/client/obj_client.h"
+#include "object/obj_rpc.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
 
@@ -321,6 +323,12 @@ dfs_tx_run_insert(dfs_obj_t *dir, int (*fn)(daos_handle_t th, void *arg), void *
 
 /* ---- images ---- */
 
+/* What a file keeps after its last name. A rename that replaces the file needs the rest of the transaction. */
+#define UNNAMED_XATTR_NR_MAX    1024u
+#define UNNAMED_XATTR_BYTES_MAX (OBJ_TX_BYTES_MAX / 4)
+
+#define REPLACE_XATTR_NR_MAX 1024u /* of both entries; with more, the old dkey is punched whole */
+
 struct image_xattr {
 	char       *akey; /**< with its prefix */
 	void       *value;
@@ -439,7 +447,7 @@ image_has(const struct dfs_entry_image *image, const char *akey)
 	return false;
 }
 
-/** Write @image; what @old has beyond it is punched in the same update. */
+/** Write @image; what @old has beyond it is punched in the same update. EOVERFLOW: too many extended attributes */
 static int
 image_write(daos_handle_t oh, daos_handle_t th, const char *name, uint64_t cond, struct dfs_entry_image *image,
 	    const struct dfs_entry_image *old)
@@ -481,7 +489,7 @@ image_write(daos_handle_t oh, daos_handle_t th, const char *name, uint64_t cond,
 	for (uint32_t i = 0; old != NULL && i < old->xattr_nr; i++)
 		if (!image_has(image, old->xattrs[i].akey))
 			single_iod(&iods[nr++], old->xattrs[i].akey, 0);
-	rc = daos_der2errno(daos_obj_update(oh, th, cond, &dkey, nr, iods, sgls, NULL));
+	rc = nr > OBJ_IOD_NR_MAX ? EOVERFLOW : daos_der2errno(daos_obj_update(oh, th, cond, &dkey, nr, iods, sgls, NULL));
 out:
 	free(iods);
 	free(sgls);
@@ -495,6 +503,28 @@ dfs_image_insert(daos_handle_t parent_oh, daos_handle_t th, const char *name, st
 	return image_write(parent_oh, th, name, DAOS_COND_DKEY_INSERT, image, NULL);
 }
 
+/** A removal must fit into its transaction, whatever the file has. The ACL stays, because the mode alone may allow more. */
+static void
+image_shrink(struct dfs_entry_image *image)
+{
+	uint64_t bytes = 0;
+	uint32_t kept_nr = 0;
+
+	for (uint32_t i = 0; i < image->xattr_nr; i++) {
+		struct image_xattr x = image->xattrs[i];
+
+		bytes += x.bytes;
+		if ((i < UNNAMED_XATTR_NR_MAX && bytes <= UNNAMED_XATTR_BYTES_MAX) ||
+		    dfs_acl_is_name(x.akey + strlen(DFS_XATTR_PREFIX))) {
+			image->xattrs[kept_nr++] = x;
+		} else {
+			free(x.akey);
+			free(x.value);
+		}
+	}
+	image->xattr_nr = kept_nr;
+}
+
 int
 dfs_entry_copy(daos_handle_t oh, const char *key, const struct dfs_entry *entry, daos_handle_t th, const struct dfs_row *to)
 {
@@ -505,8 +535,10 @@ dfs_entry_copy(daos_handle_t oh, const char *key, const struct dfs_entry *entry,
 		return ENOMEM;
 	image->entry = *entry;
 	rc = key == NULL ? 0 : image_load_xattrs(oh, th, key, image);
-	if (rc == 0)
+	if (rc == 0) {
+		image_shrink(image);
 		rc = image_write(to->oh, th, to->key, 0, image, NULL);
+	}
 	image->entry.value = NULL; /* the caller's */
 	dfs_image_free(image);
 	return rc;
@@ -548,8 +580,11 @@ dfs_image_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, s
 		  const struct dfs_entry_image *old)
 {
 	d_iov_t dkey, akey;
-	int     rc = image_write(parent_oh, th, name, DAOS_COND_DKEY_UPDATE, image, old);
+	int     rc;
 
+	if (image->xattr_nr + old->xattr_nr > REPLACE_XATTR_NR_MAX && daos_handle_is_valid(th))
+		return dfs_entry_remove(parent_oh, th, name) ?: image_write(parent_oh, th, name, 0, image, NULL);
+	rc = image_write(parent_oh, th, name, DAOS_COND_DKEY_UPDATE, image, old);
 	if (rc != 0 || !image->entry.is_pointer || old->entry.is_pointer)
 		return rc;
 	D_ASSERT(daos_handle_is_valid(th));

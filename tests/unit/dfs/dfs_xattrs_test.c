@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include "dfs/dfs_internal.h"
+#include "object/obj_rpc.h"
 
 #define FILES 3
 #define NAMES 8
@@ -169,6 +171,79 @@ hundreds_of_attributes(void **state)
 }
 
 static void
+attributes_add(const char *path, const char *prefix, int nr, size_t bytes)
+{
+	static char value[DFS_MAX_XATTR_LEN];
+	dfs_obj_t  *file;
+
+	mounted_make(path, S_IFREG | 0600, NULL);
+	file = mounted_open(path, O_RDWR);
+	for (int i = 0; i < nr; i++) {
+		char name[16];
+
+		snprintf(name, sizeof(name), "user.%s%04d", prefix, i);
+		assert_int_equal(dfs_setxattr(m.fs, file, name, value, bytes, 0), 0);
+	}
+	assert_int_equal(dfs_release(file), 0);
+}
+
+static size_t
+attribute_nr_of(const char *path)
+{
+	daos_size_t size = 0;
+
+	assert_int_equal(dfs_sys_listxattr(m.sys, path, NULL, &size, 0), ERANGE);
+	return size / sizeof("user.a0000");
+}
+
+/** Such a file cannot move, but it can go. */
+static void
+oversized_files_go(int nr, size_t bytes)
+{
+	attributes_add("/a", "a", nr, bytes);
+	assert_int_equal(dfs_move(m.fs, NULL, "a", NULL, "b", NULL), EOVERFLOW);
+	assert_int_equal(attribute_nr_of("/a"), nr);
+	mounted_remove("/a");
+	attributes_add("/a", "a", nr, bytes);
+	attributes_add("/b", "b", 1, 1);
+	assert_int_equal(dfs_move(m.fs, NULL, "b", NULL, "a", NULL), 0);
+	assert_int_equal(attribute_nr_of("/a"), 1);
+	mounted_remove("/a");
+}
+
+static void
+more_attributes_than_one_update_takes(void **state)
+{
+	oversized_files_go(OBJ_IOD_NR_MAX + 1, 1);
+}
+
+static void
+more_bytes_than_one_transaction_takes(void **state)
+{
+	oversized_files_go(OBJ_TX_BYTES_MAX / DFS_MAX_XATTR_LEN + 1, DFS_MAX_XATTR_LEN);
+}
+
+/** The number is that of docs/reference/limits.md. Half of the names are common to both files. */
+static void
+the_most_attributes_move(void **state)
+{
+	enum { NR = 4000 };
+	dfs_obj_t *file;
+
+	attributes_add("/a", "a", NR, 1);
+	attributes_add("/b", "a", NR / 2, 2);
+	assert_int_equal(dfs_exchange(m.fs, NULL, "a", NULL, "b"), 0);
+	assert_int_equal(attribute_nr_of("/a"), NR / 2);
+	assert_int_equal(dfs_move(m.fs, NULL, "b", NULL, "a", NULL), 0);
+	file = mounted_open("/a", O_RDWR);
+	assert_int_equal(dfs_hard_link(m.fs, file, NULL, "b"), 0);
+	assert_int_equal(dfs_release(file), 0);
+	mounted_remove("/a");
+	assert_int_equal(attribute_nr_of("/b"), NR);
+	mounted_remove("/b");
+}
+
+static void
 names_of_attributes(void **state)
 {
 	char        name[DFS_MAX_XATTR_NAME + 2], list[DFS_MAX_XATTR_NAME + 1], value[4];
@@ -199,6 +274,9 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(attributes_are_as_in_memory),
 		cmocka_unit_test(hundreds_of_attributes),
+		cmocka_unit_test(more_attributes_than_one_update_takes),
+		cmocka_unit_test(more_bytes_than_one_transaction_takes),
+		cmocka_unit_test(the_most_attributes_move),
 		cmocka_unit_test(names_of_attributes),
 	};
 
