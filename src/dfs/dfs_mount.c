@@ -396,8 +396,8 @@ dfs_umount(dfs_t *dfs)
 	rc = dfs_quota_sync(dfs);
 	if (rc != 0)
 		D_INFO("another client will add the last changes of this mount to the quotas: %s\n", strerror(rc));
+	dfs_session_end(dfs); /* Its thread looks at the cache. */
 	wb_cache_destroy(dfs);
-	dfs_session_end(dfs);
 	dfs_ledger_destroy(dfs->ledger);
 	rc = dfs_obj_close_handle(&dfs->root);
 	daos_obj_close(dfs->super_oh, NULL);

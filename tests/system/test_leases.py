@@ -484,22 +484,30 @@ def test_a_holder_that_was_away_frees_no_file_that_others_have_written():
         assert (result, found) == (errno.EIO, {'theirs': 'theirs, synced', 'data': 'data, synced', 'data.conflict': 'new'})
 
 
-@pytest.mark.known_defect('snapshot-omits-a-stalled-mount')
-def test_a_snapshot_has_the_closed_files_of_a_stalled_mount_or_fails():
+def test_a_snapshot_names_the_mount_whose_closed_files_it_may_lack():
+    def named(*command):
+        done = c.daos('-j', 'cont', *command, 'tank', 'home', check=True)
+        clients = done.json['response'].get('stalled_clients', [])
+        assert all(f'process {client["pid"]} on host {client["host"]}' in done.err for client in clients), done
+        return [(client['pid'], client['host'], client['state']) for client in clients]
+
     with Cluster() as c:
         start(c)
-        one = without_timer(c)
-        (one / 'dir').mkdir()
-        (one / 'dir/closed').write_text('text')
-        daemon = daemon_of(one)
+        one, other = without_timer(c), plain(c)
+        daemon, host = daemon_of(one), c.daos('-j', 'fs', 'clients', 'tank', 'home').json['response']['clients'][0]['host']
+        (other / 'dir').mkdir()  # the recall of a lease keeps the next one of its directory away
+        (one / 'dir/early').write_text('text')
+        assert named('create-snap', '--snap=whole') == [] and (other / '.snapshots/whole/dir/early').exists()
+        (one / 'closed').write_text('text')
         os.kill(daemon, signal.SIGSTOP)
         try:
-            taken = c.daos('cont', 'create-snap', 'tank', 'home', '--snap=stalled')
+            assert named('create-snap') == [(daemon, host, 'silent')]
+            assert [client[:2] for client in named('backup', f'--to={c.dir}/backups')] == [(daemon, host)]
         finally:
             os.kill(daemon, signal.SIGCONT)
-        snapshot = plain(c) / '.snapshots/stalled'
-        assert taken.rc != 0 or snapshot.is_dir()
-        cluster.expect_right(taken.rc != 0 or (snapshot / 'dir/closed').exists(), 'the snapshot lacks a closed file')
+        sync(one)
+        # The mount could as well have returned between a snapshot and the question about it.
+        assert [client[:2] for client in named('create-snap')] == [(daemon, host)]
 
 
 def test_names_are_stored_before_another_mount_gets_the_lock():

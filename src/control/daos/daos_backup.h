@@ -41,6 +41,7 @@ struct backup_stats {
 	const char *notice;      /**< why more was written than what has changed; NULL: it was not */
 	const char *base_notice; /**< what the user should know about the base snapshot, or NULL */
 	const char *doubt;       /**< backup_doubt() */
+	json_t     *stalled;     /**< fs_warn_of_stalled(); owned */
 };
 
 struct backup_args {

@@ -41,9 +41,9 @@ report_backup(struct cli *cli, const struct backup_stats *stats)
 	if (stats->doubt != NULL)
 		return cli_fail(cli, CLI_FAILED, -DER_RF, "backup %u was written, but it %s", stats->nr, stats->doubt);
 	if (cli->json)
-		return daos_cli_json(cli, json_pack("{s:i, s:i, s:I, s:I, s:I}", "number", stats->nr, "since", stats->since,
+		return daos_cli_json(cli, json_pack("{s:i, s:i, s:I, s:I, s:I, s:O*}", "number", stats->nr, "since", stats->since,
 						    "objects", (json_int_t)stats->obj_nr, "changed", (json_int_t)stats->changed_nr,
-						    "bytes", (json_int_t)stats->bytes));
+						    "bytes", (json_int_t)stats->bytes, "stalled_clients", stats->stalled));
 	printf("backup %u: %llu objects, of which %llu with %s %s\n", stats->nr, (unsigned long long)stats->obj_nr,
 	       (unsigned long long)stats->changed_nr, text_ibytes(stats->bytes, size, sizeof(size)),
 	       stats->since == 0 ? "were written" : "changed since the last one");
@@ -74,6 +74,7 @@ backup_once(struct cli *cli)
 		args.is_full |= args.salvages;
 		err = backup_write(&args, &stats, why);
 		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats);
+		json_decref(stats.stalled);
 	}
 	daos_cli_close(cli);
 	store_close(args.store);

@@ -7,6 +7,7 @@
 #include "base/prop_table.h"
 #include "control/daos/daos_backup.h"
 #include "control/daos/daos_export.h"
+#include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_salvage.h"
 #include "control/daos/daos_series.h"
@@ -164,6 +165,8 @@ take_snapshot(struct writing *w)
 		rc = series_prune(w->args->coh, w->series, 0);
 	if (rc == 0)
 		rc = series_add(w->args->coh, w->series, &w->epoch);
+	if (rc == 0)
+		w->stats->stalled = fs_warn_of_stalled(w->args->coh);
 	if (rc == -DER_NOSPACE && !has_free_snapshot(w))
 		snprintf(w->why, BACKUP_WHY, "the container has reached its max_snapshot: destroy a snapshot, or use --snap");
 	return rc;

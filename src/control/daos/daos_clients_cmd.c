@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** daos filesystem clients: lists the sessions of a container, and evicts one. */
+/** daos filesystem clients: lists the sessions of a container, and evicts one. Snapshots name the stalled ones. */
 #include <daos_fs_session.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -47,6 +47,36 @@ client_add(void *clients, const dfs_client_t *client)
 			(json_int_t)client->dc_silent_s, "open_files", (json_int_t)client->dc_open_nr, "locked_inodes", locked,
 			"waiting", (json_int_t)client->dc_waiting_nr);
 	return json_array_append_new(clients, row) == 0 ? 0 : ENOMEM;
+}
+
+static void
+stalled_warn(const json_t *client)
+{
+	bool has_returned = strcmp(json_string_value(json_object_get(client, "state")), status_names[DFS_CLIENT_ACTIVE]) == 0;
+
+	fprintf(stderr,
+		"Warning: the latest files of process %" JSON_INTEGER_FORMAT " on host %s (%s) may be missing, because %s\n",
+		json_integer_value(json_object_get(client, "pid")), json_string_value(json_object_get(client, "host")),
+		json_string_value(json_object_get(client, "program")),
+		has_returned ? "it could not store them in time. Repeat the command in a minute"
+			     : "it does not respond. Repeat the command when it is back; see `daos filesystem clients`");
+}
+
+json_t *
+fs_warn_of_stalled(daos_handle_t coh)
+{
+	json_t *clients = json_array();
+	int     rc = dfs_clients_list_stalled(coh, client_add, clients);
+
+	if (rc != 0 && rc != ENOTSUP)
+		fprintf(stderr, "Warning: the latest files of a stalled mount may be missing; cannot ask the clients: %s\n",
+			strerror(rc));
+	for (size_t i = 0; i < json_array_size(clients); i++)
+		stalled_warn(json_array_get(clients, i));
+	if (json_array_size(clients) > 0)
+		return clients;
+	json_decref(clients);
+	return NULL;
 }
 
 static const char *

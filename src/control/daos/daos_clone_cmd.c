@@ -8,6 +8,7 @@
 #include "base/errno_map.h"
 #include "base/prop_table.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_salvage.h"
@@ -219,6 +220,7 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 		err = table_open(src->coh, 0, &t);
 	if (err != 0)
 		return daos_cli_error(cli, "source", cli_get(cli, "src"), err);
+	json_decref(fs_warn_of_stalled(src->coh));
 	incomplete = table_may_lack_objects(src->coh);
 	rc = copy_to_new(cli, src, dst, &t, uuid, &has_open_loss);
 	if (rc == CLI_OK && !incomplete) /* ranks may have failed while the objects were read */

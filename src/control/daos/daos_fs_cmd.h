@@ -18,6 +18,8 @@ int fs_run_check(struct cli *cli);
 
 /* daos_clients_cmd.c */
 int fs_run_clients(struct cli *cli);
+/** Call it right after taking a snapshot for a user. Warns of stalled clients, and returns them, or NULL. json_decref() */
+json_t *fs_warn_of_stalled(daos_handle_t coh);
 
 /* daos_quota_cmd.c; what fs_run_quota() does is the command's data */
 enum fs_quota_verb { FS_QUOTA_SET, FS_QUOTA_REMOVE, FS_QUOTA_GET, FS_QUOTA_RECOUNT };

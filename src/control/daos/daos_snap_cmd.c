@@ -8,6 +8,7 @@
 #include "cli/cli_text.h"
 #include "control/common/ctl_json.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
 
@@ -34,6 +35,7 @@ create(struct cli *cli)
 	struct daos_cli   *s = cli->data;
 	struct daos_moment moment = {0};
 	daos_epoch_t       epoch;
+	json_t            *stalled, *result;
 	int                rc = cli_has(cli, "at") ? daos_cli_exact_moment(cli, cli_get(cli, "at"), &moment) : CLI_OK;
 
 	if (rc != CLI_OK)
@@ -46,6 +48,7 @@ create(struct cli *cli)
 				(unsigned long long)epoch);
 	if (rc != 0)
 		return daos_cli_error(cli, "snapshot of container", s->cont, rc);
+	stalled = moment.dm_epoch == 0 ? fs_warn_of_stalled(s->coh) : NULL;
 	if (!cli->json) {
 		char time[80];
 
@@ -53,7 +56,10 @@ create(struct cli *cli)
 		printf("snapshot/epoch %#llx has been created (timestamp: %s)\n", (unsigned long long)epoch,
 		       strchr(time, '(') ?: time);
 	}
-	rc = daos_cli_json(cli, snap_json(s->coh, epoch, cli_get(cli, "snap")));
+	result = snap_json(s->coh, epoch, cli_get(cli, "snap"));
+	if (stalled != NULL)
+		json_object_set_new(result, "stalled_clients", stalled);
+	rc = daos_cli_json(cli, result);
 	return rc < 0 ? CLI_OK : rc;
 }
 

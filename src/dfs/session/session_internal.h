@@ -64,6 +64,13 @@ struct session_item {
 	uint64_t           ino;
 };
 
+/** No file has this number. Session @id answers that it is open if its write-back cache is late. */
+static inline uint64_t
+session_late_number(uint64_t id)
+{
+	return id | UINT32_MAX;
+}
+
 /* ---- dfs_session.c ---- */
 
 struct session_item *session_item_find(const struct d_hash *table, uint64_t ino);

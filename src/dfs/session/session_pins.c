@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include "base/planted.h"
 #include "dfs/orphans/orphan_reaper.h"
+#include "dfs/writeback/wb_ops.h"
 
 _Static_assert(DFS_SESSION_ASK_NR_MAX == CONT_SESSION_ASK_NR_MAX, "one call is one request");
 
@@ -254,11 +255,16 @@ answer_one(struct dfs_session *session, uint64_t ino)
 void
 session_pins_answer(struct dfs_session *session, struct crt_u64_array *files)
 {
+	uint64_t late_number = session_late_number(session->id);
 	uint32_t nr = 0;
+	bool     is_late = false;
 
+	for (uint32_t i = 0; i < files->nr; i++)
+		if (files->v[i] == late_number)
+			is_late = wb_is_late(session->dfs);
 	pthread_mutex_lock(&session->lock);
 	for (uint32_t i = 0; i < files->nr; i++)
-		if (answer_one(session, files->v[i]))
+		if ((is_late && files->v[i] == late_number) || answer_one(session, files->v[i]))
 			files->v[nr++] = files->v[i];
 	pthread_mutex_unlock(&session->lock);
 	files->nr = nr;

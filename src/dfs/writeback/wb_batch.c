@@ -586,6 +586,8 @@ batch_end(struct batch_tx *s, int rc)
 		if (rc == -DER_NOSPACE || name->lacks_data)
 			wb->full_ns = plat_boot_ns() + FULL_PAUSE_NS;
 	}
+	if (!lease_valid)
+		wb->late_ns = plat_boot_ns();
 	if (!is_whole) {
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
 		dir->complete = false;

@@ -257,6 +257,7 @@ struct wb_cache {
 	uint64_t         dirty_bytes, serial;
 	uint64_t         changed_ns, delete_ns; /**< when a name last changed; when the oldest pending delete began */
 	uint64_t         full_ns;               /**< the pool was full: no lease is requested until this time */
+	uint64_t         late_ns;               /**< when a batch last ended after its lease; 0: never */
 	uint64_t         has_space_ns;          /**< all targets had free space: data is cached until this time */
 	uint64_t         space_query_ns;        /**< when to query free space again; UINT64_MAX: a query is in flight */
 	bool             has_timer, stopping;

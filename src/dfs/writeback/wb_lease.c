@@ -23,6 +23,7 @@
 #define IDLE_NS         (3 * NSEC_PER_SEC)
 #define RETRY_NS        (200 * NSEC_PER_MSEC)
 #define REFUSED_NS      (500 * NSEC_PER_MSEC)
+#define LATE_NS         (30 * NSEC_PER_SEC) /* covers the time from a snapshot's recall to the question about it */
 #define LEASE_NR_MAX    32u /* each lease has a request in flight; this is half of a client's limit for one target */
 #define NAME_NR_MAX     (1u << 18)
 #define FLUSHER_MAX     8u
@@ -558,6 +559,36 @@ dfs_leases_are_clean(dfs_t *dfs)
 	clean = wb->dirty_nr == 0 && wb->flusher_nr == 0 && d_list_empty(&wb->waiting) && d_list_empty(&wb->due);
 	wb_unlock(wb);
 	return clean;
+}
+
+static bool
+lease_is_overdue(const struct wb_lease *lease)
+{
+	const struct wb_dir *dir;
+
+	if (plat_boot_ns() < lease->until_ns)
+		return false;
+	d_list_for_each(dir, &lease->dirs, link)
+		if (wb_dir_is_dirty(dir))
+			return true;
+	return false;
+}
+
+MAY_YIELD bool
+wb_is_late(dfs_t *dfs)
+{
+	struct wb_cache       *wb = dfs->wb;
+	const struct wb_lease *lease;
+	bool                   is_late;
+
+	if (wb == NULL)
+		return false;
+	wb_lock(wb);
+	is_late = wb->late_ns != 0 && plat_boot_ns() - wb->late_ns < LATE_NS;
+	d_list_for_each(lease, &wb->leases, link)
+		is_late |= lease_is_overdue(lease);
+	wb_unlock(wb);
+	return is_late;
 }
 
 MAY_YIELD int

@@ -30,6 +30,9 @@ void wb_cache_destroy(dfs_t *dfs);
 MAY_YIELD void wb_obj_attach(dfs_obj_t *obj);
 MAY_YIELD void wb_obj_detach(dfs_obj_t *obj);
 
+/** True if changes have outlasted their lease, now or a short while ago. A snapshot that was just taken may lack them. */
+MAY_YIELD bool wb_is_late(dfs_t *dfs);
+
 /* ---- calls that the cache serves, or answers with WB_NOT_CACHED ---- */
 
 /** Like dfs_entry_fetch(), but sees dirty names. Never returns WB_NOT_CACHED. */
