@@ -103,17 +103,31 @@ def test_the_end_of_a_shared_lock_stores_the_bytes_too(name):
         assert (c.plain / name).read_bytes() == b'buffered'
 
 
-@pytest.mark.known_defect('unlock-keeps-a-shared-mapping')
-def test_the_end_of_a_shared_lock_stores_a_mapping(name):
+@pytest.mark.parametrize('lock', [fcntl.flock, pytest.param(fcntl.lockf, marks=pytest.mark.known_defect('unlock-keeps-a-shared-mapping'))])
+def test_the_end_of_a_shared_lock_stores_a_mapping(name, lock):
     c = system()
     with opened(c.one / name) as fd:
         os.pwrite(fd, b'old', 0)
         os.fsync(fd)
         with mmap.mmap(fd, 3) as mapping:
-            fcntl.flock(fd, fcntl.LOCK_SH)
+            lock(fd, fcntl.LOCK_SH)
             mapping[:] = b'new'
-            fcntl.flock(fd, fcntl.LOCK_UN)
+            lock(fd, fcntl.LOCK_UN)
             cluster.expect_right((c.plain / name).read_bytes() == b'new', 'the other host reads the old bytes')
+
+
+def test_the_end_of_a_shared_lock_keeps_the_pages_of_a_program_without_a_mapping(name):
+    """Each query of SQLite takes such a lock."""
+    c = system()
+    (c.plain / name).write_bytes(bytes(4096))
+    with opened(c.one / name) as fd:
+        def work():
+            for _ in range(100):
+                fcntl.lockf(fd, fcntl.LOCK_SH)
+                os.pread(fd, 4, 0)
+                fcntl.lockf(fd, fcntl.LOCK_UN)
+
+        assert cost_of(c, c.one, work)['read'] < 50
 
 
 def test_a_reader_on_the_same_mount_sees_each_write_of_a_write_only_descriptor(name):

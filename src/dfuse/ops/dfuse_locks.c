@@ -120,7 +120,10 @@ may_have_written(struct dfuse_inode *inode, const struct cont_lock *want)
 	enum cont_lock_type held =
 		want->type == CONT_LOCK_WRITE ? CONT_LOCK_NONE : dfs_lock_held(inode->cont->dfs, number_of(inode), want);
 
-	return held == CONT_LOCK_WRITE || (held == CONT_LOCK_READ && want->type == CONT_LOCK_NONE && dfuse_behind_has_data(inode));
+	/* The kernel writes mapped pages back only by dropping all pages. SQLite ends a shared fcntl lock after each query. */
+	if (held == CONT_LOCK_READ && want->type == CONT_LOCK_NONE)
+		return dfuse_behind_has_data(inode) || (want->is_flock && dfuse_pages_may_be_dirty(inode));
+	return held == CONT_LOCK_WRITE;
 }
 
 static MAY_YIELD void
