@@ -402,14 +402,15 @@ process_run(struct dfuse *d, char **argv)
 	int                      rc;
 
 	if (restart_inherited_take(&inherited))
-		return inherited.program != NULL ? restart_supervise_mounted(argv, &inherited)
+		return inherited.program != NULL ? restart_supervise_mounted(argv, d->args.sys, &inherited)
 						 : daemon_run(d, argv, &inherited, &readiness);
 	rc = d->args.foreground ? 0 : background(&readiness.fd);
 	if (rc != 0) {
 		fprintf(stderr, "dfuse: cannot start: %s\n", strerror(rc));
 		return 1;
 	}
-	return d->args.supervised ? restart_supervise(argv, say_ready, &readiness) : daemon_run(d, argv, NULL, &readiness);
+	return d->args.supervised ? restart_supervise(argv, d->args.sys, say_ready, &readiness)
+				  : daemon_run(d, argv, NULL, &readiness);
 }
 
 int

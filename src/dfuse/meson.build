@@ -12,7 +12,7 @@ dfuse_sources = files(
   'ops/dfuse_subdirs.c', 'ops/dfuse_tmpfile.c', 'ops/dfuse_xattrs.c',
   'readlease/readlease_cache.c', 'readlease/readlease_kernel.c', 'readlease/readlease_names.c', 'readlease/readlease_pages.c',
   'readlease/readlease_loans.c', 'readlease/readlease_sessions.c',
-  'restart/restart_dirty.c', 'restart/restart_intents.c', 'restart/restart_requests.c', 'restart/restart_resume.c',
+  'restart/restart_abandon.c', 'restart/restart_dirty.c', 'restart/restart_intents.c', 'restart/restart_requests.c', 'restart/restart_resume.c',
   'restart/restart_save.c', 'restart/restart_state.c', 'restart/restart_supervisor.c', 'restart/restart_upgrade.c')
 
 # For tests: all but main(), on libraries that hold everything themselves.

@@ -448,11 +448,27 @@ def test_the_mount_ends_as_usual_after_a_restart(c, there, how):
     assert (there / 'f').read_text() == 'dirty'
 
 
+def has_session(c, m, cont='home'):
+    clients = c.daos('-j', 'fs', 'clients', 'tank', cont, check=True).json['response']['clients']
+    return any(client['program'] == f'dfuse {str(m.mnt)[:117]}' for client in clients)
+
+
 def test_a_daemon_that_keeps_crashing_is_given_up(c):
     with Supervised(c, 'crashing', 'tank', 'home') as m:
         for _ in range(5):
             m.crash(signal.SIGUSR1)
         assert m.supervisor.wait(60) == 1 and not is_mounted(m.mnt)
+        assert not has_session(c, m)
+
+
+def test_a_mount_whose_handles_were_evicted_ends_its_session(c):
+    c.cont('tank', 'evicted')
+    with Supervised(c, 'evicted', 'tank', 'evicted') as m:
+        assert has_session(c, m, 'evicted')
+        c.daos('container', 'evict', '--all', 'tank', 'evicted', check=True)
+        m.supervisor.terminate()
+        m.supervisor.wait(60)
+        assert not has_session(c, m, 'evicted')
 
 
 def test_a_supervised_mount_starts_in_the_background_or_says_why_not(c):

@@ -272,8 +272,8 @@ session_leave(struct dc_ending *ending)
 		return;
 	ult_eventual_set(&session->stop, 0);
 	in.flags = session_has_locks(session) ? CONT_LEAVE_LOCKED : 0;
-	if (session->token != 0)
-		(void)!session_call(session->dfs, &in, NULL, NULL);
+	if (session->token != 0 && session_call(session->dfs, &in, NULL, NULL) == 0 && session->conf.on_left != NULL)
+		session->conf.on_left(session->conf.arg);
 	if (session->keeper != NULL)
 		plat_thread_join(session->keeper);
 }

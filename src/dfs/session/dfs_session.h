@@ -29,6 +29,8 @@ struct dfs_session_conf {
 	bool shares_context; /**< The first thread of the client makes no more calls, so the session uses its network context. */
 	/** Is called before a new lock is reported, and before the service hears of a release. It may replace locks->record. */
 	void (*save_locks)(void *arg, struct dfs_saved_locks *locks);
+	/** Is called when the service has confirmed the end of the session. It may be NULL. */
+	void (*on_left)(void *arg);
 	void *arg;
 };
 

@@ -25,6 +25,12 @@ locks_save(void *arg, struct dfs_saved_locks *locks)
 	restart_locks_save(cont, locks);
 }
 
+static void
+session_left(void *cont)
+{
+	restart_cont_remove(cont);
+}
+
 int
 dfuse_session_prepare(struct dfuse *d, struct dfuse_cont *cont)
 {
@@ -37,6 +43,7 @@ dfuse_session_prepare(struct dfuse *d, struct dfuse_cont *cont)
 		conf.id = restart_session_id(d->restart);
 		conf.ends_with_process = !restart_survives_crashes(d);
 		conf.save_locks = locks_save;
+		conf.on_left = session_left;
 	}
 	return dfs_session_prepare(cont->dfs, &conf);
 }

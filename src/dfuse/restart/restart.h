@@ -68,6 +68,8 @@ int restart_cont_open(struct dfuse *d, const struct dfuse_pool *pool, const char
 MAY_YIELD int restart_cont_add(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
 /** It is stale after a rollback, so no daemon may store its changes. */
 void restart_cont_retire(struct dfuse_cont *cont);
+/** The mount is ending, and has left its session in @cont. The supervisor need not do that. */
+void restart_cont_remove(struct dfuse_cont *cont);
 
 /** A write-behind buffer. */
 struct restart_extent {

@@ -102,6 +102,13 @@ restart_cont_retire(struct dfuse_cont *cont)
 		((struct saved_cont *)(void *)cont->saved.record->data)->last_rollback = SAVED_STALE;
 }
 
+void
+restart_cont_remove(struct dfuse_cont *cont)
+{
+	restart_record_free(&cont->restart->state, cont->saved.record);
+	cont->saved.record = NULL;
+}
+
 int
 restart_journal_pin(struct dfuse *d, struct restart_record *record)
 {

@@ -218,3 +218,6 @@ MAY_YIELD bool restart_intent_begin(struct dfuse *d, struct dfuse_running_req *r
 void restart_intent_end(struct dfuse *d, struct dfuse_running_req *run);
 /** After a restart: finds out whether a change of names took effect, and makes the inodes follow it. Returns an errno. */
 MAY_YIELD int restart_intent_resolve(struct dfuse *d, struct saved_intent *intent) MUST_CHECK;
+
+/** Disconnects @handle as if it were ours, through a copy of our own connection @poh to that pool. Returns a DER. */
+int restart_pool_disconnect(daos_handle_t poh, const uuid_t handle) MUST_CHECK;

@@ -71,18 +71,17 @@ pool_by_uuid(struct dfuse *d, const uuid_t uuid, struct dfuse_pool **ret_pool)
 
 /* ---- the connections of dead daemons ---- */
 
-/** Disconnects @handle as if it were ours, through a copy of our own connection to that pool. Returns a DER. */
-static int
-handle_disconnect(const struct dfuse_pool *pool, const uuid_t handle)
+int
+restart_pool_disconnect(daos_handle_t poh, const uuid_t handle)
 {
 	d_iov_t         description = {0};
 	daos_handle_t   copy;
 	struct dc_pool *connection;
-	int             rc = daos_pool_local2global(pool->poh, &description);
+	int             rc = daos_pool_local2global(poh, &description);
 
 	description.iov_buf = rc == 0 ? malloc(description.iov_buf_len) : NULL;
 	if (rc == 0)
-		rc = description.iov_buf == NULL ? -DER_NOMEM : daos_pool_local2global(pool->poh, &description);
+		rc = description.iov_buf == NULL ? -DER_NOMEM : daos_pool_local2global(poh, &description);
 	if (rc == 0)
 		rc = daos_pool_global2local(description, &copy);
 	free(description.iov_buf);
@@ -106,7 +105,7 @@ fence_run(void *arg)
 {
 	const struct fence_job *job = arg;
 
-	return handle_disconnect(job->pool, job->handle);
+	return restart_pool_disconnect(job->pool->poh, job->handle);
 }
 
 /** A write of the dead daemon may still be on its way. It must not arrive after a newer write of the same bytes. */

@@ -45,6 +45,7 @@
 
 struct supervisor {
 	char                 **argv;
+	const char            *sys;
 	char                   program[PATH_MAX]; /* as it is installed */
 	struct restart_header *header;
 	int                    state_fd, device_fd, socket_fd, signal_fd;
@@ -458,6 +459,7 @@ supervisor_run(struct supervisor *s)
 	for (daemon_await(s); restart_prepare(s); daemon_await(s))
 		daemon_start(s, -1);
 	mount_remove(s);
+	restart_sessions_abandon(s->state_fd, s->sys, s->header->mount_path);
 	if (has_log)
 		d_log_fini();
 	if (s->header->phase != RESTART_MOUNTING && s->header->phase != RESTART_ENDING)
@@ -466,19 +468,21 @@ supervisor_run(struct supervisor *s)
 }
 
 int
-restart_supervise(char **argv, void (*ready)(void *arg), void *arg)
+restart_supervise(char **argv, const char *sys, void (*ready)(void *arg), void *arg)
 {
 	if (restart_kernel_can_resend())
-		return supervisor_run(&(struct supervisor){.argv = argv, .device_fd = -1, .ready = ready, .ready_arg = arg});
+		return supervisor_run(
+			&(struct supervisor){.argv = argv, .sys = sys, .device_fd = -1, .ready = ready, .ready_arg = arg});
 	fprintf(stderr, "dfuse: --supervise needs Linux 6.9 or later, which can repeat requests; mount without that option, "
 			"which `dfuse --upgrade` does not need\n");
 	return 1;
 }
 
 int
-restart_supervise_mounted(char **argv, const struct restart_inherited *inherited)
+restart_supervise_mounted(char **argv, const char *sys, const struct restart_inherited *inherited)
 {
-	struct supervisor s = {.argv = argv, .state_fd = inherited->state_fd, .device_fd = inherited->device_fd, .socket_fd = -1};
+	struct supervisor s = {
+		.argv = argv, .sys = sys, .state_fd = inherited->state_fd, .device_fd = inherited->device_fd, .socket_fd = -1};
 
 	snprintf(s.program, sizeof(s.program), "%s", inherited->program);
 	(void)unsetenv(PROGRAM_ENV);

@@ -18,12 +18,14 @@ bool restart_inherited_take(struct restart_inherited *ret_inherited);
 /** The first daemon has mounted. Returns an errno. */
 int restart_device_send(int socket_fd, int device_fd) MUST_CHECK;
 /** Runs daemons with the arguments @argv until the mount ends, and calls @ready once it works. Returns an exit status. */
-int restart_supervise(char **argv, void (*ready)(void *arg), void *arg) MUST_CHECK;
+int restart_supervise(char **argv, const char *sys, void (*ready)(void *arg), void *arg) MUST_CHECK;
 /** The same for the mount that this process served before restart_supervisor_exec(). */
-int restart_supervise_mounted(char **argv, const struct restart_inherited *inherited) MUST_CHECK;
+int restart_supervise_mounted(char **argv, const char *sys, const struct restart_inherited *inherited) MUST_CHECK;
 /** Replaces a daemon that has no supervisor by one. Returns only after an error, which it has logged. */
 void restart_supervisor_exec(char **argv, const struct restart_inherited *inherited);
 
+/** No daemon runs, and none will follow. Ends the sessions that the last one could not leave. @param sys  may be empty */
+void restart_sessions_abandon(int state_fd, const char *sys, const char *mount_path);
 /** Returns the descriptor of restart_device_send(), or -1. */
 int restart_device_receive(int socket_fd);
 /** Makes the memory file of an empty state. Returns an errno. */
