@@ -527,6 +527,24 @@ def test_a_snapshot_names_the_mount_whose_closed_files_it_may_lack():
         assert [client[:2] for client in named('create-snap')] == [(daemon, host)]
 
 
+@pytest.mark.known_defect('snapshot-omits-a-stalled-mount')
+def test_a_snapshot_has_the_closed_files_of_a_stalled_mount_or_fails():
+    with Cluster() as c:
+        start(c)
+        one = without_timer(c)
+        (one / 'dir').mkdir()
+        (one / 'dir/closed').write_text('text')
+        daemon = daemon_of(one)
+        os.kill(daemon, signal.SIGSTOP)
+        try:
+            taken = c.daos('cont', 'create-snap', 'tank', 'home', '--snap=stalled')
+        finally:
+            os.kill(daemon, signal.SIGCONT)
+        snapshot = plain(c) / '.snapshots/stalled'
+        assert taken.rc != 0 or snapshot.is_dir()
+        cluster.expect_right(taken.rc != 0 or (snapshot / 'dir/closed').exists(), 'the snapshot lacks a closed file')
+
+
 def test_names_are_stored_before_another_mount_gets_the_lock():
     """A look would recall the names, so each holder is killed first."""
     def lockf(file, kind):
