@@ -56,7 +56,7 @@ page_lost(struct umem_pages *pg, uint32_t page, int rc)
 		return;
 	pg->lost_page1 = page + 1;
 	pg->cache->stat.lost_nr++;
-	if (rc == -DER_CSUM)
+	if (rc == -DER_CSUM && table_note_bad(t, table_slot_off(t, t->places[page].slot1 - 1)))
 		bio_blob_note_csum_err(t->blob);
 	D_ERROR("%s: page %u (byte %lu) %s; its content is lost on this target. Replace the device; a pool without redundancy "
 		"must be restored from a backup",

@@ -27,6 +27,7 @@
 #include "base/crc32c.h"
 #include "base/invariants.h"
 #include "base/log.h"
+#include "bio/bio_fault.h"
 #include "bio/bio_group.h"
 #include "umem/umem_int.h"
 
@@ -514,6 +515,33 @@ table_scrub(struct umem_table *t, uint32_t *page)
 	return rc;
 }
 
+/* ---- bad pages ---- */
+
+bool
+table_note_bad(struct umem_table *t, uint64_t off)
+{
+	if (t->bad == NULL)
+		t->bad = calloc(bio_blob_bytes(t->blob) / BIO_BLOCK_BYTES / 64 + 1, sizeof(uint64_t));
+	if (t->bad == NULL)
+		return true;
+	if (bit_get(t->bad, off / BIO_BLOCK_BYTES))
+		return false;
+	bit_set(t->bad, off / BIO_BLOCK_BYTES);
+	return true;
+}
+
+/** Only the read of a single slot shows where the damage is. One that includes such a slot tells nothing new. */
+static bool
+has_known_damage(void *arg, uint64_t blk_off, uint64_t blk_nr)
+{
+	struct umem_table *t = arg;
+	uint64_t           off = blk_off * BIO_BLOCK_BYTES;
+
+	if (off > t->hdr->spare_off && blk_nr * BIO_BLOCK_BYTES == t->hdr->page_bytes)
+		return !table_note_bad(t, off);
+	return t->bad != NULL && bit_next(t->bad, blk_off, blk_off + blk_nr) < blk_off + blk_nr;
+}
+
 /* ---- life ---- */
 
 int
@@ -542,6 +570,7 @@ table_create(struct umem *u, struct bio_blob *blob, const struct meta_hdr_df *hd
 		return -DER_NOMEM;
 	}
 	*t->hdr = *hdr;
+	bio_blob_set_known_damage_fn(blob, has_known_damage, t);
 	*ret_table = t;
 	return 0;
 }
@@ -551,6 +580,8 @@ table_destroy(struct umem_table *t)
 {
 	if (t == NULL)
 		return;
+	bio_blob_set_known_damage_fn(t->blob, NULL, NULL);
+	free(t->bad);
 	free(t->hdr);
 	free(t->buf);
 	free(t->places);

@@ -30,6 +30,7 @@ struct umem_table {
 	uint32_t            page_top;  /**< none of them is at or above it */
 	uint64_t           *taken;     /**< bit a slot */
 	uint64_t           *left[2];   /**< the same: its page has gone since the last commit began; before that */
+	uint64_t           *bad;       /**< a bit for each block of the blob: the device was blamed for it; NULL: for none */
 	uint32_t            taken_nr, slot_top;
 	uint32_t            mirror_first; /**< the first slot of the table's mirror */
 	uint64_t            repaired_nr;  /**< blocks and pages that were damaged, and that parity or a second copy has restored */
@@ -73,6 +74,8 @@ MAY_YIELD int table_mirror_end(struct umem_table *t) MUST_CHECK;
 MAY_YIELD int table_scrub(struct umem_table *t, uint32_t *page) MUST_CHECK;
 /** Logs and counts damage at the byte @off of the blob, which has cost nothing. */
 void table_note_repair(struct umem_table *t, const char *what, uint64_t off);
+/** Remembers that the page at the byte @off of the blob is bad. Returns false if that was known. */
+bool table_note_bad(struct umem_table *t, uint64_t off);
 /** The entry that says so on the medium. */
 struct meta_page_df table_entry(const struct meta_hdr_df *hdr, uint32_t page, struct table_place place);
 int                 table_check(const struct umem_table *t) MUST_CHECK;

@@ -262,6 +262,65 @@ unreadable_end_of_the_log(struct rig *r)
 	items_compare(r);
 }
 
+struct request {
+	struct umem *u;
+	umem_off_t   off;
+};
+
+static void
+request_look(void *arg)
+{
+	const struct request *req = arg;
+
+	(void)umem_range(req->u, req->off, 1);
+}
+
+MAY_YIELD static int
+request(struct rig *r, uint32_t idx)
+{
+	return umem_warm(r->f.u, request_look, &(struct request){r->f.u, r->offs[idx]});
+}
+
+/** Without parity, one page is unreadable and two are corrupt. */
+MAY_YIELD static void
+a_bad_page_counts_once(struct rig *r)
+{
+	struct bio_dev_health health;
+
+	r->f.cache_bytes = MIB;
+	reopen(r);
+	parity_erase(r->f.ram, r->f.u);
+	slots_hide(r, slot_of(r, 500), 1);
+	slot_garble(r, slot_of(r, 600));
+	slot_garble(r, slot_of(r, 700));
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(request(r, 500), -DER_IO);
+		assert_int_equal(request(r, 600), -DER_CSUM);
+		assert_int_equal(request(r, 700), -DER_CSUM);
+		(void)scrub(r);
+	}
+	unreadable = NULL;
+	bio_dev_health(r->f.dev, &health);
+	assert_int_equal(health.err_nr, 1);
+	assert_int_equal(health.csum_err_nr, 2);
+}
+
+MAY_YIELD static void
+many_bad_pages_make_the_disk_faulty(struct rig *r)
+{
+	r->f.cache_bytes = MIB;
+	reopen(r);
+	parity_erase(r->f.ram, r->f.u);
+	bio_dev_set_err_limit(r->f.dev, 10);
+	for (uint32_t idx = 500; idx < 510; idx++) {
+		assert_false(bio_dev_is_faulty(r->f.dev));
+		slots_hide(r, slot_of(r, idx), 1);
+		assert_int_not_equal(request(r, idx), 0);
+	}
+	unreadable = NULL;
+	assert_true(bio_dev_is_faulty(r->f.dev));
+}
+
 MAY_YIELD static void
 table_and_headers(struct rig *r)
 {
@@ -362,6 +421,8 @@ main(void)
 		CASE(no_stripe_is_safe_to_fill),
 		CASE(unreadable_copies_of_the_device),
 		CASE(unreadable_end_of_the_log),
+		CASE(a_bad_page_counts_once),
+		CASE(many_bad_pages_make_the_disk_faulty),
 	};
 
 	assert_int_equal(d_log_init(), 0);
