@@ -6,7 +6,8 @@
  * If it then matches its checksum, it is right, wherever the bytes came from. It cannot match if the damage is in bytes that were
  * overwritten and reclaimed, which nobody has any more, or if it was copied as lost. It gets a new checksum then, provided that
  * each piece was read exactly: at an epoch that both copies keep, and at which a reader here would read these very bytes.
- * If the pieces fill a block that was not copied as lost, a mismatch has no such excuse, and the next member is asked.
+ * If the pieces fill a block that was not copied as lost, a mismatch has no such excuse, and the next member is asked. If none matches,
+ * the checksum yields only to all other members together.
  *
  * A parcel is mended as a whole: vos_sealed.c. A packed block has values of many keys: each is read exactly and comes back into the
  * heap, and the block goes with the last.
@@ -193,18 +194,35 @@ reader_of(const struct repair *m, const struct vos_wanted *w, const struct vos_e
 	return epoch;
 }
 
-/** Does @buf get the bytes that @x was written with, for sure? */
-MAY_YIELD static bool
+/** Returns 0 if @buf gets the bytes that @x was written with, for sure. Errors: AGAIN that is not sure | those of the mender */
+MAY_YIELD static int
 exact_read(const struct repair *m, struct vos_wanted *w, const struct vos_ext *x, char *buf)
 {
 	const struct vos_mender *mender = m->mender;
+	int                      rc;
 
 	w->epoch = reader_of(m, w, x, mender->now(mender->arg));
-	w->exact = w->epoch != 0;
+	w->exact = true;
+	rc = w->epoch == 0 ? -DER_AGAIN : mender->read(mender->arg, w, buf);
 	/* Looked at again: what the other copy has committed meanwhile is prepared here, at least. */
-	w->exact = w->exact && mender->read(mender->arg, w, buf) == 0 && reader_of(m, w, x, w->epoch) == w->epoch;
+	if (rc == 0 && reader_of(m, w, x, w->epoch) != w->epoch)
+		rc = -DER_AGAIN;
+	w->exact = rc == 0;
 	w->epoch = x->epoch;
-	return w->exact;
+	return rc;
+}
+
+/** Limits @w to the bytes that @x has in @blk. Returns where they begin in the block. */
+static uint64_t
+need_set(struct vos_wanted *w, const struct vos_ext *x, uint64_t blk)
+{
+	uint64_t start = blk * BIO_BLOCK_BYTES;
+	uint64_t lo = MAX_OF(x->addr, start), hi = MIN_OF(x->addr + vos_ext_bytes(x), start + BIO_BLOCK_BYTES);
+
+	D_ASSERT(lo < hi);
+	w->need_off = lo - x->addr;
+	w->need_bytes = hi - lo;
+	return lo - start;
 }
 
 /** Put its bytes into both images of the block, if they are to be had. True: they were read exactly. */
@@ -212,24 +230,42 @@ MAY_YIELD static bool
 part_get(struct repair *m, const struct vos_ext *x, uint64_t blk, uint32_t member)
 {
 	const struct vos_mender *mender = m->mender;
-	uint64_t                 start = blk * BIO_BLOCK_BYTES;
-	uint64_t                 lo = MAX_OF(x->addr, start), hi = MIN_OF(x->addr + vos_ext_bytes(x), start + BIO_BLOCK_BYTES);
 	daos_recx_t              recx;
 	struct vos_wanted        w = wanted_of(m, x, &recx);
+	uint64_t                 at = need_set(&w, x, blk);
 	char                    *buf = mender->stop(mender->arg) ? NULL : malloc(vos_ext_bytes(x));
 
-	D_ASSERT(lo < hi);
 	if (buf == NULL)
 		return false;
 	w.member = member;
-	w.need_off = lo - x->addr;
-	w.need_bytes = hi - lo;
-	if (exact_read(m, &w, x, buf) || mender->read(mender->arg, &w, buf) == 0) {
-		memcpy(m->patched + (lo - start), buf + (lo - x->addr), hi - lo);
-		memcpy(m->fresh + (lo - start), buf + (lo - x->addr), hi - lo);
+	if (exact_read(m, &w, x, buf) == 0 || mender->read(mender->arg, &w, buf) == 0) {
+		memcpy(m->patched + at, buf + w.need_off, w.need_bytes);
+		memcpy(m->fresh + at, buf + w.need_off, w.need_bytes);
 	}
 	free(buf);
 	return w.exact;
+}
+
+/** Do all other members have the bytes of @x that are in m->fresh? One whose copy is damaged has no say, but a silent one has. */
+MAY_YIELD static bool
+part_is_confirmed(const struct repair *m, const struct vos_ext *x, uint64_t blk)
+{
+	daos_recx_t       recx;
+	struct vos_wanted w = wanted_of(m, x, &recx);
+	uint64_t          at = need_set(&w, x, blk);
+	char             *buf = malloc(vos_ext_bytes(x));
+	bool              has_witness = false;
+	int               rc = buf == NULL ? -DER_NOMEM : 0;
+
+	w.alone = true;
+	for (; (rc == 0 || rc == -DER_CSUM) && w.member <= VOS_MEND_MEMBER_MAX; w.member++) {
+		rc = m->mender->stop(m->mender->arg) ? -DER_CANCELED : exact_read(m, &w, x, buf);
+		if (rc == 0 && memcmp(m->fresh + at, buf + w.need_off, w.need_bytes) != 0)
+			rc = -DER_MISMATCH;
+		has_witness |= rc == 0;
+	}
+	free(buf);
+	return has_witness && rc == -DER_NONEXIST;
 }
 
 /* ---- a block ---- */
@@ -278,11 +314,21 @@ csum_decides(const struct repair *m, const struct parts *parts, uint32_t found_c
 	return bytes == BIO_BLOCK_BYTES && lost_crc != found_crc && lost_crc != d_crc32c(0, zeros, BIO_BLOCK_BYTES);
 }
 
+/** No member's bytes match the block or its checksum. DATA_LOSS: that does not prove the checksum wrong. */
+MAY_YIELD static int
+block_overrule(struct repair *m, const struct parts *parts)
+{
+	for (uint32_t i = 0; i < parts->list.nr; i++)
+		if (!part_is_confirmed(m, &parts->list.exts[i], parts->blk))
+			return -DER_DATA_LOSS;
+	return block_write(m->pool, parts->blk, m->fresh);
+}
+
 /** DATA_LOSS: the other copies do not help. */
 MAY_YIELD static int
 block_restore(struct repair *m, const struct parts *parts)
 {
-	bool     exact = true;
+	bool     exact = true, is_refuted = false;
 	uint32_t found_crc;
 	int      rc = block_read(m, parts->blk);
 
@@ -302,8 +348,9 @@ block_restore(struct repair *m, const struct parts *parts)
 		agrees = !m->is_unread && d_crc32c(0, m->fresh, BIO_BLOCK_BYTES) == found_crc;
 		if (vos_csum_matches(m->pool, parts->blk, m->fresh) || (exact && (agrees || !csum_decides(m, parts, found_crc))))
 			return block_write(m->pool, parts->blk, m->fresh);
+		is_refuted |= exact;
 	}
-	return -DER_DATA_LOSS;
+	return is_refuted ? block_overrule(m, parts) : -DER_DATA_LOSS;
 }
 
 /** Checks, at the end of a block's repair, that @reader has held back the reuse of freed blocks. */
@@ -352,7 +399,7 @@ packed_restore(struct repair *m, struct vos_wanted *w, const struct vos_ext *x, 
 		vos_damage_clear(m->pool, blk);
 	if (rc != 0)
 		return MIN_OF(rc, 0);
-	if (vos_ext_bytes(x) > BIO_BLOCK_BYTES || !exact_read(m, w, x, m->fresh))
+	if (vos_ext_bytes(x) > BIO_BLOCK_BYTES || exact_read(m, w, x, m->fresh) != 0)
 		return -DER_DATA_LOSS;
 	akey = akey_at(m);
 	if (akey == NULL || akey->type != (m->is_array ? VOS_AKEY_ARRAY : VOS_AKEY_SINGLE))

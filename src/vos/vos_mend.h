@@ -36,6 +36,9 @@ struct vos_wanted {
 	 *  is, also if damaged, and from the other full member with this number. NONEXIST: there are fewer. */
 	uint64_t parcel_bytes;
 	uint32_t member; /**< For records: so many of the other full members are passed over. */
+	/** With @exact: no later member answers for that one, and its own checksum must verify the bytes.
+	 *  NONEXIST: there are fewer members. CSUM: its copy is damaged too. */
+	bool alone;
 	/** If @need_bytes is not 0, only these bytes of the value matter. Damage in its other bytes is no reason to fail. */
 	uint64_t need_off, need_bytes;
 };

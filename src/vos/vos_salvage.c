@@ -24,6 +24,18 @@ fragment_csum(uint32_t block_csum, char *block, uint32_t off, uint32_t bytes)
 	return d_crc32c(block_csum, zeros, off) ^ d_crc32c(0, zeros, off) ^ d_crc32c(0, zeros, BIO_BLOCK_BYTES);
 }
 
+static uint32_t
+padded_csum(const char *buf, uint32_t bytes)
+{
+	return d_crc32c(d_crc32c(0, buf, bytes), zeros, BIO_BLOCK_BYTES - bytes);
+}
+
+bool
+vos_fragment_matches(const struct vos_fragment *fragment, const char *buf)
+{
+	return fragment->csum == 0 || fragment->csum == padded_csum(buf, fragment->bytes);
+}
+
 /** Nothing has yielded since @piece was found. */
 MAY_YIELD static int
 block_fragment_read(struct vos_pool *pool, const struct vos_piece *piece, char *buf, struct vos_fragment *ret_fragment)
@@ -69,6 +81,7 @@ vos_fragment_read(struct vos_cont *cont, const struct vos_wanted *wanted, uint64
 		return -DER_NONEXIST;
 	*ret_fragment = (struct vos_fragment){.bytes = MIN_OF(piece.rec_nr, VOS_FRAGMENT_BYTES_MAX), .is_intact = true};
 	memcpy(buf, umem_range(cont->pool->umem, piece.addr, ret_fragment->bytes), ret_fragment->bytes);
+	ret_fragment->csum = padded_csum(buf, ret_fragment->bytes);
 	return vos_sighted(cont->pool, 0);
 }
 

@@ -10,7 +10,7 @@
 struct vos_fragment {
 	uint32_t bytes;
 	bool     is_intact;
-	/** The CRC-32C of a block that has the right bytes, followed by zeros. It is 0 for bytes in the heap. */
+	/** The CRC-32C of a block that has the right bytes, followed by zeros. It is 0 if the copy cannot tell. */
 	uint32_t csum;
 };
 
@@ -20,6 +20,8 @@ struct vos_fragment {
  */
 MAY_YIELD int vos_fragment_read(struct vos_cont *cont, const struct vos_wanted *wanted, uint64_t off, char *buf,
 				struct vos_fragment *ret_fragment) MUST_CHECK;
+/** Does @buf match the checksum of the intact @fragment? An earlier release gives none for bytes in the heap, and those pass. */
+bool vos_fragment_matches(const struct vos_fragment *fragment, const char *buf);
 /**
  * Fills at least four bytes of @buf with a stand-in for the fragment @lost. If vos_lost_store() puts that at the
  * start of a block, the block gets the checksum of the right bytes, so vos_extent_offer() can repair it.

@@ -149,8 +149,41 @@ obj_peer_fragment(const struct obj_peer *peer, const struct vos_wanted *w, uint6
 		*ret_fragment = (struct vos_fragment){.bytes = out->bytes, .is_intact = out->data.iov_len > 0, .csum = out->csum};
 	if (rc == 0 && ret_fragment->is_intact && buf != NULL)
 		memcpy(buf, out->data.iov_buf, out->bytes);
+	if (rc == 0 && ret_fragment->is_intact && w->exact && !vos_fragment_matches(ret_fragment, buf ?: out->data.iov_buf)) {
+		D_WARN("object " DF_UOID ": bytes from rank %u have changed on the way, so no repair uses them; if this repeats, "
+		       "check the memory and the network of both hosts",
+		       DP_UOID(w->oid), peer->who.rank);
+		ret_fragment->is_intact = false;
+		rc = -DER_AGAIN;
+	}
 	crt_req_decref(rpc);
 	return rc == -DER_UNREG ? -DER_NONEXIST : rc;
+}
+
+static uint64_t
+needed_end(const struct vos_wanted *w)
+{
+	return w->need_bytes != 0 ? w->need_off + w->need_bytes : obj_wanted_bytes(w);
+}
+
+/**
+ * The bytes of an exact read may get a new checksum, so they come in fragments, which carry the member's checksums.
+ * A member that has no fragments to give has only verified the bytes on its own side.
+ */
+MAY_YIELD static int
+read_exactly(const struct obj_peer *peer, const struct vos_wanted *w, char *buf)
+{
+	struct vos_fragment fragment;
+
+	for (uint64_t at = w->need_off; at < needed_end(w); at += fragment.bytes) {
+		int rc = obj_peer_fragment(peer, w, at, false, buf + at, &fragment);
+
+		if (rc == -DER_NONEXIST || (rc == 0 && fragment.csum == 0 && w->alone))
+			return w->alone ? -DER_DATA_LOSS : read_from(peer, w, buf);
+		if (rc != 0 || !fragment.is_intact)
+			return rc ?: -DER_CSUM;
+	}
+	return 0;
 }
 
 /**
@@ -160,10 +193,9 @@ obj_peer_fragment(const struct obj_peer *peer, const struct vos_wanted *w, uint6
 MAY_YIELD static int
 read_fragments(struct obj_peer peer, const struct dtx_group *group, const struct vos_wanted *w, char *buf, int rc)
 {
-	uint64_t            end = w->need_bytes != 0 ? w->need_off + w->need_bytes : obj_wanted_bytes(w);
 	struct vos_fragment fragment;
 
-	for (uint64_t at = w->need_off; at < end; at += fragment.bytes) {
+	for (uint64_t at = w->need_off; at < needed_end(w); at += fragment.bytes) {
 		int worst = -DER_NONEXIST;
 
 		fragment.is_intact = false;
@@ -207,11 +239,15 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 		return -DER_AGAIN;
 	if (wanted->exact && !learn_rollbacks(peer.child, wanted->cont))
 		return -DER_AGAIN;
+	if (wanted->alone && wanted->member >= group.full_nr)
+		return -DER_NONEXIST;
 	for (uint32_t i = wanted->member; i < group.full_nr && rc != 0; i++) {
 		peer.who = group.others[i];
 		if (peer.who.rank == asked->who.rank && peer.who.tgt_idx == asked->who.tgt_idx)
 			continue;
-		one = read_from(&peer, wanted, buf);
+		one = wanted->exact ? read_exactly(&peer, wanted, buf) : read_from(&peer, wanted, buf);
+		if (wanted->alone)
+			return one;
 		if (!wanted->exact && (one == -DER_NONEXIST || one == -DER_DATA_LOSS)) /* overwritten, and reclaimed there first */
 			continue;
 		if (one == 0 || rc == -DER_CSUM)
@@ -276,7 +312,7 @@ obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, 
 	if (child->spc_dtx == NULL)
 		return -DER_NOTSUPPORTED;
 	if (uoid_has_cells(wanted->oid.id_shard)) /* No other member has the same cell. */
-		return wanted->member > 0 ? -DER_NONEXIST : read_cells(child, wanted, true, buf);
+		return wanted->member > 0 || wanted->alone ? -DER_NONEXIST : read_cells(child, wanted, true, buf);
 	rc = read_from_others(&nobody, wanted, buf, -DER_CSUM);
 	return rc != 0 && !wanted->exact && read_from_suppliers(nobody, wanted, buf) ? 0 : rc;
 }

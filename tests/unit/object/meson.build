@@ -47,7 +47,8 @@ if is_variable('testcluster_dep')
     dependencies: [testcluster_dep, engine_testlib_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   foreach name : ['sealed', 'sealed_ec']
     test('object/' + name, executable(name + '_test', name + '_test.c', include_directories: inc,
-      link_args: name == 'sealed_ec' ? ['-Wl,--wrap=obj_ec_update_run', '-Wl,--wrap=ds_cont_reclaim_history'] : [],
+      link_args: name == 'sealed_ec' ? ['-Wl,--wrap=obj_ec_update_run', '-Wl,--wrap=ds_cont_reclaim_history']
+        : ['-Wl,--wrap=dss_rpc_send'],
       dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   endforeach
   test('object/snapshot', executable('snapshot_test', 'snapshot_test.c', include_directories: inc,

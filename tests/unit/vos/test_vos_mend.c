@@ -18,6 +18,7 @@ struct pair {
 	bool         away;                 /**< the other one is */
 	uint32_t     wrong_nr;             /**< So many members return a wrong bit. */
 	uint32_t     member_nr;            /**< The other store plays them all. */
+	bool         has_no_more;          /**< Otherwise the group has further members, which do not answer. */
 	void (*meanwhile)(struct pair *p); /**< once, while it is asked */
 };
 
@@ -79,6 +80,8 @@ other_read(void *arg, const struct vos_wanted *w, void *buf)
 	p->meanwhile = NULL;
 	if (meanwhile != NULL)
 		meanwhile(p);
+	if (p->has_no_more && w->member >= p->member_nr)
+		return -DER_NONEXIST;
 	if (p->away || w->member >= p->member_nr || (w->exact && !vos_cont_epoch_kept(p->other.cont, w->epoch)))
 		return -DER_UNREACH;
 	memset(buf, 0x55, w->iod.iod_recxs == NULL ? SINGLE : w->iod.iod_recxs[0].rx_nr * RSIZE);
@@ -342,9 +345,8 @@ bytes_that_the_checksum_refutes_are_refused(void **state)
 }
 
 static void
-two_equal_copies_overrule_a_wrong_checksum(void **state)
+write_with_wrong_checksums(struct pair *p)
 {
-	struct pair     *p = *state;
 	struct vos_pool *pool = p->own.pool;
 
 	write_blocks(p, 0);
@@ -358,8 +360,49 @@ two_equal_copies_overrule_a_wrong_checksum(void **state)
 		assert_int_equal(vos_tx_end(pool, NULL, vos_csum_put(pool, blk, other_bytes, NULL, 1, false)), 0);
 	}
 	assert_int_equal(compare(p, p->now), -DER_CSUM);
+}
+
+static void
+two_equal_copies_overrule_a_wrong_checksum(void **state)
+{
+	struct pair *p = *state;
+
+	write_with_wrong_checksums(p);
 	assert_int_equal(scrub_and_mend(p).left_nr, 0);
 	assert_int_equal(compare(p, p->now), 0);
+}
+
+static void
+all_other_members_overrule_wrong_bytes_and_their_checksum(void **state)
+{
+	struct pair *p = *state;
+	uint64_t     nr;
+
+	write_with_wrong_checksums(p);
+	nr = rot(p);
+	assert_int_equal(scrub_and_mend(p).left_nr, nr); /* A silent member may have bytes that match. */
+	p->has_no_more = true;
+	p->member_nr = 2;
+	p->wrong_nr = 1;
+	assert_int_equal(scrub_and_mend(p).left_nr, nr);
+	p->wrong_nr = 0;
+	assert_int_equal(scrub_and_mend(p).left_nr, 0);
+	assert_int_equal(compare(p, p->now), 0);
+}
+
+/** The other store has only the later write. */
+static void
+another_write_overrules_no_checksum(void **state)
+{
+	struct pair *p = *state;
+	uint64_t     nr;
+
+	write_with_wrong_checksums(p);
+	nr = rot(p);
+	write_blocks(p, 0);
+	assert_int_equal(vos_aggregate(p->other.cont, p->now, NULL, NULL), 0);
+	p->has_no_more = true;
+	assert_int_equal(scrub_and_mend(p).left_nr, nr);
 }
 
 static void
@@ -451,6 +494,8 @@ group(void)
 		cmocka_unit_test_setup_teardown(an_epoch_is_not_kept_while_it_is_reclaimed, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(bytes_that_the_checksum_refutes_are_refused, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(two_equal_copies_overrule_a_wrong_checksum, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(all_other_members_overrule_wrong_bytes_and_their_checksum, pair_init, pair_fini),
+		cmocka_unit_test_setup_teardown(another_write_overrules_no_checksum, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(whole_blocks_that_were_copied_as_lost_are_mended, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(one_bad_sector_does_not_make_the_disk_faulty, pair_init, pair_fini),
 		cmocka_unit_test_setup_teardown(many_bad_sectors_make_the_disk_faulty, pair_init, pair_fini),
