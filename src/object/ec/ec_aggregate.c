@@ -15,6 +15,8 @@
  *
  * A group that lacks a member is not aggregated, because its cells could survive fewer failures than its replicas do. The ULT then
  * stays until the map changes.
+ *
+ * Stripes for which a member has no space are deferred. They are tried again less and less often, and hold up no other work.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/ec/ec_offload.h"
@@ -29,10 +31,18 @@
 
 #define REST_NS          (5 * NSEC_PER_SEC) /**< Younger writes are not aggregated. This is also the pause between two passes. */
 #define FAILED_MAX       6u                 /**< After so many failed passes in a row, aggregation waits for the next write. */
+#define FULL_MAX         8u                 /**< After so many objects in a row without space, a pass encodes no more. */
 #define TIMEOUT_S        20
 #define STRIPE_BYTES_MAX ((uint64_t)OBJ_EC_DATA_MAX * OBJ_EC_CELL_BYTES_MAX) /**< Stripes of larger records are not aggregated. */
 /** The number of idle containers that are remembered. */
 #define IDLE_MAX 1024u
+
+/** Writes that a pass has left for lack of space. */
+struct deferred {
+	daos_epoch_t from; /**< DAOS_EPOCH_MAX if there are none. */
+	uint64_t     due_ns;
+	uint32_t     try_nr; /**< At FAILED_MAX, they wait for the next write. */
+};
 
 /** The aggregation state of one container on one target. */
 struct aggregator {
@@ -45,6 +55,7 @@ struct aggregator {
 	uint32_t              version; /**< The version of the pool map at the last pass. */
 	daos_epoch_t          from;    /**< Writes from this epoch on are unexamined. DAOS_EPOCH_MAX if there are none. */
 	daos_epoch_t          newest;
+	struct deferred       deferred;
 	bool                  awaits_map; /**< A pass under that map has skipped a group that lacks a member. */
 	struct ds_pool_child *child; /**< A reference while the ULT runs, and NULL otherwise. */
 };
@@ -59,7 +70,9 @@ struct pass {
 	uint32_t              version; /**< The version of the pool map under which the object's view at at.epoch is complete. */
 	int                   rc;      /**< The error for which a part of the container was skipped. */
 	bool                  is_degraded; /**< A member of the object's group lacks its cells. */
-	bool                  lacks_space; /**< The rest of the pass only removes cells, which makes room. */
+	bool                  lacks_space; /**< In the rest of the object, the pass only removes cells, which makes room. */
+	uint32_t              full_nr;     /**< The objects that have lacked space since the last encoded stripe. */
+	bool                  defers;      /**< Some object has lacked space. */
 };
 
 /* ---- one entry of a list at a time ---- */
@@ -186,6 +199,8 @@ stripe_write(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, d_iov_t dat
 		rc = crt_bulk_bind(in.bulk);
 	if (rc == 0)
 		rc = change_send(pass, &in, epoch);
+	if (rc == 0)
+		pass->full_nr = 0;
 	crt_bulk_free(in.bulk);
 	free(parity);
 	return rc;
@@ -370,10 +385,14 @@ cells_drop(struct pass *pass, uint64_t lo, uint64_t hi, daos_epoch_t epoch)
 static int
 pass_tolerate(struct pass *pass, int rc)
 {
-	if (rc != -DER_INPROGRESS && rc != -DER_NOSPACE)
-		return daos_rc_is_damage(rc) ? 0 : rc;
-	pass->rc = rc;
-	pass->lacks_space |= rc == -DER_NOSPACE;
+	if (rc == -DER_INPROGRESS) {
+		pass->rc = rc;
+	} else if (rc == -DER_NOSPACE) {
+		pass->full_nr += !pass->lacks_space;
+		pass->lacks_space = pass->defers = true;
+	} else if (!daos_rc_is_damage(rc)) {
+		return rc;
+	}
 	return 0;
 }
 
@@ -519,6 +538,7 @@ obj_pass(struct pass *pass)
 		return rc;
 	pass->cells = uoid_of_cells(oid, (uint32_t)__builtin_ctz(cells.own & ~cells.fills));
 	pass->version = group.version; /* Under a newer map, the pass's updates are refused. */
+	pass->lacks_space = pass->full_nr >= FULL_MAX;
 	pass->is_degraded = (uint32_t)__builtin_popcount(cells.full) < cells.slot_nr;
 	/* Without a complete view, the pass could see cells but miss their stub. */
 	rc = dtx_view_begin(pass->hdl, uoid_of_keys(oid), &epoch);
@@ -528,6 +548,16 @@ obj_pass(struct pass *pass)
 	}
 	pass->at.dkey = (daos_key_t){0};
 	return rc;
+}
+
+static void
+defer(struct deferred *deferred, daos_epoch_t from)
+{
+	if (deferred->from == DAOS_EPOCH_MAX) {
+		deferred->try_nr = MIN_OF(deferred->try_nr + 1, FAILED_MAX);
+		deferred->due_ns = plat_now_ns() + (REST_NS << (deferred->try_nr - 1));
+	}
+	deferred->from = MIN_OF(deferred->from, from);
 }
 
 /** Makes one pass over the writes from epoch @from on, as they are visible at @epoch. */
@@ -547,6 +577,10 @@ cont_pass(struct aggregator *agg, daos_epoch_t from, daos_epoch_t epoch)
 		rc = pass_tolerate(&pass, obj_pass(&pass));
 	}
 	ds_cont_hdl_put(pass.hdl);
+	if (pass.defers)
+		defer(&agg->deferred, from);
+	else if (rc == 0 && agg->deferred.from == DAOS_EPOCH_MAX)
+		agg->deferred.try_nr = 0;
 	return rc != 0 ? rc : pass.rc;
 }
 
@@ -582,6 +616,12 @@ cont_exists(const struct aggregator *agg)
 	return rc != -DER_NONEXIST;
 }
 
+static bool
+retries_deferred(const struct aggregator *agg)
+{
+	return agg->deferred.from != DAOS_EPOCH_MAX && agg->deferred.try_nr < FAILED_MAX;
+}
+
 MAY_YIELD static void
 aggregator_ult(void *arg)
 {
@@ -589,14 +629,18 @@ aggregator_ult(void *arg)
 	struct ds_pool_child *child = agg->child;
 	uint32_t              failed_nr = 0;
 
-	while ((agg->from != DAOS_EPOCH_MAX || agg->awaits_map) && failed_nr < FAILED_MAX &&
+	while ((agg->from != DAOS_EPOCH_MAX || agg->awaits_map || retries_deferred(agg)) && failed_nr < FAILED_MAX &&
 	       dtx_pause(child, REST_NS << failed_nr)) {
 		int rc;
 
 		if (child->spc_pool->sp_filling) /* A rebuild retains old versions, so aggregation would free no space. */
 			continue;
+		if (retries_deferred(agg) && plat_now_ns() >= agg->deferred.due_ns) {
+			agg->from = MIN_OF(agg->from, agg->deferred.from);
+			agg->deferred.from = DAOS_EPOCH_MAX;
+		}
 		if (agg->from == DAOS_EPOCH_MAX && agg->version == child->spc_pool->sp_map_version) {
-			agg->awaits_map = cont_exists(agg);
+			agg->awaits_map = agg->awaits_map && cont_exists(agg);
 			continue;
 		}
 		rc = aggregate_once(agg);
@@ -632,6 +676,7 @@ aggregator_get(struct obj_tls *tls, const uuid_t pool, const uuid_t cont)
 	if (agg == NULL)
 		return NULL;
 	agg->tls = tls;
+	agg->deferred.from = DAOS_EPOCH_MAX;
 	uuid_copy(agg->pool, pool);
 	uuid_copy(agg->cont, cont);
 	plat_uuid_generate(agg->self);
@@ -653,6 +698,7 @@ obj_ec_aggregate_soon(const struct obj_call *call)
 	agg->has_csums = (call->in->flags & OBJ_RF_CSUM) != 0;
 	agg->from = MIN_OF(agg->from, call->epoch);
 	agg->newest = MAX_OF(agg->newest, call->epoch);
+	agg->deferred.try_nr = MIN_OF(agg->deferred.try_nr, FAILED_MAX - 1);
 	if (agg->child != NULL || ult_create(NULL, ULT_POOL_GENERIC, aggregator_ult, agg, 0, NULL) != 0)
 		return;
 	child->spc_ref++;

@@ -298,6 +298,8 @@ parcels_are_folded_as_they_were_sealed(void **state)
 /** What EC aggregation has done. Each of these tests has its own cluster. */
 static struct {
 	atomic_bool members_are_full;
+	atomic_bool  one_object_is_full; /**< the first that is tried */
+	atomic_ulong full_oid_lo;
 	atomic_uint tried_stripes; /**< a bit for each */
 	atomic_uint trim_nr;
 	sem_t       encoded, dropped;
@@ -317,6 +319,11 @@ __wrap_obj_ec_update_run(struct obj_call *call, uint64_t flags)
 		seen.tried_stripes |= 1u << (iod->iod_recxs->rx_idx / STRIPE % 32);
 	if (encodes && call->member && seen.members_are_full)
 		return -DER_NOSPACE;
+	if (encodes && call->member && seen.one_object_is_full) {
+		(void)atomic_compare_exchange_strong(&seen.full_oid_lo, &(unsigned long){0}, call->in->oid.id_pub.lo);
+		if (seen.full_oid_lo == call->in->oid.id_pub.lo)
+			return -DER_NOSPACE;
+	}
 	rc = __real_obj_ec_update_run(call, flags);
 	if (rc == 0 && aggregates && !call->member)
 		sem_post(encodes ? &seen.encoded : &seen.dropped);
@@ -333,7 +340,8 @@ __wrap_ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
 static int
 watch_start(void **state)
 {
-	seen.members_are_full = false;
+	seen.members_are_full = seen.one_object_is_full = false;
+	seen.full_oid_lo = 0;
 	seen.tried_stripes = seen.trim_nr = 0;
 	assert_int_equal(sem_init(&seen.encoded, 0, 0), 0);
 	assert_int_equal(sem_init(&seen.dropped, 0, 0), 0);
@@ -346,6 +354,14 @@ happens(sem_t *event)
 	return sem_timedwait(event, &(struct timespec){.tv_sec = time(NULL) + 60}) == 0;
 }
 
+static void
+put_replicas(uint8_t *buf)
+{
+	fill(buf, 2 * STRIPE, false);
+	for (uint32_t off = 0; off < 2 * STRIPE; off += CELL)
+		put("a", off, buf + off, CELL);
+}
+
 /** Stripes 0 and 1 are replicas. Stripe 2 is punched, so a pass drops its cells after it has visited the other two. */
 static void
 put_work_for_a_pass(uint8_t *buf)
@@ -353,9 +369,7 @@ put_work_for_a_pass(uint8_t *buf)
 	daos_recx_t last = {2 * STRIPE, STRIPE};
 	daos_iod_t  punch = {.iod_name = {"a", 1, 1}, .iod_type = DAOS_IOD_ARRAY, .iod_nr = 1, .iod_recxs = &last};
 
-	fill(buf, 2 * STRIPE, false);
-	for (uint32_t off = 0; off < 2 * STRIPE; off += CELL)
-		put("a", off, buf + off, CELL);
+	put_replicas(buf);
 	put("a", last.rx_idx, buf, STRIPE);
 	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &punch, NULL, NULL), 0);
 }
@@ -382,6 +396,32 @@ a_full_member_keeps_its_history_and_drops_cells(void **state)
 	assert_true(has_dropped);
 	assert_int_equal(seen.tried_stripes, 1);
 	seen.members_are_full = false;
+	expect_encoding(buf);
+	end();
+}
+
+/** Opens the next object that @rank leads. */
+static void
+open_led_by(d_rank_t rank)
+{
+	do {
+		assert_int_equal(daos_obj_close(oh, NULL), 0);
+		oid.lo++;
+		assert_int_equal(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL), 0);
+	} while (rank_of(0) != rank);
+}
+
+static void
+a_full_group_holds_up_no_other(void **state)
+{
+	static uint8_t buf[2 * STRIPE];
+
+	begin("cksum:off" CELLS, OC_EC_2P1G1);
+	seen.one_object_is_full = true;
+	for (int i = 0; i < 2; i++) {
+		open_led_by(1);
+		put_replicas(buf);
+	}
 	expect_encoding(buf);
 	end();
 }
@@ -442,6 +482,7 @@ main(void)
 	};
 	const struct CMUnitTest watched[] = {
 		cmocka_unit_test_setup_teardown(a_full_member_keeps_its_history_and_drops_cells, watch_start, stop),
+		cmocka_unit_test_setup_teardown(a_full_group_holds_up_no_other, watch_start, stop),
 		cmocka_unit_test_setup_teardown(a_degraded_group_keeps_its_replicas_until_it_is_whole, watch_start, stop),
 	};
 
