@@ -161,6 +161,8 @@ MAY_YIELD int cont_check_finished(struct rdb_tx *tx, const uuid_t cont) MUST_CHE
 int cont_seal_create(struct rdb_tx *tx, const uuid_t cont, const daos_prop_t *prop, const d_iov_t *seal) MUST_CHECK;
 /** Into the reply of CONT_OPEN. NOTSUPPORTED: its client would store plain values */
 MAY_YIELD int cont_seal_tell(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc) MUST_CHECK;
+/** Fills in what ds_cont_coding_fetch() asks for. */
+MAY_YIELD int cont_coding_tell(struct rdb_tx *tx, const uuid_t cont, struct cont_hdl_find_out *out) MUST_CHECK;
 MAY_YIELD int cont_op_set_key(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_limit.c. @cont NULL or null: of the pool */

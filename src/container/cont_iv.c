@@ -25,6 +25,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "container/cont_coding.h"
 #include "container/cont_internal.h"
 
 #define RELAY_SPAN      32u /**< so many neighbouring ranks of the pool map share a relay */
@@ -538,6 +539,7 @@ struct lookup {
 	const unsigned char   *pool, *cont, *hdl;
 	uint64_t               not_before;
 	struct cont_hdl_value *value;
+	struct ds_cont_coding  coding;
 };
 
 MAY_YIELD static int
@@ -607,8 +609,12 @@ snaps_lookup_ult(void *arg)
 	uuid_copy(in.cont.b, lookup->cont);
 	in.map_version = iv->pool->sp_map_version;
 	rc = ask_root(iv, &in, SNAPS_TIMEOUT_S, &reply);
-	if (rc == 0)
-		rc = snaps_copy(&lookup->value->snaps, snaps_of_reply(reply->cr_output));
+	if (rc == 0) {
+		const struct cont_hdl_find_out *out = reply->cr_output;
+
+		lookup->coding = (struct ds_cont_coding){out->ec_cell_bytes, out->has_csums};
+		rc = snaps_copy(&lookup->value->snaps, snaps_of_reply(out));
+	}
 	if (reply != NULL)
 		crt_req_decref(reply);
 	iv_put(iv);
@@ -624,6 +630,20 @@ cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *
 
 	*ret_snaps = value.snaps;
 	return rc;
+}
+
+MAY_YIELD int
+ds_cont_coding_fetch(struct ds_pool *pool, const uuid_t cont, struct ds_cont_coding *ret_coding)
+{
+	struct cont_hdl_value value = {0};
+	struct lookup         lookup = {.pool = pool->sp_uuid, .cont = cont, .value = &value};
+	int                   rc = dss_ult_execute(pool->sp_engine, DSS_TAG_SYS, snaps_lookup_ult, &lookup);
+
+	free(value.snaps.epochs.v);
+	if (rc != 0 || lookup.coding.cell_bytes == 0)
+		return rc ?: -DER_NOTSUPPORTED;
+	*ret_coding = lookup.coding;
+	return 0;
 }
 
 MAY_YIELD int

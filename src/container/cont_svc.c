@@ -693,6 +693,8 @@ snaps_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	struct cont_df           df;
 	int                      rc = destroying_find(svc, in->cont.b) != NULL ? -DER_NONEXIST : cont_get(tx, in->cont.b, &df);
 
+	if (rc == 0)
+		rc = cont_coding_tell(tx, in->cont.b, rpc->cr_output);
 	return rc != 0 ? rc : snaps_reply(svc, tx, rpc);
 }
 

@@ -111,3 +111,20 @@ cont_op_set_key(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	return pool_op_run(svc, rpc, set_key_tx, NULL);
 }
+
+MAY_YIELD int
+cont_coding_tell(struct rdb_tx *tx, const uuid_t cont, struct cont_hdl_find_out *out)
+{
+	struct rdb_path path = cont_props_path(cont);
+	daos_prop_t    *prop;
+	d_iov_t         seal;
+	int             rc = pool_props_get(tx, &path, true, &(uint32_t){DAOS_PROP_CO_EC_CELL_SZ}, 1, &prop);
+
+	if (rc != 0)
+		return rc;
+	out->ec_cell_bytes = (uint32_t)prop->dpp_entries->dpe_val;
+	daos_prop_free(prop);
+	rc = seal_get(tx, cont, &seal);
+	out->has_csums = seal.iov_len > 0;
+	return rc;
+}

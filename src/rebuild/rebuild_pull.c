@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "object/ec/ec_server.h"
 #include "platform/platform.h"
 #include "rebuild/rebuild_target.h"
 
@@ -64,10 +65,12 @@ items_copy(struct pull *pull)
 			continue;
 		rc = D_PLANTED(D_PLANTED_FULL_EARLY) ? 0 : rebuild_item_copy(round, item);
 		item->state = rc == 0 ? REBUILD_ITEM_DONE : REBUILD_ITEM_FAILED;
-		if (rc == 0)
+		if (rc == 0) {
 			round->child->spc_pool->sp_copied_objs++;
-		else
+			obj_ec_aggregate_copied(round->child, item->entry.cont, item->entry.oid);
+		} else {
 			failure_note(pull, item, rc);
+		}
 		ult_yield();
 	}
 }

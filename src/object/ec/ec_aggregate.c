@@ -11,7 +11,7 @@
  *
  * For each container, each replica member records the epoch of the oldest write that it has not examined. It runs a ULT for the
  * container while such writes exist. It examines the whole container once after the engine starts, and once under each new pool
- * map, because it may then lead other groups.
+ * map, because it may then lead other groups. A write starts that, and so does a rebuild that copies keys to the target.
  *
  * A group that lacks a member is not aggregated, because its cells could survive fewer failures than its replicas do. The ULT then
  * stays until the map changes.
@@ -26,6 +26,7 @@
 #include <stdlib.h>
 #include "base/errno_map.h"
 #include "base/log.h"
+#include "container/cont_coding.h"
 #include "platform/platform.h"
 #include "pool/pool_losses.h"
 
@@ -50,8 +51,7 @@ struct aggregator {
 	struct obj_tls       *tls;
 	uuid_t                pool, cont;
 	uuid_t                self; /**< The client ID in the aggregator's own updates. */
-	uint32_t              cell_bytes;
-	bool                  has_csums;
+	struct ds_cont_coding coding;  /**< Zeroed until a write or the service has told it. */
 	uint32_t              version; /**< The version of the pool map at the last pass. */
 	daos_epoch_t          from;    /**< Writes from this epoch on are unexamined. DAOS_EPOCH_MAX if there are none. */
 	daos_epoch_t          newest;
@@ -363,7 +363,8 @@ stripe_aggregate(struct pass *pass, daos_recx_t recx, uint64_t rsize)
 	obj_pace_end(&pass->agg->tls->pace, obj_pace_begin(&pass->agg->tls->pace));
 	rc = obj_coded_inspect(pass->at.cont, view.oid, DAOS_EPOCH_MAX, view.dkey, &iod, &state);
 	if (rc == 0 && state.whole && !state.coded && state.rsize == rsize && state.newest <= pass->at.epoch)
-		rc = pass->agg->has_csums ? chunks_aggregate(pass, &view) : records_aggregate(pass, &view, &iod, state.newest);
+		rc = pass->agg->coding.has_csums ? chunks_aggregate(pass, &view)
+						 : records_aggregate(pass, &view, &iod, state.newest);
 	return rc == -DER_INPROGRESS ? 0 : rc;
 }
 
@@ -514,6 +515,22 @@ dkey_pass(struct pass *pass)
 	return rc;
 }
 
+static bool
+is_coded(daos_unit_oid_t oid)
+{
+	return obj_ec_of(oid.id_pub, 0).data_nr != 0;
+}
+
+MAY_YIELD static int
+coding_learn(struct aggregator *agg)
+{
+	int rc = agg->coding.cell_bytes != 0 ? 0 : ds_cont_coding_fetch(agg->child->spc_pool, agg->cont, &agg->coding);
+
+	if (rc == 0 && (agg->coding.cell_bytes < OBJ_EC_CELL_BYTES_MIN || agg->coding.cell_bytes > OBJ_EC_CELL_BYTES_MAX))
+		return -DER_INVAL;
+	return rc == -DER_NONEXIST ? -DER_CANCELED : rc;
+}
+
 /**
  * Aggregates one shard of an object. Cell shards are examined only in a full pass, because the replica member may have reclaimed
  * their keys before a pass came.
@@ -528,14 +545,17 @@ obj_pass(struct pass *pass)
 	struct dtx_cells cells;
 	int              rc;
 
-	pass->ec = obj_ec_of(oid.id_pub, pass->agg->cell_bytes);
-	if (pass->ec.data_nr == 0 || (uoid_has_cells(oid.id_shard) && pass->at.epoch_lo != 0))
+	if (!is_coded(oid) || (uoid_has_cells(oid.id_shard) && pass->at.epoch_lo != 0))
 		return 0;
 	rc = dtx_group_find(pass->agg->child, oid.id_pub, uoid_grp(oid.id_shard), &group);
 	if (rc == 0 && group.leads)
 		rc = dtx_cells_find(pass->agg->child, oid, &cells);
 	if (rc != 0 || !group.leads || (cells.own & ~cells.fills) == 0 || dtx_cells_check(&cells) != 0)
 		return rc;
+	rc = coding_learn(pass->agg);
+	if (rc != 0)
+		return rc;
+	pass->ec = obj_ec_of(oid.id_pub, pass->agg->coding.cell_bytes);
 	pass->cells = uoid_of_cells(oid, (uint32_t)__builtin_ctz(cells.own & ~cells.fills));
 	pass->version = group.version; /* Under a newer map, the pass's updates are refused. */
 	pass->lacks_space = pass->full_nr >= FULL_MAX;
@@ -684,6 +704,19 @@ aggregator_get(struct obj_tls *tls, const uuid_t pool, const uuid_t cont)
 	return agg;
 }
 
+/** Writes from the epoch @from on need a pass. */
+static void
+aggregator_wake(struct aggregator *agg, struct ds_pool_child *child, daos_epoch_t from, daos_epoch_t newest)
+{
+	agg->from = MIN_OF(agg->from, from);
+	agg->newest = MAX_OF(agg->newest, newest);
+	agg->deferred.try_nr = MIN_OF(agg->deferred.try_nr, FAILED_MAX - 1);
+	if (agg->child != NULL || ult_create(NULL, ULT_POOL_GENERIC, aggregator_ult, agg, 0, NULL) != 0)
+		return;
+	child->spc_ref++;
+	agg->child = child;
+}
+
 void
 obj_ec_aggregate_soon(const struct obj_call *call)
 {
@@ -694,15 +727,20 @@ obj_ec_aggregate_soon(const struct obj_call *call)
 	agg = aggregator_get(call->tls, child->spc_pool->sp_uuid, call->hdl->sch_cont_uuid);
 	if (agg == NULL)
 		return;
-	agg->cell_bytes = call->ec.cell_bytes;
-	agg->has_csums = (call->in->flags & OBJ_RF_CSUM) != 0;
-	agg->from = MIN_OF(agg->from, call->epoch);
-	agg->newest = MAX_OF(agg->newest, call->epoch);
-	agg->deferred.try_nr = MIN_OF(agg->deferred.try_nr, FAILED_MAX - 1);
-	if (agg->child != NULL || ult_create(NULL, ULT_POOL_GENERIC, aggregator_ult, agg, 0, NULL) != 0)
+	agg->coding = (struct ds_cont_coding){call->ec.cell_bytes, (call->in->flags & OBJ_RF_CSUM) != 0};
+	aggregator_wake(agg, child, call->epoch, call->epoch);
+}
+
+void
+obj_ec_aggregate_copied(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t oid)
+{
+	struct aggregator *agg;
+
+	if (!is_coded(oid) || uoid_has_cells(oid.id_shard))
 		return;
-	child->spc_ref++;
-	agg->child = child;
+	agg = aggregator_get(obj_tls_own(), child->spc_pool->sp_uuid, cont);
+	if (agg != NULL)
+		aggregator_wake(agg, child, 0, hlc_get(dss_hlc(dss_engine())));
 }
 
 void

@@ -143,5 +143,7 @@ MAY_YIELD int obj_coded_inspect(struct vos_cont *cont, daos_unit_oid_t oid, daos
 
 /** Schedules aggregation after a replica member has stored a write. */
 void obj_ec_aggregate_soon(const struct obj_call *call);
+/** Schedules aggregation after a rebuild has copied the shard @oid, of any class, to this target. */
+void obj_ec_aggregate_copied(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t oid);
 /** Frees the aggregation state of a target. No aggregation may be running. */
 void obj_ec_aggregators_free(struct obj_tls *tls);

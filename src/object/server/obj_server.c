@@ -95,6 +95,12 @@ tls_fini(struct dss_xstream *dx, void *data)
 static struct dss_module_key obj_module_key = {
     .name = "obj", .tags = DSS_HAS_TGT, .init = tls_init, .fini = tls_fini};
 
+struct obj_tls *
+obj_tls_own(void)
+{
+	return dss_module_tls(&obj_module_key);
+}
+
 struct obj_leases *
 obj_leases_own(void)
 {

@@ -30,6 +30,8 @@ struct obj_tls {
 	struct obj_read_leases read_leases;
 	struct obj_crowds      crowds;
 };
+/** That of the calling target. */
+struct obj_tls *obj_tls_own(void);
 
 /** Of the calling xstream, a target's. */
 struct obj_pace *obj_pace_own(void);

@@ -465,6 +465,31 @@ a_degraded_group_keeps_its_replicas_until_it_is_whole(void **state)
 	end();
 }
 
+/** The fourth engine takes the leader's place, and has never seen a request for these containers. */
+static void
+a_rebuilt_leader_encodes_without_a_write(void **state)
+{
+	static uint8_t bufs[2][2 * STRIPE];
+	daos_handle_t  plain_coh, plain_oh;
+
+	begin("cksum:off,rd_fac:1" CELLS, OC_EC_2P1G1);
+	open_led_by(1);
+	plain_coh = coh;
+	plain_oh = oh;
+	put_replicas(bufs[0]);
+	begin("cksum:crc32,cksum_size:4096,rd_fac:1" CELLS, OC_EC_2P1G1);
+	open_led_by(1);
+	put_replicas(bufs[1]);
+	map_change(POOL_MAP_EXCLUDE, 1);
+	assert_true(happens(&seen.encoded) && happens(&seen.encoded));
+	expect_encoding(bufs[1]);
+	end();
+	coh = plain_coh;
+	oh = plain_oh;
+	expect("a", 0, bufs[0], 2 * STRIPE);
+	end();
+}
+
 int
 main(void)
 {
@@ -483,6 +508,7 @@ main(void)
 	const struct CMUnitTest watched[] = {
 		cmocka_unit_test_setup_teardown(a_full_member_keeps_its_history_and_drops_cells, watch_start, stop),
 		cmocka_unit_test_setup_teardown(a_full_group_holds_up_no_other, watch_start, stop),
+		cmocka_unit_test_setup_teardown(a_rebuilt_leader_encodes_without_a_write, watch_start, stop),
 		cmocka_unit_test_setup_teardown(a_degraded_group_keeps_its_replicas_until_it_is_whole, watch_start, stop),
 	};
 
