@@ -57,7 +57,7 @@ static const char *const outcome_texts[] = {
 				  "overwrite or delete it; `daos container list-damaged` names it",
 	[DAMAGE_UNREPLICATED] =
 		"It is out of service, and is kept, because a container has too little redundancy to lose it. Bring "
-		"back the ranks that are offline, or destroy the containers with rd_fac:0",
+		"back the ranks that are offline, or destroy the containers with rd_fac:0 or with unreplicated objects",
 	[DAMAGE_LACKS_KEYS] = "It has lost some keys, and serves all others. If other replicas do not restore them within minutes, "
 			      "bring back the ranks that are offline; `daos container list-damaged` names what is lost",
 	[DAMAGE_LACKS_LIST] = "It has lost its list of corrupt blocks, and reads all of its data to find them again",

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A shard that cannot be repaired in place is erased only when the other ranks have all that it holds."""
+import sys
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, build, wait_until
 from defects import outcome
 from disk_images import flip_bits
 from file_trees import write_at
@@ -45,11 +46,14 @@ def test_a_shard_is_kept_while_another_rank_has_damage():
         assert (mnt / 'large').read_bytes() == data
 
 
-def test_a_shard_with_unreplicated_objects_is_kept_through_a_rebuild():
+@pytest.mark.parametrize('rd_fac', [0, 1])
+def test_a_shard_with_unreplicated_objects_is_kept_through_a_rebuild(rd_fac):
     with Cluster(engines=3, targets=2, disk='256MiB') as c:
         c.up().pool('tank', '300MB', '--properties=rd_fac:1')
         c.cont()
-        c.cont('tank', 'scratch', '--properties=rd_fac:0')
+        c.daos('cont', 'create', 'tank', 'scratch', '--type=PYTHON', f'--properties=rd_fac:{rd_fac}', check=True)
+        c.run(sys.executable, '-c', "import pydaos; pydaos.DCont('tank', 'scratch').dict('d', {'key': 'value'}, cid='OC_S1')",
+              env={'PYTHONPATH': str(build / 'python')}, check=True)
         mnt = c.mount('tank', 'home', '--disable-caching')
         files = small_files(mnt)
         damage_metadata(c)
