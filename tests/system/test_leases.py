@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
+import concurrent.futures, contextlib, ctypes, errno, fcntl, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
@@ -482,23 +482,6 @@ def test_a_holder_that_was_away_frees_no_file_that_others_have_written():
         result = stalled(c, one, remove_and_replace, append)
         found = {path.name.split('-')[0]: path.read_text() for path in other.iterdir() if path.is_file()}
         assert (result, found) == (errno.EIO, {'theirs': 'theirs, synced', 'data': 'data, synced', 'data.conflict': 'new'})
-
-
-def test_a_removal_is_stored_before_a_later_write_to_the_open_file():
-    """A late batch would take that write for another client's, and keep the file."""
-    with Cluster() as c:
-        start(c)
-        one, other = without_timer(c), plain(c)
-        (other / 'log').write_text('old')
-        with open(one / 'log', 'r+b', 0) as file:
-            with mmap.mmap(file.fileno(), 3) as mapping:  # write(2) would first ask for the attributes, which stores the removal
-                assert mapping[:] == b'old'
-                (one / 'log').unlink()
-                mapping[:] = b'new'
-            os.close(os.dup(file.fileno()))
-            with cluster.stopped(daemon_of(one)):
-                assert os.listdir(other) == []
-            assert file.read() == b'new'
 
 
 def test_a_snapshot_names_the_mount_whose_closed_files_it_may_lack():

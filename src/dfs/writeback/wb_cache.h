@@ -223,7 +223,6 @@ struct wb_file {
 	struct wb_name      *name;      /**< NULL: the file has no cached name */
 	struct wb_dir       *as_dir;    /**< a reference, if the unlinked object is a cached directory */
 
-	daos_obj_id_t    last_dir;   /**< whose batch stores the unlink */
 	struct dfs_entry last_entry; /**< of an unlinked regular file */
 	bool             was_plain;  /**< that entry has no extended attributes */
 	struct dfs_gone  gone;       /**< of an unlinked object, for the reaper */

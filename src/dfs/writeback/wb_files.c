@@ -174,33 +174,12 @@ perm_flush(dfs_obj_t *obj)
 	return rc;
 }
 
-/**
- * Flushes the pending unlink of a file that has a stored name. A late batch would take a change of its data for another client's,
- * and keep the file. The caller does not hold the lock.
- */
-static MAY_YIELD int
-unlink_flush(dfs_obj_t *obj)
-{
-	struct wb_cache      *wb = obj->dfs->wb;
-	const struct wb_file *file;
-	daos_obj_id_t         dir = DAOS_OBJ_NIL;
-
-	if (wb == NULL)
-		return 0;
-	wb_lock(wb);
-	file = wb_file_find(wb, obj->oid);
-	if (file != NULL && file->unlink == WB_UNLINK_PENDING && file->named && S_ISREG(file->mode))
-		dir = file->last_dir;
-	wb_unlock(wb);
-	return daos_obj_id_is_nil(dir) ? 0 : wb_flush_dir(obj->dfs, dir);
-}
-
 MAY_YIELD int
 wb_obj_uncache(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;
 	struct wb_dir   *dir;
-	int              rc = perm_flush(obj) ?: unlink_flush(obj);
+	int              rc = perm_flush(obj);
 
 	if (rc != 0 || wb == NULL || (obj->wb_file == NULL && !S_ISDIR(obj->mode)))
 		return rc;
@@ -288,7 +267,7 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 	struct wb_file  *file = obj->wb_file;
 	const d_iov_t   *iov = sgl->sg_nr == 1 && sgl->sg_iovs->iov_len > 0 ? sgl->sg_iovs : NULL;
 	daos_off_t       at;
-	int              rc = perm_flush(obj) ?: unlink_flush(obj);
+	int              rc = perm_flush(obj);
 
 	if (rc != 0 || file == NULL)
 		return rc != 0 ? rc : WB_NOT_CACHED;
@@ -313,10 +292,10 @@ wb_truncate(dfs_obj_t *obj, daos_size_t size)
 {
 	struct wb_cache *wb = obj->dfs->wb;
 	struct wb_file  *file = obj->wb_file;
-	int              rc = unlink_flush(obj);
+	int              rc = 0;
 
-	if (rc != 0 || file == NULL)
-		return rc != 0 ? rc : WB_NOT_CACHED;
+	if (file == NULL)
+		return WB_NOT_CACHED;
 	wb_lock(wb);
 	if (file_reserve(wb, file, size, 0) && wb_quota_resize(wb, file, size)) {
 		file->size = size;

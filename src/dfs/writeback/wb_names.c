@@ -424,7 +424,6 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 	name->dir->weight += name->child != NULL ? 2 : 0; /* so that a batch stays below OBJ_TX_GRP_NR_MAX */
 	file->name = NULL;
 	file->named |= name->file == NULL;
-	file->last_dir = name->dir->oid;
 	file->last_entry = name->entry;
 	file->was_plain = name->plain;
 	file->unlink = WB_UNLINK_PENDING;

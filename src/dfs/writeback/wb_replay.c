@@ -109,7 +109,6 @@ unlink_replay(struct wb_cache *wb, void *arg)
 		return ENOMEM;
 	file->unlink = WB_UNLINK_PENDING;
 	file->unlink_record = record;
-	file->last_dir = dir->oid;
 	file->last_entry = record->entry;
 	file->last_entry.value = NULL;
 	file->gone = dfs_gone_of(&file->last_entry);
