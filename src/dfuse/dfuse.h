@@ -135,6 +135,9 @@ struct dfuse {
 	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */
 	_Atomic size_t            behind_bytes;     /* the memory of all write-behind buffers */
 
+	_Atomic uint64_t loss_nr;        /* losses of acknowledged changes that no write-back cache counts */
+	_Atomic uint64_t synced_loss_nr; /* dfuse_loss_nr() when `sync -f` has last failed */
+
 	_Atomic uint64_t made_inode_nr;
 	_Atomic uint32_t prune_due_nr; /* checks that the task of dfuse_prune.c has yet to make */
 
@@ -347,6 +350,10 @@ MAY_YIELD void dfuse_conts_each(struct dfuse *d, void (*fn)(dfs_t *dfs));
 MAY_YIELD bool dfuse_leases_are_clean(struct dfuse *d);
 /** Stores all changes that were made so far. EIO: the engines do not answer */
 MAY_YIELD int dfuse_leases_flush(struct dfuse *d) MUST_CHECK;
+/** Returns a number that grows whenever the mount loses changes that it has acknowledged. */
+MAY_YIELD uint64_t dfuse_loss_nr(struct dfuse *d);
+/** Process @pid opens a directory with @flags. If it may be sync(1), this stores the mount's changes: dfuse_syncfs.c. */
+MAY_YIELD int dfuse_syncfs_at_open(struct dfuse *d, int flags, pid_t pid) MUST_CHECK;
 /** After the workers have ended: has any container dropped changes? */
 bool dfuse_leases_lost_changes(struct dfuse *d);
 /** May the request @req of user @uid change anything? See dfs_leases_admit(). */

@@ -4,7 +4,7 @@ dfuse_sources = files(
   'dfuse_moment.c', 'dfuse_quota.c', 'dfuse_reopen.c', 'dfuse_rollback.c', 'dfuse_snap.c', 'dfuse_squash.c', 'dfuse_stale.c',
   'dfuse_top.c', 'dfuse_wal.c',
   'cache/dfuse_behind.c', 'cache/dfuse_caching.c', 'cache/dfuse_direct.c', 'cache/dfuse_leases.c', 'cache/dfuse_pages.c',
-  'cache/dfuse_prefetch.c', 'cache/dfuse_prune.c', 'cache/dfuse_unsaved.c', 'cache/dfuse_writeback.c',
+  'cache/dfuse_prefetch.c', 'cache/dfuse_prune.c', 'cache/dfuse_syncfs.c', 'cache/dfuse_unsaved.c', 'cache/dfuse_writeback.c',
   'kernel/dfuse_early.c', 'kernel/dfuse_gate.c', 'kernel/dfuse_guard.c', 'kernel/dfuse_interrupt.c', 'kernel/dfuse_io.c',
   'kernel/dfuse_loop.c', 'kernel/dfuse_ring.c', 'kernel/dfuse_session.c',
   'ops/dfuse_acl.c', 'ops/dfuse_copy.c', 'ops/dfuse_dirs.c', 'ops/dfuse_export.c', 'ops/dfuse_files.c', 'ops/dfuse_ioctl.c',

@@ -254,6 +254,18 @@ def test_a_conflict_spares_the_other_files_and_keeps_both_versions(c, holder):
         long_name: 'theirs', f'{long_name[:110]}.conflict': 'ours'}
 
 
+def test_sync_of_the_file_system_reports_a_loss_once(c, holder):
+    process, dir, observed = holder
+    with unsent(c, process, dir, 'result'):
+        append(dir / 'result', 'ours')
+    (observed / 'result').write_text('theirs')
+    process.send_signal(signal.SIGCONT)
+    os.statvfs(dir)
+    os.close(os.open(dir, os.O_RDONLY | os.O_NONBLOCK))  # the flags of sync(1)
+    assert [c.run('sync', dir).rc for _ in range(2)] == [1, 0]
+    assert [c.run('sync', '-f', dir.parent).rc for _ in range(2)] == [1, 0], 'none of those calls has used the error up'
+
+
 @pytest.mark.parametrize('take, release', [(os.mkdir, os.rmdir), (lambda path: open(path, 'x').close(), os.unlink)], ids=['mkdir', 'excl'])
 def test_a_user_who_has_lost_a_lock_name_cannot_go_on(c, holder, take, release):
     process, dir, observed = holder
@@ -459,6 +471,7 @@ def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c):
     os.ftruncate(fd, 0)
     wait_until('the same descriptor works again', lambda: errno_of(os.pwrite, fd, b'line', 0) == 0 and errno_of(os.fsync, fd) == 0)
     os.close(fd)
+    assert [c.run('sync', '--file-system', mnt).rc for _ in range(2)] == [1, 0], 'a write-behind buffer was lost'
     c.umount(mnt)
     c.dmg('pool', 'destroy', 'small', '--recursive', '--force', check=True)
 

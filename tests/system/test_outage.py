@@ -73,6 +73,19 @@ def far_mount(c, *options, env=None):
     c.umount(mnt)
 
 
+@contextlib.contextmanager
+def far_daemon(c, *options):
+    """Like far_mount(), but also yields the process of dfuse, for a test that ends it."""
+    mnt = pathlib.Path(tempfile.mkdtemp(dir=c.dir))
+    process = c.start(mnt.name, 'nsenter', '--net=/run/netns/host1', 'dfuse', '-f', *options, mnt, 'tank', 'home',
+                      env={'DAOS_LOCAL_SHM': '0'})
+    wait_until('it is mounted', mnt.is_mount)
+    try:
+        yield mnt, process
+    finally:
+        c.stop(mnt.name)
+
+
 def stored_file(path, flags=0):
     fd = os.open(path, os.O_CREAT | os.O_RDWR | flags)
     os.write(fd, b'start\n')
@@ -266,6 +279,32 @@ def stored_directory(c, *files):
         for name in files:
             (directory / name).write_bytes(b'start')
     return directory.name
+
+
+@contextlib.contextmanager
+def cut_after_a_killed_close(c, directory):
+    """Nobody has the file open any more, and its write-behind buffer has b'later'."""
+    killed = ready(directory, 'fd = os.open("file", os.O_WRONLY)\nos.write(fd, b"first")\nos.fsync(fd)',
+                   'os.pwrite(fd, b"later", 0)\nprint(flush=True)\ninput()\nos.close(fd)')
+    with c.cut():
+        print(file=killed.stdin, flush=True)
+        assert killed.stdout.readline()
+        kill_in_call(killed)
+        killed.wait(60)
+        yield
+
+
+def test_sync_of_the_file_system_stores_the_writes_of_a_killed_program():
+    c = system()
+    name = stored_directory(c, 'file')
+    with far_daemon(c) as (mnt, process):
+        sync = ready(mnt, 'os.stat(".")', 'os.open(".", os.O_RDONLY | os.O_NONBLOCK)')  # as sync(1) does
+        with cut_after_a_killed_close(c, mnt / name):
+            begin_or_finish_call(sync)
+            c.await_backoff(2)
+            assert sync.poll() is None
+        assert sync.wait(60) == 0
+    assert stored(c, f'{name}/file') == b'later'
 
 
 @pytest.mark.parametrize('lists', [False, True])

@@ -20,6 +20,9 @@ typedef void (*dfs_unsaved_cb_t)(void *arg, const struct dfs_unsaved_file *file)
 /** Registers a callback that can keep such files elsewhere. Call this before the first lease. */
 void dfs_leases_watch_unsaved(dfs_t *dfs, dfs_unsaved_cb_t cb, void *arg);
 
+/** Returns a number that grows whenever changes are dropped or stored under another name. */
+MAY_YIELD uint64_t dfs_leases_loss_nr(dfs_t *dfs);
+
 /** The program that has just created @file did not ask for O_EXCL, so it cannot use the name as a lock. */
 MAY_YIELD void dfs_leases_disclaim(dfs_obj_t *file);
 /**

@@ -328,15 +328,21 @@ dfs_obj_is_lost(dfs_obj_t *obj)
 	return lost;
 }
 
+MAY_YIELD uint64_t
+dfs_leases_loss_nr(dfs_t *dfs)
+{
+	uint64_t nr;
+
+	if (dfs->wb == NULL)
+		return 0;
+	wb_lock(dfs->wb);
+	nr = dfs->wb->loss_nr;
+	wb_unlock(dfs->wb);
+	return nr;
+}
+
 MAY_YIELD bool
 dfs_leases_lost_changes(dfs_t *dfs)
 {
-	bool lost;
-
-	if (dfs->wb == NULL)
-		return false;
-	wb_lock(dfs->wb);
-	lost = dfs->wb->loss_nr > 0;
-	wb_unlock(dfs->wb);
-	return lost;
+	return dfs_leases_loss_nr(dfs) > 0;
 }

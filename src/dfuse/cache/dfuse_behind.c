@@ -246,6 +246,7 @@ failure_record(struct dfuse_behind *file, int error, uint64_t fh_nr)
 		       strerror(error));
 	if (file->d->phase != DFUSE_SERVING || dfuse_has_ended())
 		file->d->lost_pages = true;
+	file->d->loss_nr++;
 	file->state = BEHIND_FAILS;
 	file->failure.error = error;
 	file->failure.fh_nr = fh_nr;
@@ -470,6 +471,49 @@ dfuse_behind_flush(struct dfuse_inode *inode)
 {
 	while (inode_try_flush(inode) != 0)
 		;
+}
+
+/** The keys of the files that have extents. The table gives no references while it is walked. */
+struct dirty_files {
+	struct dfuse_ientry *keys;
+	size_t               nr;
+	int                  rc;
+};
+
+static void
+dirty_file_add(struct dfuse_ientry *e, void *arg)
+{
+	struct dirty_files  *files = arg;
+	struct dfuse_ientry *keys;
+
+	if (!dfuse_behind_has_data(CONTAINER_OF(e, struct dfuse_inode, ie)))
+		return;
+	keys = realloc(files->keys, (files->nr + 1) * sizeof(*keys));
+	if (keys == NULL) {
+		files->rc = ENOMEM;
+		return;
+	}
+	files->keys = keys;
+	keys[files->nr++] = *e;
+}
+
+MAY_YIELD int
+dfuse_behind_flush_all(struct dfuse *d)
+{
+	struct dirty_files files = {0};
+
+	if (d->behind_bytes > 0)
+		dfuse_itable_each(d->itable, dirty_file_add, &files);
+	for (size_t i = 0; files.rc == 0 && i < files.nr; i++) {
+		struct dfuse_ientry *e = dfuse_itable_find(d->itable, files.keys[i].space, files.keys[i].oid);
+
+		if (e == NULL)
+			continue;
+		files.rc = inode_try_flush(CONTAINER_OF(e, struct dfuse_inode, ie));
+		dfuse_inode_put(d, CONTAINER_OF(e, struct dfuse_inode, ie), 1);
+	}
+	free(files.keys);
+	return files.rc;
 }
 
 MAY_YIELD int

@@ -18,6 +18,8 @@ MAY_YIELD int dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, con
 				 size_t bytes, off_t off) MUST_CHECK;
 /** Returns when each write that was buffered before the call has been stored or has failed. */
 MAY_YIELD void dfuse_behind_flush(struct dfuse_inode *inode);
+/** The same for all files of the mount. EIO: a soft mount gives up | ENOMEM */
+MAY_YIELD int dfuse_behind_flush_all(struct dfuse *d) MUST_CHECK;
 /** For fsync of open file @fh: the error of a buffered write that no fsync of it has got yet, or 0. */
 MAY_YIELD int dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** The same for close. */

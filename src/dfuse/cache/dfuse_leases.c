@@ -68,6 +68,17 @@ dfuse_leases_flush(struct dfuse *d)
 	return rc;
 }
 
+MAY_YIELD uint64_t
+dfuse_loss_nr(struct dfuse *d)
+{
+	uint64_t nr = d->loss_nr;
+
+	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+		if (cont->lent_to != NULL)
+			nr += dfs_leases_loss_nr(cont->dfs);
+	return nr;
+}
+
 bool
 dfuse_leases_lost_changes(struct dfuse *d)
 {

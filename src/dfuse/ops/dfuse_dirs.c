@@ -321,16 +321,6 @@ dir_handle_read_page(struct dir_handle *h, struct dfuse_inode *dir, off_t off, u
 
 /* ---- opening and closing ---- */
 
-/**
- * The kernel does not pass syncfs(2) on to us, so `sync -f DIR` would store nothing. But sync(1) first opens DIR with flags that
- * programs which list or walk directories do not use.
- */
-static bool
-is_opened_to_sync(int flags)
-{
-	return (flags & (O_NONBLOCK | O_DIRECTORY | O_NOFOLLOW)) == O_NONBLOCK;
-}
-
 MAY_YIELD int
 dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uint64_t *ret_fh)
 {
@@ -382,7 +372,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse       *d = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
-	int                 rc = is_opened_to_sync(fi->flags) ? dfuse_leases_flush(d) : 0;
+	int                 rc = dfuse_syncfs_at_open(d, fi->flags, fuse_req_ctx(req)->pid);
 
 	if (rc == 0)
 		rc = dfuse_dir_handle_open(d, inode, fi->flags, &fi->fh);
