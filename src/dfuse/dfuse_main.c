@@ -380,7 +380,7 @@ daemon_run(struct dfuse *d, char **argv, const struct restart_inherited *inherit
 {
 	int status = 1;
 
-	if (d->args.leases && !d->args.read_only)
+	if ((d->args.leases || d->args.write_behind) && !d->args.read_only && !d->args.on_descriptor)
 		dfuse_gate_fork(&d->gate, argv);
 	if (inherited == NULL) {
 		dfuse_guard_fork(&d->guard, argv);

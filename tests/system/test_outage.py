@@ -307,6 +307,21 @@ def test_sync_of_the_file_system_stores_the_writes_of_a_killed_program():
     assert stored(c, f'{name}/file') == b'later'
 
 
+@pytest.mark.skipif(os.uname().machine != 'x86_64', reason='this architecture may have no ustat(2)')
+@pytest.mark.parametrize('option', ['rw', 'dirsync'])
+def test_an_unmount_waits_for_the_writes_of_a_killed_program(option):
+    c = system()
+    name = stored_directory(c, 'file')
+    with far_daemon(c, '-o', option) as (mnt, process):
+        with cut_after_a_killed_close(c, mnt / name):
+            unmount = subprocess.Popen(['fusermount3', '-u', mnt])
+            wait_until('the mount is detached', lambda: f' {mnt} ' not in pathlib.Path('/proc/mounts').read_text())
+            c.await_backoff(2)
+            assert unmount.poll() is None
+        assert (unmount.wait(60), process.wait(60)) == (0, 0)
+    assert stored(c, f'{name}/file') == b'later'
+
+
 @pytest.mark.parametrize('lists', [False, True])
 @pytest.mark.parametrize('call', ['unlink("file")', 'rename("file", "other")', 'rename("other", "file")'])
 def test_a_killed_change_of_a_name_does_not_take_a_later_write_away(call, lists):

@@ -726,6 +726,8 @@ dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 		   off_t off)
 {
 	struct dfuse_behind *file = wants_buffer(inode, fi) ? behind_get(d, inode) : NULL;
+	uint64_t             last_serial;
+	bool                 has_new_extent;
 	int                  rc = 0;
 
 	if (file == NULL) {
@@ -733,9 +735,13 @@ dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 		return rc != 0 ? rc : write_at(inode, buf, bytes, off);
 	}
 	ult_mutex_lock(&file->lock);
+	last_serial = file->last_serial;
 	if (!range_buffer(file, buf, bytes, off))
 		rc = write_through(file, fi->fh, buf, bytes, off);
+	has_new_extent = file->last_serial != last_serial;
 	ult_mutex_unlock(&file->lock);
+	if (has_new_extent) /* an older one keeps the gate closed already */
+		dfuse_gate_close(&d->gate);
 	return rc;
 }
 

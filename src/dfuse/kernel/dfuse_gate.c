@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Makes umount(2) wait until the changes that a mount holds under its leases are stored.
+ * Makes umount(2) wait until the changes that a mount holds under its leases or in write-behind buffers are stored.
  *
  * The kernel does not tell a FUSE daemon of an unmount in advance. It just closes the connection: FUSE_DESTROY is only for mounts
  * of block devices. But an unmount needs the lock of the superblock, and ustat(2) holds that lock while it waits for our reply to
@@ -15,6 +15,7 @@
  *
  * Invariants, checked by dfuse_gate_check_invariants():
  *   1. The gate is closed before dfuse serves a request that can change the cache, unless closing takes longer than CLOSE_WAIT_NS.
+ *      For a buffered write it is closed before the reply.
  *   2. The gate opens when no such request is in flight and all changes are stored, or when the mount ends.
  *   3. A remount needs the same lock. The gate therefore also opens briefly once a second, while a request keeps the mount busy.
  *
@@ -146,7 +147,7 @@ dfuse_gate_init(struct dfuse_gate *gate, dev_t mount_device)
 	gate->state = DFUSE_GATE_OPEN;
 }
 
-/** Writes do not count: they stay in memory only while the name of their file does. */
+/** Writes do not count: they stay in memory only while the name of their file does, or see dfuse_gate_close(). */
 static bool
 can_change_memory(uint32_t opcode)
 {
@@ -189,13 +190,9 @@ closing_await(struct dfuse_gate *gate)
 		(void)!ult_cond_timedwait(&gate->closed, &gate->lock, gate->since_ns + CLOSE_WAIT_NS - now_ns);
 }
 
-MAY_YIELD bool
-dfuse_gate_enter(struct dfuse_gate *gate, uint32_t opcode)
+static MAY_YIELD void
+gate_enter(struct dfuse_gate *gate, bool keeps_mount_busy)
 {
-	bool keeps_mount_busy = opcode != FUSE_SETATTR; /* the kernel's write-back sends that on its own */
-
-	if (gate->helper_pid == 0 || !can_change_memory(opcode))
-		return false;
 	ult_mutex_lock(&gate->lock);
 	gate->active_nr++;
 	gate->begun_nr++;
@@ -209,6 +206,14 @@ dfuse_gate_enter(struct dfuse_gate *gate, uint32_t opcode)
 	}
 	D_CHECK_INVARIANTS(dfuse_gate_check_invariants(gate));
 	ult_mutex_unlock(&gate->lock);
+}
+
+MAY_YIELD bool
+dfuse_gate_enter(struct dfuse_gate *gate, uint32_t opcode)
+{
+	if (gate->helper_pid == 0 || !can_change_memory(opcode))
+		return false;
+	gate_enter(gate, opcode != FUSE_SETATTR); /* the kernel's write-back sends that on its own */
 	return true;
 }
 
@@ -219,6 +224,15 @@ dfuse_gate_leave(struct dfuse_gate *gate)
 	D_CHECK_INVARIANTS(dfuse_gate_check_invariants(gate));
 	gate->active_nr--;
 	ult_mutex_unlock(&gate->lock);
+}
+
+MAY_YIELD void
+dfuse_gate_close(struct dfuse_gate *gate)
+{
+	if (gate->helper_pid == 0)
+		return;
+	gate_enter(gate, true);
+	dfuse_gate_leave(gate);
 }
 
 /** A request of the helper that nobody reads would block our own unmount. */
@@ -246,7 +260,7 @@ open_if_clean(struct dfuse *d)
 		return;
 	ult_mutex_unlock(&gate->lock);
 	ended = dfuse_has_ended();
-	clean = clean && dfuse_leases_are_clean(d);
+	clean = clean && d->behind_bytes == 0 && dfuse_leases_are_clean(d);
 	ult_mutex_lock(&gate->lock);
 	if (ended)
 		gate->state = DFUSE_GATE_OFF;

@@ -39,6 +39,8 @@ MAY_YIELD void dfuse_gate_stop(struct dfuse_gate *gate);
 /** Closes the gate if a request of this kind can leave a change in memory. True: call dfuse_gate_leave() after the reply. */
 MAY_YIELD bool dfuse_gate_enter(struct dfuse_gate *gate, uint32_t opcode) MUST_CHECK;
 MAY_YIELD void dfuse_gate_leave(struct dfuse_gate *gate);
+/** A write has left data in a write-behind buffer. Call this before its reply, while its file keeps the mount busy. */
+MAY_YIELD void dfuse_gate_close(struct dfuse_gate *gate);
 
 struct dfuse;
 /** Serves the helper's STATFS request: returns when it may be answered. */

@@ -427,7 +427,7 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 static MAY_YIELD void
 request_serve(struct dfuse *d, struct request *r, bool changes)
 {
-	bool is_gated = dfuse_gate_enter(&d->gate, r->run.opcode);
+	bool is_gated = d->args.leases && dfuse_gate_enter(&d->gate, r->run.opcode);
 
 	if (changes)
 		d->changing_nr++;

@@ -134,7 +134,7 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 			d->args.no_io_uring = true;
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
-		if (d->gate.is_unavailable)
+		if (d->gate.is_unavailable && d->args.leases)
 			D_NOTE("ustat(2) is not available, so an unmount cannot wait for cached changes. %s\n",
 			       d->args.asks_for_leases ? "Run `sync -f` first" : "Names are stored at once; -o leases is faster");
 		dfuse_dirs_init(d);
