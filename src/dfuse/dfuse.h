@@ -62,6 +62,7 @@ struct dfuse_pool {
 struct restart_cont {
 	struct restart_record *record;
 	struct dfs_journal     journal;
+	bool                   is_unstored; /* this daemon may not write the changes of the last one: each fsync fails */
 };
 
 struct dfuse_cont {
@@ -360,6 +361,8 @@ bool dfuse_leases_lost_changes(struct dfuse *d);
 MAY_YIELD bool dfuse_leases_admit(struct dfuse *d, const struct dfuse_running_req *req, uid_t uid) MUST_CHECK;
 /** From now on, cached files of @cont that the engines refuse are kept on this host: dfuse_unsaved.c. */
 void dfuse_unsaved_init(struct dfuse_cont *cont);
+/** Keeps the files of a journal there. Returns as dfs_journal_keep_files(). @param cont  NULL: it is not open */
+bool dfuse_unsaved_keep_journal(const struct dfuse_cont *cont, void *const *records, size_t nr);
 /** A name of it is about to change. */
 MAY_YIELD void dfuse_lease_want(struct dfuse_inode *dir);
 /** A program is about to change its attributes. */

@@ -5,6 +5,7 @@ import pytest
 import cluster
 from cluster import Cluster, wait_until
 from defects import outcome, paused
+from test_mount_loss import caches_data
 from test_mount_restart import Supervised, errno_of, is_locked, is_mounted, libc, text_of
 from test_quota import usage
 from test_read_leases import cost_of
@@ -325,6 +326,35 @@ def test_a_rollback_discards_the_journal(c):
             c.daos('cont', 'rollback', 'tank', 'undone', '--snap', 'empty', '--evict', check=True)
         m.upgrade()
         assert os.listdir(m.mnt) == []
+
+
+@needs_resend
+@pytest.mark.parametrize('permission', ['returns', 'stays-away'])
+def test_a_daemon_that_may_not_write_keeps_the_journal(c, permission, monkeypatch):
+    """A new child would close its copy of the open file, and wait for the dead daemon. So the command starts early."""
+    permit = f'daos cont update-acl tank {permission} -e A::OWNER@:'
+    c.cont('tank', permission)
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
+    with Supervised(c, 'supervised', 'tank', permission) as m:
+        withdrawal = subprocess.Popen(f'read line && {permit}rt', shell=True, stdin=subprocess.PIPE, env=c.env)
+        top = os.open(m.mnt, os.O_RDONLY)
+        wait_until('data is cached', lambda: caches_data(c, m.mnt, pathlib.Path.write_text))
+        fd = os.open(m.mnt / 'f', os.O_CREAT | os.O_WRONLY)
+        os.write(fd, permission.encode())
+        with paused(m.supervisor.pid):
+            daemon_kill(m)
+            withdrawal.communicate(b'\n')
+        assert withdrawal.returncode == 0
+        results = [outcome(os.fsync, fd), outcome(os.fsync, fd), outcome(os.close, fd), outcome(os.fsync, top)]
+        os.close(top)
+        assert results == ['EIO'] * 4 and c.run('sync', '-f', m.mnt).rc == 1
+        assert permission in [path.read_text() for path in c.dir.glob('dfuse-unsaved-*')]
+        if permission == 'returns':
+            c.run(*f'{permit}rwdtTaAo'.split(), check=True)
+            m.upgrade()
+            assert (m.mnt / 'f').read_text() == permission
+        m.supervisor.terminate()
+        assert m.supervisor.wait(60) == (0 if permission == 'returns' else 1)
 
 
 @needs_resend

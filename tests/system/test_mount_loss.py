@@ -220,13 +220,13 @@ def settle(dir):
     os.stat(dir)
 
 
-def caches_data(c, dir):
-    append(dir / 'probe', 'probe')  # requests the lease, which a stopped engine cannot grant
+def caches_data(c, dir, write=append):
+    write(dir / 'probe', 'probe')  # requests the lease, which a stopped engine cannot grant
     (dir / 'probe').unlink()
     settle(dir)
     with cluster.stopped(c.engine_pid(), may_wait=True):
         wait_until('the engine has stopped', lambda: is_stopped(c.engine_pid()))
-        append(dir / 'probe', 'probe')
+        write(dir / 'probe', 'probe')
         is_cached = is_stopped(c.engine_pid())
     (dir / 'probe').unlink()
     settle(dir)

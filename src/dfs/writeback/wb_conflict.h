@@ -20,6 +20,11 @@ typedef void (*dfs_unsaved_cb_t)(void *arg, const struct dfs_unsaved_file *file)
 /** Registers a callback that can keep such files elsewhere. Call this before the first lease. */
 void dfs_leases_watch_unsaved(dfs_t *dfs, dfs_unsaved_cb_t cb, void *arg);
 
+/**
+ * Passes the cached files in the @nr @records of a journal (wb_journal.h) to @cb. It is for a process that cannot store them.
+ * Returns false if the records have only leases, and neither a change nor a loss.
+ */
+bool dfs_journal_keep_files(void *const *records, size_t nr, dfs_unsaved_cb_t cb, void *arg);
 /** Returns a number that grows whenever changes are dropped or stored under another name. */
 MAY_YIELD uint64_t dfs_leases_loss_nr(dfs_t *dfs);
 

@@ -290,3 +290,58 @@ dfs_journal_pin(dfs_t *dfs, const void *record)
 		return 0;
 	return name->had && dfs_same_oid(name->had_oid, name->entry.oid) ? 0 : dfs_creator_pin(dfs, name->entry.oid);
 }
+
+/* ---- a journal that cannot be stored ---- */
+
+static enum wb_record_kind
+kind_of(const void *record)
+{
+	return *(const uint32_t *)record;
+}
+
+static const struct wb_name_record *
+newest_name_find(void *const *records, size_t nr, daos_obj_id_t oid)
+{
+	const struct wb_name_record *newest = NULL;
+
+	for (size_t i = 0; i < nr; i++) {
+		const struct wb_name_record *name = records[i];
+
+		if (kind_of(name) == WB_RECORD_NAME && name->state == WB_NAME_PRESENT && dfs_same_oid(name->entry.oid, oid) &&
+		    (newest == NULL || name->change.nr > newest->change.nr))
+			newest = name;
+	}
+	return newest;
+}
+
+static const char *
+dir_name_find(void *const *records, size_t nr, daos_obj_id_t oid)
+{
+	for (size_t i = 0; i < nr; i++) {
+		const struct wb_dir_record *dir = records[i];
+
+		if (kind_of(dir) == WB_RECORD_DIR && dfs_same_oid(dir->oid, oid))
+			return dir->place.name;
+	}
+	return "";
+}
+
+bool
+dfs_journal_keep_files(void *const *records, size_t nr, dfs_unsaved_cb_t cb, void *arg)
+{
+	bool has_changes = false;
+
+	for (size_t i = 0; i < nr; i++) {
+		const struct wb_dir_record  *dir = records[i];
+		const struct wb_data_record *data = records[i];
+		const struct wb_name_record *name = NULL;
+
+		has_changes |= kind_of(dir) != WB_RECORD_DIR || dir->mtime_state == WB_MTIME_EXPLICIT_DIRTY;
+		if (kind_of(data) == WB_RECORD_DATA && data->size > 0)
+			name = newest_name_find(records, nr, data->oid);
+		if (name != NULL)
+			cb(arg, &(struct dfs_unsaved_file){dir_name_find(records, nr, name->change.dir), name->text,
+							   dfs_oid2ino(data->oid), name->entry.uid, data->bytes, data->size});
+	}
+	return has_changes;
+}

@@ -156,6 +156,8 @@ dfuse_lease_want_above(struct dfuse *d, struct dfuse_inode *inode)
 MAY_YIELD int
 dfuse_inode_sync(struct dfuse_inode *inode)
 {
+	if (inode->cont != NULL && inode->cont->saved.is_unstored)
+		return EIO;
 	return with_name(inode, dfs_obj_sync);
 }
 

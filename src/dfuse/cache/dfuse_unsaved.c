@@ -8,11 +8,11 @@
 #include "container/cont_client.h"
 #include "dfs/writeback/wb_conflict.h"
 
-/** The data of a container that may be encrypted must not reach a disk. */
+/** The data of a container that may be encrypted must not reach a disk. @param cont  NULL: it is not open */
 static const char *
 folder_of(const struct dfuse_cont *cont)
 {
-	struct dc_cont *handle = dc_hdl2cont(client_current(), cont->coh);
+	struct dc_cont *handle = cont == NULL ? NULL : dc_hdl2cont(client_current(), cont->coh);
 	bool            is_plain = handle != NULL && !dc_cont_is_opaque(handle);
 	const char     *chosen = getenv("DFUSE_UNSAVED_DIR");
 
@@ -60,4 +60,10 @@ void
 dfuse_unsaved_init(struct dfuse_cont *cont)
 {
 	dfs_leases_watch_unsaved(cont->dfs, file_keep, (void *)folder_of(cont));
+}
+
+bool
+dfuse_unsaved_keep_journal(const struct dfuse_cont *cont, void *const *records, size_t nr)
+{
+	return dfs_journal_keep_files(records, nr, file_keep, (void *)folder_of(cont));
 }

@@ -234,7 +234,7 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		int write_rc = dfuse_behind_close_error(inode, fi->fh);
 
 		dfs_quota_settle(inode->obj);
-		if (dfs_obj_is_lost(inode->obj))
+		if (dfs_obj_is_lost(inode->obj) || inode->cont->saved.is_unstored)
 			rc = EIO;
 		else if (write_rc != 0)
 			rc = dfuse_errno(write_rc);

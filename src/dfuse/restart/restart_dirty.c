@@ -118,6 +118,35 @@ restart_journal_pin(struct dfuse *d, struct restart_record *record)
 	return 0;
 }
 
+/**
+ * This daemon cannot store the @nr @records of the container of @record. If it may only read the container, they stay for a later
+ * one. Without any access they cannot, because this daemon may yet open the container and begin another journal.
+ */
+static void
+journal_set_aside(struct dfuse *d, struct restart_record *record, void **records, size_t nr)
+{
+	struct saved_cont *saved = (void *)record->data;
+	struct dfuse_cont *cont = record->live;
+
+	if (saved->last_rollback == SAVED_STALE && nr > 0) {
+		D_ERROR("container " DF_UUID " was rolled back or destroyed: changes that were not synced are lost\n",
+			DP_UUID(saved->cont));
+	} else if (nr > 0 && dfuse_unsaved_keep_journal(cont, records, nr)) {
+		D_ERROR("container " DF_UUID " is not writable any more, so changes that were not synced are not stored%s\n",
+			DP_UUID(saved->cont), cont == NULL ? "" : ". Restore the permission, and then run `dfuse --upgrade`");
+		d->lost_pages = true;
+		d->loss_nr++;
+		if (cont != NULL) {
+			cont->saved.is_unstored = true;
+			return;
+		}
+	}
+	if (cont == NULL)
+		saved->last_rollback = SAVED_STALE;
+	while (nr > 0)
+		restart_record_free(&d->restart->state, record_of_data(records[--nr]));
+}
+
 MAY_YIELD int
 restart_journal_replay(struct dfuse *d, struct restart_record *record)
 {
@@ -136,12 +165,8 @@ restart_journal_replay(struct dfuse *d, struct restart_record *record)
 		return ENOMEM;
 	if (can_store)
 		rc = dfs_journal_start(cont->dfs, &cont->saved.journal, own, nr);
-	else if (nr > 0)
-		D_ERROR("container " DF_UUID
-			" was rolled back, or is not writable any more: changes that were not synced are lost\n",
-			DP_UUID(((struct saved_cont *)(void *)record->data)->cont));
-	while (!can_store && nr > 0)
-		restart_record_free(&d->restart->state, record_of_data(own[--nr]));
+	else
+		journal_set_aside(d, record, own, nr);
 	free(own);
 	return rc;
 }

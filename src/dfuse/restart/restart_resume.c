@@ -140,10 +140,9 @@ cont_restore(struct dfuse *d, struct restart_record *record)
 	uuid_unparse_lower(saved->cont, name);
 	if (rc == 0)
 		rc = dfuse_cont_get(d, pool, name, &cont);
-	if (!is_lasting_error(rc))
-		return rc;
-	saved->last_rollback = SAVED_STALE;
-	return 0;
+	if (rc == ENOENT)
+		saved->last_rollback = SAVED_STALE;
+	return is_lasting_error(rc) ? 0 : rc;
 }
 
 static int
