@@ -182,13 +182,16 @@ def test_sigterm_without_engines_ends_with_a_failure(c, holder):
     process, dir, observed = holder
     fd = os.open(dir / 'f', os.O_CREAT | os.O_WRONLY)
     os.fsync(fd)
+    wait_until('the holder has the lease, and knows that the pool has space', lambda: caches_data(c, dir))
     os.write(fd, b'x' * 100000)
     try:
         with paused(c.engine_pid()):
+            append(dir / 'closed', 'closed before the signal')
             process.terminate()
             assert process.wait(60) == 1
     finally:
         errno_of(os.close, fd)
+    assert [path.read_text() for path in c.dir.glob('dfuse-unsaved-*')].count('closed before the signal') == 1
 
 
 # ---- conflicts ----

@@ -322,6 +322,25 @@ def test_an_unmount_waits_for_the_writes_of_a_killed_program(option):
     assert stored(c, f'{name}/file') == b'later'
 
 
+def test_sigterm_waits_as_long_as_a_slow_link_makes_progress():
+    """The buffers take 13 s, and dfuse gives up after 10 s without progress."""
+    c = system()
+    name, piece, offsets = stored_directory(c, 'file'), b'x' * 16384, range(0, 80 << 20, 1 << 20)
+    with far_daemon(c) as (mnt, process):
+        fd = os.open(mnt / name / 'file', os.O_WRONLY)
+        c.shell('ip netns exec host1 tc qdisc add dev eth0 root tbf rate 800kbit burst 16kb limit 4mb')
+        try:
+            for at in offsets:
+                os.pwrite(fd, piece, at)
+            process.terminate()
+            assert process.wait(120) == 0
+        finally:
+            c.shell('ip netns exec host1 tc qdisc del dev eth0 root')
+            outcome(os.close, fd)
+    with c.mounted(judge=['--disable-caching']) as mounts, open(mounts['judge'] / name / 'file', 'rb', 0) as file:
+        assert all(os.pread(file.fileno(), len(piece), at) == piece for at in offsets)
+
+
 @pytest.mark.parametrize('lists', [False, True])
 @pytest.mark.parametrize('call', ['unlink("file")', 'rename("file", "other")', 'rename("other", "file")'])
 def test_a_killed_change_of_a_name_does_not_take_a_later_write_away(call, lists):

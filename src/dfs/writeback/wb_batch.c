@@ -488,6 +488,33 @@ name_report_aside(struct wb_cache *wb, const struct wb_merge *merge, struct wb_n
 }
 
 static void
+name_keep_data(struct wb_cache *wb, const struct wb_name *name)
+{
+	if (name->file != NULL && name->file->data <= WB_DATA_FLUSHING && name->file->size > 0 && wb->on_unsaved != NULL)
+		wb->on_unsaved(wb->unsaved_arg,
+			       &(struct dfs_unsaved_file){name->dir->name, name->text, dfs_oid2ino(name->entry.oid),
+							  name->entry.uid, name->file->buf, name->file->size});
+}
+
+static int
+file_keep_data(struct d_hash_node *node, void *wb)
+{
+	const struct wb_file *file = CONTAINER_OF(node, struct wb_file, node);
+
+	if (file->name != NULL)
+		name_keep_data(wb, file->name);
+	return 0;
+}
+
+/** The lock stays taken, so that no other task keeps a file a second time. */
+MAY_YIELD void
+dfs_leases_abandon(dfs_t *dfs)
+{
+	wb_lock(dfs->wb);
+	(void)d_hash_foreach(&dfs->wb->files, file_keep_data, dfs->wb);
+}
+
+static void
 name_lose(struct wb_cache *wb, struct wb_name *name)
 {
 	bool        is_there = name->state == WB_NAME_PRESENT;
@@ -496,10 +523,7 @@ name_lose(struct wb_cache *wb, struct wb_name *name)
 
 	if (name->had || is_there)
 		D_ERROR("lost: \"%s\" was %s in directory \"%s\"\n", name->text, is_amended ? "changed" : what, name->dir->name);
-	if (name->file != NULL && name->file->data == WB_DATA_FLUSHING && name->file->size > 0 && wb->on_unsaved != NULL)
-		wb->on_unsaved(wb->unsaved_arg,
-			       &(struct dfs_unsaved_file){name->dir->name, name->text, dfs_oid2ino(name->entry.oid),
-							  name->entry.uid, name->file->buf, name->file->size});
+	name_keep_data(wb, name);
 	if (name->file != NULL && !name->file->named) /* even if its data is stored, no name leads to it */
 		wb_name_report_file(wb, name, WB_LOSS_ORPHAN);
 	else if (is_there && (S_ISREG(name->entry.mode) || S_ISDIR(name->entry.mode)))

@@ -591,6 +591,17 @@ wb_is_late(dfs_t *dfs)
 	return is_late;
 }
 
+MAY_YIELD uint64_t
+dfs_leases_backlog(dfs_t *dfs)
+{
+	uint64_t backlog;
+
+	wb_lock(dfs->wb);
+	backlog = dfs->wb->dirty_nr + dfs->wb->dirty_bytes;
+	wb_unlock(dfs->wb);
+	return backlog;
+}
+
 MAY_YIELD int
 dfs_leases_flush(dfs_t *dfs)
 {

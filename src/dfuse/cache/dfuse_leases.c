@@ -69,6 +69,25 @@ dfuse_leases_flush(struct dfuse *d)
 }
 
 MAY_YIELD uint64_t
+dfuse_backlog(struct dfuse *d)
+{
+	uint64_t backlog = d->behind_bytes;
+
+	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+		if (cont->lent_to != NULL)
+			backlog += dfs_leases_backlog(cont->dfs);
+	return backlog;
+}
+
+MAY_YIELD void
+dfuse_leases_abandon(struct dfuse *d)
+{
+	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+		if (cont->lent_to != NULL)
+			dfs_leases_abandon(cont->dfs);
+}
+
+MAY_YIELD uint64_t
 dfuse_loss_nr(struct dfuse *d)
 {
 	uint64_t nr = d->loss_nr;

@@ -643,18 +643,37 @@ worker_free_bufs(struct worker *w)
 	}
 }
 
+/** Returns false when the engines have stored nothing for @limit_ns. */
+static MAY_YIELD bool
+idle_await(struct worker *w, uint64_t limit_ns)
+{
+	uint64_t least = dfuse_backlog(w->loop->d), stalled_ns = 0;
+	int      ignored;
+
+	while (stalled_ns < limit_ns) {
+		uint64_t backlog;
+
+		if (ult_eventual_timedwait(&w->idle, STUCK_NS, &ignored) == 0)
+			return true;
+		backlog = dfuse_backlog(w->loop->d);
+		stalled_ns = backlog < least ? 0 : stalled_ns + STUCK_NS;
+		least = MIN_OF(least, backlog);
+	}
+	return false;
+}
+
 /** Requests under way wait for engines. Who uses the mount is gone: they need not be waited for long. */
 static MAY_YIELD void
 worker_drain(struct worker *w)
 {
 	struct dfuse *d = w->loop->d;
-	int           ignored;
 
 	if (w->running_nr == 0 && w->watch_nr == 0)
 		return;
-	if (ult_eventual_timedwait(&w->idle, d->phase == DFUSE_ABANDONING ? GRACE_NS / 10 : GRACE_NS, &ignored) == 0)
+	if (idle_await(w, d->phase == DFUSE_ABANDONING ? GRACE_NS / 10 : GRACE_NS))
 		return;
-	if (d->handle_signals) { /* the program, not a test: nothing is left to be saved */
+	if (d->handle_signals) { /* the program, not a test */
+		dfuse_leases_abandon(d);
 		D_ERROR("the engines have not answered for %u s: dfuse exits, and changes that were not synced may be lost\n",
 			(unsigned)(GRACE_NS / NSEC_PER_SEC));
 		dfuse_session_unmount(d);
