@@ -358,6 +358,20 @@ def test_a_daemon_that_may_not_write_keeps_the_journal(c, permission, monkeypatc
 
 
 @needs_resend
+def test_a_supervisor_that_gives_up_keeps_the_cached_files_on_the_host(c, monkeypatch):
+    c.cont('tank', 'given-up')
+    monkeypatch.setitem(c.env, 'DFS_TEST_NO_FLUSH_TIMER', '1')
+    with Supervised(c, 'supervised', 'tank', 'given-up') as m:
+        wait_until('data is cached', lambda: caches_data(c, m.mnt, pathlib.Path.write_text))
+        with paused(m.supervisor.pid):
+            (m.mnt / 'f').write_text('only in the journal')
+            daemon_kill(m)
+            libc.umount2(os.fsencode(m.mnt), MNT_FORCE | MNT_DETACH)
+        assert m.supervisor.wait(60) == 1
+    assert 'only in the journal' in [path.read_text() for path in c.dir.glob('dfuse-unsaved-*')]
+
+
+@needs_resend
 @pytest.mark.parametrize('daemon', ['running', 'dead'])
 def test_a_rollback_gives_a_mount_no_other_subdirectory(c, daemon):
     c.cont('tank', daemon)

@@ -322,16 +322,24 @@ def test_an_unmount_waits_for_the_writes_of_a_killed_program(option):
     assert stored(c, f'{name}/file') == b'later'
 
 
-def test_sigterm_waits_as_long_as_a_slow_link_makes_progress():
+@pytest.mark.parametrize('daemon', ['serving', 'resuming'])
+def test_sigterm_waits_as_long_as_a_slow_link_makes_progress(daemon):
     """The buffers take 13 s, and dfuse gives up after 10 s without progress."""
+    if daemon == 'resuming' and cluster.kernel_version() < (6, 9):
+        pytest.skip('--supervise needs Linux 6.9')
     c = system()
     name, piece, offsets = stored_directory(c, 'file'), b'x' * 16384, range(0, 80 << 20, 1 << 20)
-    with far_daemon(c) as (mnt, process):
+    with far_daemon(c, *['--supervise'] * (daemon == 'resuming')) as (mnt, process):
         fd = os.open(mnt / name / 'file', os.O_WRONLY)
         c.shell('ip netns exec host1 tc qdisc add dev eth0 root tbf rate 800kbit burst 16kb limit 4mb')
         try:
             for at in offsets:
                 os.pwrite(fd, piece, at)
+            if daemon == 'resuming':
+                children = pathlib.Path(f'/proc/{process.pid}/task/{process.pid}/children')
+                first = children.read_text()
+                os.kill(int(first), signal.SIGKILL)
+                wait_until('the next daemon runs', lambda: children.read_text() not in ('', first))
             process.terminate()
             assert process.wait(120) == 0
         finally:

@@ -5,7 +5,9 @@
  */
 #include "dfuse/restart/restart_internal.h"
 
+#include <sys/mman.h>
 #include "client/client_internal.h"
+#include "dfuse/restart/restart_supervisor.h"
 #include "object/session/obj_client_holder.h"
 #include "platform/platform.h"
 
@@ -38,7 +40,11 @@ journal_publish(struct dfs_journal *journal, void *data)
 static void
 journal_free(struct dfs_journal *journal, void *data)
 {
-	restart_record_free(&cont_of_journal(journal)->restart->state, record_of_data(data));
+	struct restart_state *state = &cont_of_journal(journal)->restart->state;
+
+	restart_record_free(state, record_of_data(data));
+	if (state->header->phase == RESTART_RESUMING)
+		state->header->stored_nr++;
 }
 
 /** Returns the record that an earlier daemon has left of a container, or NULL. */
@@ -171,6 +177,38 @@ restart_journal_replay(struct dfuse *d, struct restart_record *record)
 	return rc;
 }
 
+static void
+journal_keep(const struct restart_state *state, const struct restart_record *cont)
+{
+	void **own;
+	size_t nr = 0;
+
+	for (struct restart_record *r = NULL; (r = restart_record_next(state, r, SAVED_JOURNAL)) != NULL;)
+		nr++;
+	own = calloc(nr + 1, sizeof(*own));
+	nr = 0;
+	for (struct restart_record *r = NULL; own != NULL && (r = restart_record_next(state, r, SAVED_JOURNAL)) != NULL;)
+		if (r->key == cont->serial)
+			own[nr++] = r->data;
+	(void)dfuse_unsaved_keep_journal(NULL, own, nr);
+	free(own);
+}
+
+void
+restart_journals_keep(int state_fd)
+{
+	void *memory = mmap(NULL, RESTART_STATE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, state_fd, 0);
+	struct restart_state state;
+
+	if (memory == MAP_FAILED)
+		return;
+	if (restart_state_attach(&state, memory, RESTART_STATE_BYTES) == 0)
+		for (struct restart_record *cont = NULL; (cont = restart_record_next(&state, cont, SAVED_CONT)) != NULL;)
+			if (((struct saved_cont *)(void *)cont->data)->last_rollback != SAVED_STALE)
+				journal_keep(&state, cont);
+	(void)munmap(memory, RESTART_STATE_BYTES);
+}
+
 /* ---- write-behind buffers ---- */
 
 void
@@ -211,9 +249,11 @@ restart_extent_replay(struct dfuse *d, struct restart_record *record)
 	struct dfuse_inode        *inode = dfuse_saved_inode(d, record->key);
 	int                        rc = inode == NULL ? 0 : dfuse_behind_replay(d, inode, saved->data, saved->bytes, saved->from);
 
-	if (rc == 0)
-		restart_record_free(&d->restart->state, record);
-	return rc;
+	if (rc != 0)
+		return rc;
+	restart_record_free(&d->restart->state, record);
+	d->restart->state.header->stored_nr++;
+	return 0;
 }
 
 void

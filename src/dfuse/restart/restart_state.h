@@ -55,9 +55,11 @@ struct restart_header {
 	uint64_t         marks_token;        /**< of dfuse_marks.c; 0: the last daemon had no marks */
 	int32_t          marks_id;
 	_Atomic uint64_t loans_end_ns; /**< the kernel may cache names until then, by plat_boot_ns() */
+	_Atomic uint64_t stored_nr;    /**< grows while a daemon that resumes stores changes; the supervisor reads it */
 };
 _Static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");
 _Static_assert(offsetof(struct restart_header, has_saved_requests) == 4236, "older supervisors read it");
+_Static_assert(offsetof(struct restart_header, stored_nr) == 4272, "older supervisors read it");
 
 struct restart_record {
 	_Atomic uint32_t kind; /**< 0: not published */

@@ -52,6 +52,7 @@ struct supervisor {
 	pid_t                  daemon;  /* 0: none runs */
 	int                    status;  /* of the last daemon, as from waitpid() */
 	uint64_t               stop_ns; /* when a signal asked to stop; 0: none has */
+	uint64_t               stored_nr, stored_ns; /* header->stored_nr, and when it has last changed */
 	bool                   stop_sent;
 	unsigned               failed_start_nr;        /* since a daemon has last served */
 	uint64_t               crash_ns[CRASH_NR_MAX]; /* of the last crashes, oldest first */
@@ -254,15 +255,19 @@ events_take(struct supervisor *s)
 	}
 }
 
-/** A daemon that is still resuming gets some time, because only a daemon that serves can store the dirty pages. */
+/** A daemon that is still resuming gets time while it stores changes. Only one that serves can store the dirty pages. */
 static void
 stop_pass_on(struct supervisor *s)
 {
 	if (s->stop_ns == 0 || s->stop_sent)
 		return;
+	if (s->header->stored_nr != s->stored_nr) {
+		s->stored_nr = s->header->stored_nr;
+		s->stored_ns = plat_now_ns();
+	}
 	if (s->header->phase != RESTART_RESUMING)
 		s->stop_sent = kill(s->daemon, SIGTERM) == 0;
-	else if (plat_now_ns() > s->stop_ns + STOP_WAIT_NS)
+	else if (plat_now_ns() > MAX_OF(s->stop_ns, s->stored_ns) + STOP_WAIT_NS)
 		s->stop_sent = kill(s->daemon, SIGKILL) == 0;
 }
 
@@ -458,6 +463,8 @@ supervisor_run(struct supervisor *s)
 	}
 	for (daemon_await(s); restart_prepare(s); daemon_await(s))
 		daemon_start(s, -1);
+	if (s->header->phase != RESTART_MOUNTING && s->header->phase != RESTART_ENDING)
+		restart_journals_keep(s->state_fd);
 	mount_remove(s);
 	restart_sessions_abandon(s->state_fd, s->sys, s->header->mount_path);
 	if (has_log)

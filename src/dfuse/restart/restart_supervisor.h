@@ -34,3 +34,5 @@ int restart_state_file_create(int *ret_fd) MUST_CHECK;
 bool restart_is_stuck_dying(int proc_fd);
 /** True if the kernel can repeat the requests that a dead daemon has read. */
 bool restart_kernel_can_resend(void);
+/** No daemon runs, and none will. Keeps the cached files of the state on this host: restart_dirty.c. */
+void restart_journals_keep(int state_fd);
