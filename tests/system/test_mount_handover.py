@@ -197,6 +197,11 @@ def test_a_later_daemon_reports_no_conflict_of_a_file_that_was_closed(c, there, 
             assert [outcome(os.fsync, file.fileno()) for _ in range(2)] == ['EIO', None], 'the directory reports it once'
             m.crash()
             os.fsync(file.fileno())
+        assert c.run('sync', here).rc == 1
+        m.crash()
+        assert [c.run('sync', '-f', m.mnt).rc for _ in range(2)] == [1, 0], 'no fsync uses this error up'
+        m.crash()
+        cluster.store(m.mnt)
 
 
 @needs_resend

@@ -247,6 +247,7 @@ failure_record(struct dfuse_behind *file, int error, uint64_t fh_nr)
 	if (file->d->phase != DFUSE_SERVING || dfuse_has_ended())
 		file->d->lost_pages = true;
 	file->d->loss_nr++;
+	restart_loss_save(file->d, true);
 	file->state = BEHIND_FAILS;
 	file->failure.error = error;
 	file->failure.fh_nr = fh_nr;

@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <unistd.h>
+#include "dfuse/restart/restart.h"
 
 static bool
 has_flags_of_sync(int flags)
@@ -69,5 +70,8 @@ dfuse_syncfs_at_open(struct dfuse *d, int flags, pid_t pid)
 		return 0;
 	while (synced_nr < loss_nr && !atomic_compare_exchange_weak(&d->synced_loss_nr, &synced_nr, loss_nr))
 		;
+	restart_loss_save(d, false);
+	if (dfuse_loss_nr(d) != d->synced_loss_nr)
+		restart_loss_save(d, true);
 	return EIO;
 }

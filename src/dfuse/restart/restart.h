@@ -71,6 +71,9 @@ void restart_cont_retire(struct dfuse_cont *cont);
 /** The mount is ending, and has left its session in @cont. The supervisor need not do that. */
 void restart_cont_remove(struct dfuse_cont *cont);
 
+/** Tells the next daemon whether `sync -f` has a loss to report. */
+void restart_loss_save(struct dfuse *d, bool is_unsynced);
+
 /** A write-behind buffer. */
 struct restart_extent {
 	off_t       from;

@@ -142,6 +142,7 @@ journal_set_aside(struct dfuse *d, struct restart_record *record, void **records
 			DP_UUID(saved->cont), cont == NULL ? "" : ". Restore the permission, and then run `dfuse --upgrade`");
 		d->lost_pages = true;
 		d->loss_nr++;
+		restart_loss_save(d, true);
 		if (cont != NULL) {
 			cont->saved.is_unstored = true;
 			return;
@@ -207,6 +208,13 @@ restart_journals_keep(int state_fd)
 			if (((struct saved_cont *)(void *)cont->data)->last_rollback != SAVED_STALE)
 				journal_keep(&state, cont);
 	(void)munmap(memory, RESTART_STATE_BYTES);
+}
+
+void
+restart_loss_save(struct dfuse *d, bool is_unsynced)
+{
+	if (d->restart != NULL)
+		d->restart->state.header->has_unsynced_loss = is_unsynced;
 }
 
 /* ---- write-behind buffers ---- */

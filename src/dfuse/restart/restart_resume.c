@@ -612,6 +612,7 @@ restart_resume(struct dfuse *d)
 		D_ERROR("cannot resume the mount on %s: %s\n", header->mount_path, strerror(rc));
 		_exit(1); /* freeing the inodes would free their records */
 	}
+	d->loss_nr += header->has_unsynced_loss;
 	header->generation++;
 	header->version = RESTART_STATE_VERSION;
 	header->has_saved_requests = false;

@@ -56,6 +56,7 @@ struct restart_header {
 	int32_t          marks_id;
 	_Atomic uint64_t loans_end_ns; /**< the kernel may cache names until then, by plat_boot_ns() */
 	_Atomic uint64_t stored_nr;    /**< grows while a daemon that resumes stores changes; the supervisor reads it */
+	_Atomic uint32_t has_unsynced_loss; /**< `sync -f` has yet to report a loss, of which no record may be left */
 };
 _Static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");
 _Static_assert(offsetof(struct restart_header, has_saved_requests) == 4236, "older supervisors read it");
