@@ -127,12 +127,17 @@ def test_a_mount_waits_through_a_cut_and_goes_on_at_once():
         assert [stored(c, name) for name in ('buffered', 'log', 'new')] == [b'start\naccepted\n', b'start\nonce\n', b'new']
 
 
-def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted():
+@pytest.mark.parametrize('name', ['soft', 'soft-private'])
+def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted(name):
+    """A cached change of the mode has to be stored before the write."""
     c = system()
-    with far_mount(c, env=NO_RETRIES) as mnt:
-        create(c, 'soft')
-        fd = stored_file(mnt / 'soft')
-        c.stop('server0')
+    with far_mount(c, env={**NO_RETRIES, 'DFS_TEST_NO_FLUSH_TIMER': '1'}) as mnt:
+        create(c, name)
+        fd = stored_file(mnt / name)
+        if name == 'soft-private':
+            (mnt / 'lease').touch()
+            os.chmod(mnt / name, 0o600)
+        c.stop('server0', signal.SIGTERM if name == 'soft' else signal.SIGKILL)
         try:
             os.write(fd, b'accepted\n')
             with pytest.raises(OSError) as failure:
@@ -143,7 +148,7 @@ def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted():
         finally:
             c.start_again(0)
 
-        wait_until('the write is stored', lambda: stored(c, 'soft') == b'start\naccepted\n', 30)
+        wait_until('the write is stored', lambda: stored(c, name) == b'start\naccepted\n', 30)
 
 
 @pytest.mark.parametrize('cut', ['short', 'long'])
