@@ -246,7 +246,10 @@ part_get(struct repair *m, const struct vos_ext *x, uint64_t blk, uint32_t membe
 	return w.exact;
 }
 
-/** Do all other members have the bytes of @x that are in m->fresh? One whose copy is damaged has no say, but a silent one has. */
+/**
+ * Do all other members have the bytes of @x that are in m->fresh? One whose copy is damaged has no say, but a silent one has.
+ * A single member may have stored wrong bytes under a valid checksum, so it takes two.
+ */
 MAY_YIELD static bool
 part_is_confirmed(const struct repair *m, const struct vos_ext *x, uint64_t blk)
 {
@@ -254,7 +257,7 @@ part_is_confirmed(const struct repair *m, const struct vos_ext *x, uint64_t blk)
 	struct vos_wanted w = wanted_of(m, x, &recx);
 	uint64_t          at = need_set(&w, x, blk);
 	char             *buf = malloc(vos_ext_bytes(x));
-	bool              has_witness = false;
+	uint32_t          witness_nr = 0;
 	int               rc = buf == NULL ? -DER_NOMEM : 0;
 
 	w.alone = true;
@@ -262,10 +265,10 @@ part_is_confirmed(const struct repair *m, const struct vos_ext *x, uint64_t blk)
 		rc = m->mender->stop(m->mender->arg) ? -DER_CANCELED : exact_read(m, &w, x, buf);
 		if (rc == 0 && memcmp(m->fresh + at, buf + w.need_off, w.need_bytes) != 0)
 			rc = -DER_MISMATCH;
-		has_witness |= rc == 0;
+		witness_nr += rc == 0;
 	}
 	free(buf);
-	return has_witness && rc == -DER_NONEXIST;
+	return witness_nr >= 2 && rc == -DER_NONEXIST;
 }
 
 /* ---- a block ---- */
@@ -350,7 +353,7 @@ block_restore(struct repair *m, const struct parts *parts)
 			return block_write(m->pool, parts->blk, m->fresh);
 		is_refuted |= exact;
 	}
-	return is_refuted ? block_overrule(m, parts) : -DER_DATA_LOSS;
+	return is_refuted && !m->is_unread ? block_overrule(m, parts) : -DER_DATA_LOSS;
 }
 
 /** Checks, at the end of a block's repair, that @reader has held back the reuse of freed blocks. */

@@ -250,15 +250,10 @@ __wrap_dss_rpc_send(crt_rpc_t *rpc)
 	return rc;
 }
 
-struct block_harm {
-	const uint8_t *start; /**< the first bytes of the block */
-	bool           gets_wrong_csum;
-};
-
+/** @start is the first bytes of the block. */
 MAY_YIELD static int
-block_harm_ult(void *arg)
+block_harm_ult(void *start)
 {
-	const struct block_harm *harm = arg;
 	struct ds_pool_child    *child = ds_pool_child_lookup(pool_uuid);
 	struct vos_pool         *pool = child->spc_vos;
 	struct iovec             iov = {aligned_alloc(BIO_BLOCK_BYTES, BIO_BLOCK_BYTES), BIO_BLOCK_BYTES};
@@ -267,15 +262,10 @@ block_harm_ult(void *arg)
 
 	for (uint64_t blk = 0; rc == 0 && blk < pool->df->data_blk_nr; blk++) {
 		if ((pool->bitmap[blk / 64] >> (blk % 64) & 1) == 0 || vos_block_read(pool, blk, iov.iov_base) != 0 ||
-		    memcmp(block, harm->start, 32) != 0)
+		    memcmp(block, start, 32) != 0)
 			continue;
 		block[100] ^= 1;
 		rc = bio_writev_flush(pool->data, blk * BIO_BLOCK_BYTES, &iov, 1);
-		block[200] ^= 1;
-		if (rc == 0 && harm->gets_wrong_csum) {
-			vos_tx_begin(pool);
-			rc = vos_tx_end(pool, NULL, vos_csum_put(pool, blk, block, NULL, 1, false));
-		}
 	}
 	free(block);
 	ds_pool_child_put(child);
@@ -284,10 +274,9 @@ block_harm_ult(void *arg)
 
 /** Damages the block at @off of a value of @bytes on rank 0, and awaits its repair. */
 static void
-expect_repair(uint64_t bytes, uint64_t off, bool gets_wrong_csum)
+expect_repair(uint64_t bytes, uint64_t off)
 {
 	static uint8_t    buf[65536];
-	struct block_harm harm = {buf + off, gets_wrong_csum};
 	uint64_t          mended_nr = shard_look(0, false).damage.mended_nr;
 	time_t            until = time(NULL) + 60;
 
@@ -295,7 +284,7 @@ expect_repair(uint64_t bytes, uint64_t off, bool gets_wrong_csum)
 	fill(buf, bytes, false);
 	put("a", 0, buf, bytes);
 	expect_of_all("a", 0, buf, bytes);
-	assert_int_equal(dss_ult_execute(tc_engine(tc, 0), DSS_XS_OF_TGT(0), block_harm_ult, &harm), 0);
+	assert_int_equal(dss_ult_execute(tc_engine(tc, 0), DSS_XS_OF_TGT(0), block_harm_ult, buf + off), 0);
 	(void)shard_look(0, true);
 	while (shard_look(0, false).damage.left_nr > 0 && time(NULL) < until)
 		sched_yield();
@@ -305,16 +294,10 @@ expect_repair(uint64_t bytes, uint64_t off, bool gets_wrong_csum)
 }
 
 static void
-a_replica_repairs_bytes_and_checksum(void **state)
-{
-	expect_repair(65536, 8192, true);
-}
-
-static void
 a_partly_used_block_takes_no_bytes_that_changed_on_the_way(void **state)
 {
 	garbles_next_copy = true;
-	expect_repair(61440 + 500, 61440, false);
+	expect_repair(61440 + 500, 61440);
 	assert_false(garbles_next_copy);
 }
 
@@ -390,7 +373,6 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_chunk_is_put_together_from_blocks_of_all),
 		cmocka_unit_test(a_partly_used_block_takes_no_bytes_that_changed_on_the_way),
-		cmocka_unit_test(a_replica_repairs_bytes_and_checksum),
 		cmocka_unit_test(values_are_those_of_a_model),
 		cmocka_unit_test(what_is_mostly_overwritten_is_read),
 		cmocka_unit_test(compression_saves_room),

@@ -382,6 +382,7 @@ all_other_members_overrule_wrong_bytes_and_their_checksum(void **state)
 	nr = rot(p);
 	assert_int_equal(scrub_and_mend(p).left_nr, nr); /* A silent member may have bytes that match. */
 	p->has_no_more = true;
+	assert_int_equal(scrub_and_mend(p).left_nr, nr); /* A single member may have stored wrong bytes. */
 	p->member_nr = 2;
 	p->wrong_nr = 1;
 	assert_int_equal(scrub_and_mend(p).left_nr, nr);
