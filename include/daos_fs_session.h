@@ -51,7 +51,7 @@ int dfs_clients_list(daos_handle_t coh, dfs_client_cb_t cb, void *arg);
 /**
  * Call this right after taking a snapshot, which may lack the closed files of a stalled client. \a cb gets each client that is silent
  * or fenced, without its locks. Unless one is silent, it also gets those that cannot store their cached changes in time, or could not
- * within the last 30 s. Without a call of \a cb, the snapshot is complete. EAGAIN: no answer | ENOTSUP: as above
+ * within the last 30 s. A mount of an earlier release does not tell the latter. EAGAIN: no answer | ENOTSUP: as above
  */
 int dfs_clients_list_stalled(daos_handle_t coh, dfs_client_cb_t cb, void *arg);
 

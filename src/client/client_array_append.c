@@ -162,7 +162,10 @@ piece_write(const struct append *a, daos_handle_t th, size_t from)
 
 	if (rc != 0)
 		return rc;
-	args.flags = begins_at_border(a, from) ? DAOS_COND_AKEY_INSERT : 0;
+	if (begins_at_border(a, from)) { /* An old receipt may have outlived the data of the chunk. */
+		args.flags = DAOS_COND_PER_AKEY;
+		iods[0].iod_flags = DAOS_COND_AKEY_INSERT;
+	}
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	client_array_akey(&iods[0].iod_name);
 	d_iov_set(&iov, (void *)(a->buf + from), recx.rx_nr);

@@ -34,6 +34,7 @@
 
 #define WINDOW_BYTES (1u << 20)
 #define DATA_CHUNK   (1u << 20)
+#define SKIP_NR_MAX  16u          /**< Each unreadable block counts against the whole disk, so more only fail this shard. */
 #define GUESS_BYTES  (1u << 20)   /**< Each torn tail looks like a batch with a wrong length, so the guesses must be cheap. */
 #define REDO_MIN     (4ULL << 20) /**< so much redo may wait in the smallest cache */
 
@@ -389,11 +390,13 @@ check_tail(struct replay *r, uint64_t stop_vpos)
 	const struct wal_batch_df *batch = NULL;
 	uint64_t                   reach = r->log->hdr->reach_vpos;
 	uint64_t                   end = reach == 0 ? r->end_vpos : MIN_OF(reach, r->end_vpos);
-	int                        rc    = 0;
+	uint32_t                   skipped_nr = 0;
+	int                        rc = 0;
 
 	for (uint64_t vpos = stop_vpos + BIO_BLOCK_BYTES; vpos < end; vpos += BIO_BLOCK_BYTES) {
 		rc = replay_map(r, vpos, BIO_BLOCK_BYTES, &(const uint8_t *){NULL});
-		if (rc == -DER_IO) /* It could only have a batch if the readable block at @stop_vpos were damaged too. */
+		/* It could only have a batch if the readable block at @stop_vpos were damaged too. */
+		if (rc == -DER_IO && ++skipped_nr <= SKIP_NR_MAX)
 			continue;
 		if (rc == 0)
 			rc = replay_batch(r, vpos, &batch);

@@ -22,7 +22,8 @@ def new_on(c, cont, mnt, rank, make=pathlib.Path.touch):
 
 
 def append(path, mib_nr):
-    with open(path, 'ab', buffering=0) as f:
+    with open(path, 'r+b', buffering=0) as f:
+        f.seek(0, os.SEEK_END)  # O_APPEND would make each write a transaction
         for _ in range(mib_nr):
             f.write(b'x' * MIB)
             os.fsync(f.fileno())

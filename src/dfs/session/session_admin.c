@@ -151,10 +151,10 @@ suspects_find(daos_handle_t coh, struct suspects *all)
 	for (unsigned i = 0; i < TRY_NR; i++) {
 		int rc = service_ask(&(struct dc_cont_session_args){coh, &in, suspects_replied, all});
 
-		if (rc != 0)
+		if (rc != 0 || all->has_silent) /* A question would get the silent one fenced, without any conflict. */
 			return rc;
 		rc = suspects_ask(coh, all);
-		if (rc == 0 || all->has_silent)
+		if (rc == 0)
 			return 0;
 		if (rc != -DER_BUSY && !daos_rc_ask_again(rc))
 			return daos_der2errno(rc);

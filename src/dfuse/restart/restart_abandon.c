@@ -79,6 +79,11 @@ restart_sessions_abandon(int state_fd, const char *sys, const char *mount_path)
 	int   status;
 
 	if (pid == 0) {
+		sigset_t none;
+
+		sigemptyset(&none);
+		(void)sigprocmask(SIG_SETMASK, &none, NULL);
+		(void)signal(SIGALRM, SIG_DFL);
 		alarm(PATIENCE_S);
 		_exit(!sessions_evict(state_fd, sys));
 	}

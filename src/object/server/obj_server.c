@@ -50,6 +50,7 @@
 #define OBJ_SWEEP_IDS    128u /**< more than came since the last time, so that few stay */
 
 #define OBJ_RECLAIM_SHARE  4u /**< between two tries of a change without space, reclaiming gets so many times as long as one took */
+#define OBJ_GAIN_BYTES     (4u << 20) /**< Enough for the largest append. A trickle of garbage must not end the wait. */
 #define OBJ_RECLAIM_NS_MAX NSEC_PER_SEC
 
 _Static_assert(OBJ_TAG_OF_TGT(0) == DSS_TAG_TGT0, "clients know where targets listen");
@@ -678,7 +679,8 @@ obj_call_free_space(struct obj_call *call, uint64_t wait_ns)
 {
 	uint64_t since = 0, before = free_bytes(call), until_ns = plat_now_ns() + wait_ns;
 
-	while (space_await(call, plat_now_ns(), &since) == 0 && free_bytes(call) <= before && plat_now_ns() < until_ns)
+	while (space_await(call, plat_now_ns(), &since) == 0 && free_bytes(call) < before + OBJ_GAIN_BYTES &&
+	       plat_now_ns() < until_ns)
 		;
 }
 
