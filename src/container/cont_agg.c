@@ -18,8 +18,8 @@
  * While data is being copied, versions must not disappear under the copy. A target that runs out of space therefore ends the round
  * of copying on its engine first. The rebuild then starts a new round, with a later epoch.
  *
- * A restart forgets which containers are dirty, so all are marked once, SWEEP_DELAY later. A rebuild marks none. That only delays
- * reclaiming until space is needed. But a corrupt block is reported until it is freed, so a shard that has one marks all containers.
+ * A restart forgets which containers are dirty, and a rebuild marks none. That only delays reclaiming until space is needed. But a
+ * corrupt block is reported until it is freed, so a shard that has one marks all containers then.
  *
  * A change that finds no space waits (ds_cont_reclaim()): the ULT leaves its pause, and a pass with
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
@@ -39,8 +39,6 @@
 #define AGG_DELAY_MULT_MAX 6
 #define AGG_LAG_NS         (10 * NSEC_PER_SEC)
 #define AGG_LAG_HURRY_NS   (1 * NSEC_PER_SEC)
-#define SWEEP_DELAY_NS     (120 * NSEC_PER_SEC) /**< Until then, the service and the disks have more urgent work. */
-#define SWEEP_SHIFT_MAX    10u
 #define NUDGE_NS           (20 * NSEC_PER_MSEC)
 #define AGG_MISSED_NS      (30 * NSEC_PER_SEC)      /**< a rank that fails is out of service within that time */
 #define AGG_ABSENT_NS      (15 * 60 * NSEC_PER_SEC) /**< a rank that is away for longer compares all its data */
@@ -325,30 +323,13 @@ reclaim(struct cont_tgt *tgt)
 	cont_agg_moved(tgt);
 }
 
-/** Marks all containers after a restart. While that is not possible, it is tried less and less often. */
-MAY_YIELD static void
-sweep(struct cont_tgt *tgt)
-{
-	struct cont_reclaim *r = &tgt->reclaim;
-	struct ds_pool      *pool = tgt->pool->spc_pool;
-
-	if (plat_now_ns() < r->sweep_ns)
-		return;
-	if (pool->sp_reclaim != DAOS_RECLAIM_DISABLED && (pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) != 0)
-		cont_tgt_touch_all(tgt);
-	r->sweep_nr = MIN_OF(r->sweep_nr + 1, SWEEP_SHIFT_MAX);
-	r->sweep_ns = r->all_touched ? UINT64_MAX : plat_now_ns() + (SWEEP_DELAY_NS << r->sweep_nr);
-}
-
-/** Only a history and the sweep need a timer. */
+/** Only a history needs a timer. */
 MAY_YIELD static void
 work_await(struct cont_tgt *tgt)
 {
-	uint64_t ns = cont_tgt_expiry_ns(tgt), sweep_ns = tgt->reclaim.sweep_ns, now_ns = plat_now_ns();
+	uint64_t ns = cont_tgt_expiry_ns(tgt);
 	int      value;
 
-	if (sweep_ns != UINT64_MAX)
-		ns = MIN_OF(ns, sweep_ns - MIN_OF(sweep_ns, now_ns));
 	if (ns == UINT64_MAX)
 		(void)ult_eventual_wait(&tgt->wake);
 	else if (ult_eventual_timedwait(&tgt->wake, ns + NUDGE_NS, &value) != 0)
@@ -377,7 +358,6 @@ agg_ult(void *arg)
 		if (tgt->reclaim.wants_all)
 			cont_tgt_touch_all(tgt);
 		tgt->reclaim.wants_all = false;
-		sweep(tgt);
 		cont_tgt_expire_history(tgt);
 		if (tgt->gc)
 			collect(tgt);
@@ -406,7 +386,6 @@ cont_agg_start(struct cont_tgt *tgt)
 	ult_mutex_init(&tgt->reclaim.trim_lock);
 	ult_cond_init(&tgt->reclaim.moved);
 	tgt->reclaim.changed = 1; /* who knows what was left when the engine ended */
-	tgt->reclaim.sweep_ns = tgt->pool->spc_pool->sp_creating ? UINT64_MAX : plat_now_ns() + SWEEP_DELAY_NS;
 	return ult_create(NULL, ULT_POOL_GENERIC, agg_ult, tgt, 0, &tgt->agg);
 }
 

@@ -351,8 +351,6 @@ struct cont_reclaim {
 	uint32_t         stalled_nr;  /**< Passes since then that have left its space unreclaimed. */
 	bool             all_touched; /**< Each container that may have something to reclaim is dirty. */
 	bool             wants_all;   /**< A corrupt block may be among that. */
-	uint64_t         sweep_ns;    /**< When all containers get their pass after a restart. UINT64_MAX: they need none. */
-	uint32_t         sweep_nr;    /**< The attempts at that. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */

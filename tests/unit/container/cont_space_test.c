@@ -321,9 +321,7 @@ static const uuid_t box = {'b'}, known = {'k'}, other = {'k', 2}, unknown = {'u'
 MAY_YIELD static void
 run_ult(void *arg)
 {
-	pool.sp_creating = true;
 	assert_int_equal(cont_child_open(&child), 0);
-	pool.sp_creating = false;
 	(*(void (**)(void))arg)();
 	if (child.spc_cont_data != NULL) {
 		cont_child_close(&child);
@@ -391,31 +389,6 @@ static void
 test_idle(void **state)
 {
 	run(run_idle);
-}
-
-/** Nobody opens the container again, and at first the service does not answer. */
-static void
-run_restart(void)
-{
-	delete_units(5);
-	cont_child_close(&child);
-	cont_child_gone(&child);
-	assert_int_equal(cont_child_open(&child), 0);
-	svc_rc = -DER_TIMEDOUT;
-	ult_sleep_ns(180 * NSEC_PER_SEC);
-	assert_int_equal(vos.aggregate_nr, 0); /* The snapshots are not known. */
-	svc_rc = 0;
-	ult_sleep_ns(300 * NSEC_PER_SEC);
-	assert_int_equal(vos.free_units, 5);
-	vos.aggregate_nr = vos.gc_nr = asked_nr = 0;
-	ult_sleep_ns(1800 * NSEC_PER_SEC);
-	assert_int_equal(vos.aggregate_nr + vos.gc_nr + asked_nr, 0);
-}
-
-static void
-test_restart(void **state)
-{
-	run(run_restart);
 }
 
 /** Who finds no space waits until some is back, and hears at once when none can come. */
@@ -755,7 +728,7 @@ main(void)
 		cmocka_unit_test(test_idle),      cmocka_unit_test(test_wanted),    cmocka_unit_test(test_waiters_end),
 		cmocka_unit_test(test_busy),      cmocka_unit_test(test_late_open), cmocka_unit_test(test_member),
 		cmocka_unit_test(test_snapshots), cmocka_unit_test(test_returned),  cmocka_unit_test(test_without_handles),
-		cmocka_unit_test(test_handles),   cmocka_unit_test(test_restart),
+		cmocka_unit_test(test_handles),
 	};
 
 	return cmocka_run_group_tests_name("container/space", tests, NULL, NULL);
