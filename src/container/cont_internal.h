@@ -25,6 +25,10 @@ struct cont_svc {
 	struct cont_calendar *calendar;   /**< of cont_svc_calendar.c */
 	d_list_t              rosters;    /**< of session/svc_roster.c */
 	uint64_t              up_ns;      /**< when it began to lead, by plat_boot_ns() */
+	struct {
+		uuid_t   cont;
+		uint64_t epoch; /**< 0: none */
+	} pending;              /**< The snapshot that the engines are being told of, before it is stored. */
 };
 
 /* cont_svc_db.c: records in the rdb */
@@ -196,6 +200,8 @@ extern const struct ds_pool_cont_ops cont_pool_ops;
 MAY_YIELD int cont_op_snap_create(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_destroy(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
+/** Completes a list of cont_snaps_get() for an engine. Errors: NOMEM */
+int cont_snaps_add_pending(const struct cont_svc *cs, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *snaps) MUST_CHECK;
 /** A snapshot as it is stored. */
 struct cont_snap_df {
 	uint64_t call;                        /**< the random number of the call that took it, or an enum cont_pin_snap */
@@ -322,7 +328,7 @@ struct cont_child {
 	uuid_t           cc_uuid;
 	struct vos_cont *cc_vos;
 	uint64_t         cc_snaps_version; /**< of the list of snapshots that VOS was told */
-	uint64_t         cc_snap_newest;   /**< ever in such a list */
+	uint64_t                   cc_snap_newest;   /**< ever in such a list, before aggregation had passed it */
 	uint32_t         cc_ref;      /**< handles, and aggregation while it has work */
 	bool             cc_dirty;    /**< may have changed since the last pass; holds a reference */
 	uint64_t         cc_touched;  /**< HLC of the last request that may change it */

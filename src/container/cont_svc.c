@@ -650,6 +650,8 @@ snaps_reply(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	struct cont_svc          *cs = svc->ps_cont;
 	int                       rc = cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
 
+	if (rc == 0)
+		rc = cont_snaps_add_pending(cs, in->cont.b, rpc, &out->snaps);
 	if (rc != 0)
 		return rc;
 	if (uuid_compare(cs->frozen, in->cont.b) == 0)

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Snapshots: epochs that aggregation keeps. A new one is the present time, later than what any
- * target has aggregated (cont_agg.c); it counts once all engines know it, else it is taken back.
+ * target has aggregated (cont_agg.c).
  *
- * A client whose answer was lost asks again, perhaps another leader. The record of its request (pool/README.md) says
- * which epoch it got; the engines are told again, for the leader that took it may have failed before it had told all.
+ * A snapshot is stored only after all engines have accepted it. Until then it is pending: it is in the leader's memory, and in each
+ * list that an engine gets. So after any failure, no snapshot is listed whose data an engine may reclaim.
+ *
+ * A client whose answer was lost asks again, perhaps another leader. The record of its request (pool/README.md) says which epoch
+ * it got. The engines are told again, because the leader of an earlier release stores a snapshot before it tells them.
  * No two snapshots of a container have the same name.
  * With each snapshot the number of the call that took it is kept, too, for pools that keep no records.
  */
@@ -130,23 +133,6 @@ cont_snap_check_count(struct rdb_tx *tx, const uuid_t cont, uint32_t nr)
 	return cont_snap_fits(nr, max) ? 0 : -DER_NOSPACE;
 }
 
-/** Take one at *@epoch, or find the one this call took before. */
-MAY_YIELD static int
-add_one(struct rdb_tx *tx, const struct cont_snap_op_in *in, uint32_t nr, uint64_t *epoch)
-{
-	uint64_t before;
-	int      rc = snap_find(tx, in->cont.b, in->lo, in->name, &before);
-
-	if (rc != 0)
-		return rc;
-	if (before != 0) {
-		*epoch = before;
-		return 0;
-	}
-	rc = cont_snap_check_count(tx, in->cont.b, nr);
-	return rc != 0 ? rc : cont_snap_put(tx, in->cont.b, *epoch, in->lo, in->name);
-}
-
 /** May the handle change snapshots? @ret_snaps: those there are. */
 MAY_YIELD static int
 check_and_list(struct pool_op *op, struct cont_snaps *ret_snaps)
@@ -158,9 +144,9 @@ check_and_list(struct pool_op *op, struct cont_snaps *ret_snaps)
 	return rc != 0 ? rc : cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
 }
 
-/** Take one now, or learn which one the first copy took. @ret_snaps: all there are then. */
+/** Finds the snapshot that an earlier copy of the request has stored. Without one, the epoch is 0, and a new one is allowed. */
 MAY_YIELD static int
-create_tx(struct pool_op *op, uint64_t *epoch, struct cont_snaps *ret_snaps)
+find_stored(struct pool_op *op, uint64_t *ret_epoch, struct cont_snaps *ret_snaps)
 {
 	const struct cont_snap_op_in *in = op->rpc->cr_input;
 	int                           rc;
@@ -169,20 +155,106 @@ create_tx(struct pool_op *op, uint64_t *epoch, struct cont_snaps *ret_snaps)
 		return op->rec.rc;
 	rc = check_and_list(op, ret_snaps);
 	if (rc == 0 && op->found)
-		return pool_op_replied(op, epoch, sizeof(*epoch)) ? 0 : -DER_DF_INVAL;
-	if (rc != 0)
-		return rc;
-	*epoch = ret_snaps->version;
-	rc = add_one(op->tx, in, ret_snaps->epochs.nr, epoch);
+		return pool_op_replied(op, ret_epoch, sizeof(*ret_epoch)) ? 0 : -DER_DF_INVAL;
 	if (rc == 0)
-		rc = cont_mtime_update(op->svc, op->tx, in->cont.b);
+		rc = snap_find(op->tx, in->cont.b, in->lo, in->name, ret_epoch);
 	if (rc != 0)
 		return rc;
-	pool_op_reply(op, epoch, sizeof(*epoch));
-	return cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
+	if (*ret_epoch == 0)
+		return cont_snap_check_count(op->tx, in->cont.b, ret_snaps->epochs.nr);
+	pool_op_reply(op, ret_epoch, sizeof(*ret_epoch));
+	return 0;
 }
 
-/** Not all engines could be told of it. */
+int
+cont_snaps_add_pending(const struct cont_svc *cs, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *snaps)
+{
+	uint32_t  nr = snaps->epochs.nr;
+	uint64_t *v;
+
+	if (cs->pending.epoch == 0 || uuid_compare(cs->pending.cont, cont) != 0)
+		return 0;
+	if (nr > 0 && snaps->epochs.v[nr - 1] >= cs->pending.epoch) /* It has just been stored. */
+		return 0;
+	v = crt_req_alloc(rpc, (nr + 1) * sizeof(*v));
+	if (v == NULL)
+		return -DER_NOMEM;
+	if (nr > 0)
+		memcpy(v, snaps->epochs.v, nr * sizeof(*v));
+	v[nr] = cs->pending.epoch;
+	snaps->epochs = (struct crt_u64_array){.nr = nr + 1, .v = v};
+	return 0;
+}
+
+/** Ends the transaction of @op. Its commit shows that no later leader has read a list before @ret_snaps. */
+MAY_YIELD static int
+begin_pending(struct pool_op *op, uint64_t epoch, struct cont_snaps *ret_snaps)
+{
+	const struct cont_snap_op_in *in = op->rpc->cr_input;
+	struct cont_svc              *cs = op->svc->ps_cont;
+	int                           rc = cont_mtime_update(op->svc, op->tx, in->cont.b);
+
+	uuid_copy(cs->pending.cont, in->cont.b);
+	cs->pending.epoch = epoch;
+	if (rc == 0)
+		rc = cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
+	if (rc == 0)
+		rc = cont_snaps_add_pending(cs, in->cont.b, op->rpc, ret_snaps);
+	return rc != 0 ? pool_op_end(op, rc) : pool_tx_end(op->svc, op->tx, true, 0);
+}
+
+/** Stores the pending snapshot, or records why the engines have not accepted it. */
+MAY_YIELD static int
+store_pending_tx(struct pool_op *op, void *told_rc)
+{
+	const struct cont_snap_op_in *in = op->rpc->cr_input;
+	const struct cont_svc        *cs = op->svc->ps_cont;
+	struct cont_hdl_df            df;
+	int                           rc = *(const int *)told_rc;
+
+	if (rc == 0)
+		rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_WRITE_DATA, &df);
+	if (rc == 0)
+		rc = cont_snap_put(op->tx, in->cont.b, cs->pending.epoch, in->lo, in->name);
+	if (rc != 0)
+		return rc;
+	pool_op_reply(op, &cs->pending.epoch, sizeof(cs->pending.epoch));
+	return cont_mtime_update(op->svc, op->tx, in->cont.b);
+}
+
+/** An engine that misses this keeps more than it needs, until it gets its next list. */
+MAY_YIELD static void
+tell_stored(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	const struct cont_snap_op_in *in = rpc->cr_input;
+	struct cont_snaps             snaps;
+	struct rdb_tx                *tx;
+
+	if (pool_tx_begin(svc, false, &tx) == 0 && pool_tx_end(svc, tx, false, cont_snaps_get(tx, in->cont.b, rpc, &snaps)) == 0)
+		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
+}
+
+/** Ends the transaction of @op. */
+MAY_YIELD static int
+take_new(struct pool_op *op, uint64_t epoch)
+{
+	const struct cont_snap_op_in *in = op->rpc->cr_input;
+	struct cont_svc              *cs = op->svc->ps_cont;
+	struct cont_snaps             snaps;
+	int                           rc = begin_pending(op, epoch, &snaps);
+
+	if (rc == 0) {
+		int told_rc = cont_tgts_snaps(op->svc, in->cont.b, snaps, false);
+
+		rc = pool_op_run(op->svc, op->rpc, store_pending_tx, &told_rc);
+	}
+	cs->pending.epoch = 0;
+	if (rc != 0)
+		tell_stored(op->svc, op->rpc);
+	return rc;
+}
+
+/** Not all engines could be told again of a stored one. */
 MAY_YIELD static int
 take_back(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t epoch, int why)
 {
@@ -221,14 +293,19 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 		rc = pool_op_begin(svc, rpc, &op);
 	if (rc != 0)
 		return rc;
-	rc = pool_op_end(&op, create_tx(&op, epoch, &snaps));
+	rc = find_stored(&op, epoch, &snaps);
+	if (rc == 0 && *epoch == 0) {
+		*epoch = snaps.version;
+		return take_new(&op, *epoch);
+	}
+	rc = pool_op_end(&op, rc);
 	if (rc != 0)
 		return rc;
 	rc = cont_tgts_snaps(svc, in->cont.b, snaps, false);
 	return rc != 0 ? take_back(svc, rpc, *epoch, rc) : 0;
 }
 
-/** The lock: or the same call, sent again meanwhile, would find what is then taken back. */
+/** Under the lock, no other list of snapshots is sent, which would lack the pending one. */
 MAY_YIELD int
 cont_op_snap_create(struct pool_svc *svc, crt_rpc_t *rpc)
 {

@@ -136,10 +136,11 @@ snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 	cc->cc_snaps_version = snaps.version;
 	for (uint32_t i = 0; i < snaps.epochs.nr; i++) {
 		vos_cont_set_floor(cc->cc_vos, snaps.epochs.v[i]);
-		cc->cc_snap_newest = MAX_OF(cc->cc_snap_newest, snaps.epochs.v[i]);
+		if (vos_cont_epoch_whole(cc->cc_vos, snaps.epochs.v[i])) /* A pending one may come late with a handle. */
+			cc->cc_snap_newest = MAX_OF(cc->cc_snap_newest, snaps.epochs.v[i]);
 	}
-	/* All engines may have died before any was told of it. */
-	(void)!hlc_follow(dss_hlc(cc->cc_tgt->pool->spc_pool->sp_engine), cc->cc_snap_newest);
+	if (snaps.epochs.nr > 0) /* All engines may have died before any was told of it. */
+		(void)!hlc_follow(dss_hlc(cc->cc_tgt->pool->spc_pool->sp_engine), snaps.epochs.v[snaps.epochs.nr - 1]);
 	return 0;
 }
 

@@ -270,6 +270,78 @@ test_answer_of_each_commit_is_lost(void **state)
 	each_call(run_leader_fails, -DER_NOTLEADER, true);
 }
 
+/** The caller dies with the leader, so nobody asks again. An engine that lacks a listed snapshot would reclaim its data. */
+static void
+run_caller_dies_too(void)
+{
+	struct cont_snap_op_in         in = {OF_CONT};
+	const struct cont_snap_op_out *out;
+
+	do_steps(0, fault.step);
+	sw.fault_rc = fault.rc;
+	sw.unknown = fault.unknown;
+	sw.fault_at = sw.calls + fault.call;
+	ask_snapshot();
+	fault.reached = sw.calls >= sw.fault_at;
+	sw.fault_at = 0;
+	sw_step_over();
+	out = SW_CONT(SNAP_LIST, in);
+	assert_int_equal(out->rc, 0);
+	assert_true(fault.reached || out->epochs.nr == 1);
+	for (uint32_t i = 0; i < sw.rank_nr; i++)
+		assert_true(sw.ranks[i].snap_nr >= out->epochs.nr);
+}
+
+static void
+test_engines_know_each_listed_snapshot(void **state)
+{
+	fault = (struct fault){.rc = -DER_NOTLEADER, .unknown = true, .reached = true};
+	while (steps[fault.step].ask != ask_snapshot)
+		fault.step++;
+	while (fault.reached) {
+		fault.call++;
+		sw_run(3, 1, run_caller_dies_too);
+	}
+}
+
+/** The engines are being told of a snapshot. A list without it would make them drop it again, but users must not see it yet. */
+static int
+serve_and_look(d_rank_t rank, crt_rpc_t *rpc)
+{
+	const struct cont_tgt_snaps_in *told = rpc->cr_input;
+	struct cont_snap_op_in          list = {OF_CONT};
+	struct cont_hdl_find_in         find = {.cont = CONT, .cont_hdl = COPEN};
+	const struct cont_hdl_find_out *found;
+
+	if (rpc->cr_opc != CONT_OPC(CONT_TGT_SNAPS) || told->snaps.epochs.nr == 0)
+		return 0;
+	assert_int_equal(((const struct cont_snap_op_out *)SW_CONT(SNAP_LIST, list))->epochs.nr, 0);
+	sw.from = rank;
+	found = SW_CONT(HDL_FIND, find);
+	sw.from = CRT_NO_RANK;
+	assert_int_equal(sw_rc(found), 0);
+	assert_int_equal(found->snaps.epochs.nr, 1);
+	assert_int_equal(found->snaps.epochs.v[0], told->snaps.epochs.v[0]);
+	fault.reached = true;
+	return 0;
+}
+
+static void
+run_snapshot_under_way(void)
+{
+	do_steps(0, 4);
+	fault.reached = false;
+	sw.serve = serve_and_look;
+	assert_int_equal(sw_rc(ask_snapshot()), 0);
+	assert_true(fault.reached);
+}
+
+static void
+test_only_engines_see_a_snapshot_under_way(void **state)
+{
+	sw_run(3, 1, run_snapshot_under_way);
+}
+
 /** What failed for good stays so, for all copies of the request, and has changed nothing. Asked anew it succeeds. */
 static void
 run_no_memory(void)
@@ -311,6 +383,8 @@ main(void)
 		cmocka_unit_test(test_leader_fails_at_each_call),
 		cmocka_unit_test(test_answer_of_each_commit_is_lost),
 		cmocka_unit_test(test_no_memory_at_each_call),
+		cmocka_unit_test(test_engines_know_each_listed_snapshot),
+		cmocka_unit_test(test_only_engines_see_a_snapshot_under_way),
 	};
 
 	return cmocka_run_group_tests_name("container/faults", tests, NULL, NULL);

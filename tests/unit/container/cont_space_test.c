@@ -585,7 +585,10 @@ run_snapshots(void)
 	assert_true(vos.conts[0].hae > first);
 	assert_int_equal(tell_snap(21, first), 0); /* it is known */
 	assert_int_equal(tell_snap(22, first + 1), -DER_AGAIN);
-	assert_int_equal(tell_snap(23, hlc_get(&eng.hlc)), 0);
+	first++; /* Another list brings it first, as that of a handle does. It is late all the same. */
+	assert_int_equal(cont_tgt_set_snaps(child.spc_cont_data, box, (struct cont_snaps){23, {1, &first}}, true), 0);
+	assert_int_equal(tell_snap(22, first), -DER_AGAIN);
+	assert_int_equal(tell_snap(24, hlc_get(&eng.hlc)), 0);
 }
 
 /** Snapshots that were taken while it was away are not known here. */
