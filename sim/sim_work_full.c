@@ -124,10 +124,13 @@ empty_all(struct sim_worker *w)
 	char               label[32];
 
 	label_of(w, label, sizeof(label));
-	sim_call_begin(w, "destroying a full container");
-	if (!sim_call_end(w, daos_cont_destroy(w->poh, label, 1, NULL), -DER_NONEXIST))
-		return;
-	*m = (struct full_model){.full_nr = m->full_nr};
+	do { /* After a failure, the container cannot be opened any more. */
+		sim_call_begin(w, "destroying a full container");
+		if (sim_call_end(w, daos_cont_destroy(w->poh, label, 1, NULL), -DER_NONEXIST)) {
+			*m = (struct full_model){.full_nr = m->full_nr};
+			return;
+		}
+	} while (!sim.healing);
 }
 
 static void

@@ -147,6 +147,8 @@ life_visit(struct sim_worker *w, uint32_t i)
 	label_of(w, i, label, sizeof(label));
 	sim_call_begin(w, "opening a container");
 	rc = daos_cont_open(w->poh, label, DAOS_COO_RW, &coh, NULL, NULL);
+	if (rc == -DER_CONT_DESTROYING && c->state == LIFE_UNSURE) /* A destruction has failed. */
+		rc = -DER_NONEXIST;
 	if (!sim_call_end(w, rc, -DER_NONEXIST))
 		return;
 	SIM_CHECK(c->state == LIFE_UNSURE || (rc == 0) == (c->state == LIFE_THERE), "worker %u: %s %s", w->id, label,

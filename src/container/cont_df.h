@@ -19,6 +19,7 @@
  *              reopen  one byte, if the last eviction was that of a rollback (cont_svc_rollback.c)
  *              losses  struct cont_loss for the first losses of the pool (cont_svc_losses.c)
  *              weakest struct weakness_df, if it has had an object with less redundancy than rd_fac (cont_svc_losses.c)
+ *              doomed  cont_df.otime when its destruction began (cont_svc.c)
  *              pins    the moments that handles are reading (cont_svc_pin.c)
  *              readers the snapshot that each reader of a follower's copy uses (cont_svc_copy.c)
  */
@@ -68,3 +69,4 @@ cont_hdl_generation(uint64_t flags)
 #define CONT_KEY_TIMELINE "timeline"
 #define CONT_KEY_LOSSES   "losses"
 #define CONT_KEY_WEAKEST  "weakest"
+#define CONT_KEY_DOOMED   "doomed"

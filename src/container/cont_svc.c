@@ -7,8 +7,8 @@
  * closed (cont_svc_holders.c).
  *
  * Destroying takes three steps, since it talks to engines: the handles are closed and the container
- * put on the list of those being destroyed, which can't be opened; then all engines destroy their
- * shards; then it leaves the rdb. If the second fails the container stays and may be destroyed again.
+ * gets a stored mark, with which it can't be opened; then all engines destroy their shards; then it
+ * leaves the rdb. If the second fails the container stays listed, and can only be destroyed again.
  * The record of the first step says which container it was: a copy, here or where another leads by
  * then, goes on with that one, though its label may be another's.
  */
@@ -206,6 +206,45 @@ destroying_find(struct pool_svc *svc, const uuid_t cont)
 	return NULL;
 }
 
+/** The mark holds the time of the last open. Even a full database takes it, because a destruction is how users make space. */
+MAY_YIELD static int
+doomed_mark_put(struct rdb_tx *tx, const uuid_t cont)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	struct cont_df  df;
+	d_iov_t         key, value;
+	int             rc = cont_get(tx, cont, &df);
+
+	if (rc != 0)
+		return rc;
+	rdb_tx_set_level(tx, RDB_VITAL);
+	d_iov_set(&key, CONT_KEY_DOOMED, strlen(CONT_KEY_DOOMED));
+	d_iov_set(&value, &df.otime, sizeof(df.otime));
+	return rdb_tx_update(tx, &path, &key, &value);
+}
+
+/**
+ * The leader of an earlier release ignores the mark. If it has opened the container, that may have new data, and the mark is void.
+ * Errors: CONT_DESTROYING targets may have erased their shards, or may still do so
+ */
+MAY_YIELD static int
+check_not_doomed(struct rdb_tx *tx, const uuid_t cont)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	struct cont_df  df;
+	uint64_t        otime = 0;
+	d_iov_t         key, value;
+	int             rc;
+
+	d_iov_set(&key, CONT_KEY_DOOMED, strlen(CONT_KEY_DOOMED));
+	d_iov_set(&value, &otime, sizeof(otime));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	rc = cont_get(tx, cont, &df);
+	return rc == 0 && df.otime == otime ? -DER_CONT_DESTROYING : rc;
+}
+
 static int
 decide(const struct pool_hdl *pool_hdl, daos_prop_t *prop, uint64_t flags, uint64_t *ret_capas)
 {
@@ -395,6 +434,8 @@ open_find(struct pool_op *op, struct pool_hdl *hdl, struct opening *o, daos_prop
 		rc = -DER_NONEXIST;
 	if (rc == 0)
 		rc = cont_creation_check_visible(op->tx, o->cont, in->hdl.b);
+	if (rc == 0)
+		rc = check_not_doomed(op->tx, o->cont);
 	if (rc != 0)
 		return rc;
 	path = props_path(o->cont);
@@ -553,6 +594,8 @@ destroy_begin_tx(struct pool_op *op, uuid_t ret_cont, struct cont_revocation **r
 		rc = cont_hdls_find(op->tx, ret_cont, NULL, 0, &hdls);
 	if (rc == 0 && hdls.nr > 0 && !in->force)
 		rc = -DER_BUSY;
+	if (rc == 0)
+		rc = doomed_mark_put(op->tx, ret_cont);
 	if (rc == 0)
 		rc = cont_revoke_begin(op->svc, op->tx, hdls.v, hdls.nr, ret_revocation);
 	free(hdls.v);

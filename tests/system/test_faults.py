@@ -134,6 +134,7 @@ def test_set_param():
         param('-l', 'DAOS_CONT_DESTROY_FAIL_CORPC', '-f', 'always', '-r', 0, check=True)
         assert [c.daos('cont', 'destroy', 'tank', 'b').rc for _ in range(3)] == [1, 1, 1]
         param('--reset', check=True)
+        assert 'run `daos container destroy` again' in c.daos('cont', 'query', 'tank', 'b').err
         c.daos('cont', 'destroy', 'tank', 'b', check=True)
         param('-l', 'DAOS_CONT_DESTROY_FAIL_CORPC', check=True)
         assert [c.daos('cont', 'destroy', 'tank', 'c').rc for _ in range(2)] == [1, 0]

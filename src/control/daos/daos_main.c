@@ -48,6 +48,9 @@ daos_cli_error(struct cli *cli, const char *what, const char *name, int rc)
 	else if (rc == -DER_NO_PERM)
 		hint = "; check the access control list (get-acl) and, for an encrypted container, DAOS_KEY_FILE; "
 		       "a follower's copy is read-only until it is promoted";
+	else if (rc == -DER_CONT_DESTROYING)
+		hint = "; an attempt to destroy it did not finish, and may have erased a part of its data: "
+		       "run `daos container destroy` again";
 	else if (rc == -DER_BUSY)
 		hint = "; it is in use: close it first, or use --force if the command has that option";
 	return cli_fail(cli, CLI_FAILED, rc, "%s %s: %s (%s)%s", what, name ? name : "", d_errdesc(rc), d_errstr(rc), hint);

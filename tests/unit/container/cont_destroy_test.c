@@ -100,6 +100,7 @@ run_open(void)
 	begin();
 	assert_int_equal(destroy_box(false), -DER_BUSY);
 	assert_int_equal(query(100), 0);
+	assert_int_equal(open_box(101), 0);
 	assert_int_equal(shard_nr(), RANKS);
 	assert_int_equal(destroy_box(true), 0);
 	assert_int_equal(query(100), -DER_NO_HDL);
@@ -127,10 +128,11 @@ run_engine_fails(void)
 		assert_int_equal(shard_nr(), 1);
 		assert_int_equal(query(100), -DER_NO_HDL); /* it was closed */
 		assert_int_equal(create(sw_uuid(11), "box"), -DER_EXIST);
-		assert_int_equal(open_box(101), 0);
+		assert_int_equal(open_box(101), -DER_CONT_DESTROYING); /* it would read as holes */
 		e.fails = CRT_NO_RANK;
 		sw_step_over();
-		assert_int_equal(destroy_box(true), 0);
+		assert_int_equal(open_box(101), -DER_CONT_DESTROYING);
+		assert_int_equal(destroy_box(false), 0);
 		assert_int_equal(shard_nr(), 0);
 		assert_int_equal(open_box(102), -DER_NONEXIST);
 	}
@@ -140,6 +142,32 @@ static void
 test_engine_fails(void **state)
 {
 	sw_run(RANKS, 0, run_engine_fails);
+}
+
+/** The leader of an earlier release ignores the mark, and opens the container. What users have stored since must stay in reach. */
+static void
+run_earlier_release_opens(void)
+{
+	struct rdb_tx *tx;
+	struct cont_df df;
+
+	begin();
+	e.fails = 0;
+	e.rc = -DER_IO;
+	assert_int_equal(destroy_box(true), -DER_IO);
+	assert_int_equal(pool_tx_begin(sw.svc, true, &tx), 0);
+	assert_int_equal(cont_get(tx, CONT.b, &df), 0);
+	df.otime++;
+	assert_int_equal(pool_tx_end(sw.svc, tx, true, cont_put(tx, CONT.b, &df)), 0);
+	assert_int_equal(open_box(101), 0);
+	assert_int_equal(destroy_box(true), -DER_IO);
+	assert_int_equal(open_box(102), -DER_CONT_DESTROYING);
+}
+
+static void
+test_earlier_release_opens(void **state)
+{
+	sw_run(RANKS, 0, run_earlier_release_opens);
 }
 
 /** Nobody opens it any more, nor takes its name before it is gone. */
@@ -176,6 +204,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_open),
 		cmocka_unit_test(test_engine_fails),
+		cmocka_unit_test(test_earlier_release_opens),
 		cmocka_unit_test(test_meanwhile),
 	};
 

@@ -405,16 +405,10 @@ destroy_goes_on_where_it_was(void **state)
 	assert_int_equal(ask(f, &a), -DER_UNREACH);
 	assert_int_equal(crt_fault_fires(crt, 1), 1);
 	uuid_unparse_lower(uuid, text);
-	assert_int_equal(daos_cont_open(f->poh, text, DAOS_COO_RW, &coh, NULL, NULL), 0);
-	{
-		struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = "other"};
-		daos_prop_t            prop = {.dpp_nr = 1, .dpp_entries = &entry};
-
-		assert_int_equal(daos_cont_set_prop(coh, &prop, NULL), 0);
-	}
-	assert_int_equal(daos_cont_close(coh, NULL), 0);
+	assert_int_equal(daos_cont_open(f->poh, text, DAOS_COO_RW | DAOS_COO_FORCE, &coh, NULL, NULL), -DER_CONT_DESTROYING);
+	assert_int_equal(daos_cont_destroy(f->poh, text, 0, NULL), 0); /* another caller finishes it */
 	assert_int_equal(daos_cont_create_with_label(f->poh, "box", NULL, NULL, NULL), 0);
-	assert_int_equal(ask(f, &a), 0);
+	assert_int_equal(ask(f, &a), -DER_NONEXIST);
 	assert_int_equal(daos_cont_open(f->poh, text, DAOS_COO_RW, &coh, NULL, NULL), -DER_NONEXIST);
 	assert_int_equal(daos_cont_destroy(f->poh, "box", 0, NULL), 0);
 }
