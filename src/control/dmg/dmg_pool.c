@@ -256,6 +256,8 @@ run_recover_service(struct cli *cli)
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
 		return rc;
 	printf("The service of pool %s was recovered from its copy on rank %u\n", cli_arg(cli, 0), (unsigned)jint(resp, "svc_ldr"));
+	printf("Warning: that copy may list snapshots and moments that were already removed. They can read wrong data.\n"
+	       "Destroy such snapshots again, and do not roll back to them or to such moments.\n");
 	json_decref(resp);
 	return CLI_OK;
 }
