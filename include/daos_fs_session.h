@@ -49,9 +49,9 @@ typedef int (*dfs_client_cb_t)(void *arg, const dfs_client_t *client);
 int dfs_clients_list(daos_handle_t coh, dfs_client_cb_t cb, void *arg);
 
 /**
- * Call this right after taking a snapshot, which may lack the closed files of a stalled client. \a cb gets each client that is silent
- * or fenced, without its locks. Unless one is silent, it also gets those that cannot store their cached changes in time, or could not
- * within the last 30 s. A mount of an earlier release does not tell the latter. EAGAIN: no answer | ENOTSUP: as above
+ * Call this right after taking a snapshot, which may lack the closed files of a stalled client. \a cb gets each client that is
+ * silent or fenced, without its locks. Unless one is silent, it also gets those that cannot store their cached changes in time, or
+ * could not within the last 30 s. A mount of an earlier release does not tell the latter. EAGAIN: no answer | ENOTSUP: as above
  */
 int dfs_clients_list_stalled(daos_handle_t coh, dfs_client_cb_t cb, void *arg);
 

@@ -15,6 +15,7 @@
 
 struct full_model {
 	bool     created;
+	bool     is_doomed; /**< A destruction has begun, so the container may not open any more. */
 	uint32_t obj_nr; /**< 0 .. obj_nr-1 may have bytes */
 	uint32_t full_nr;
 };
@@ -124,13 +125,10 @@ empty_all(struct sim_worker *w)
 	char               label[32];
 
 	label_of(w, label, sizeof(label));
-	do { /* After a failure, the container cannot be opened any more. */
-		sim_call_begin(w, "destroying a full container");
-		if (sim_call_end(w, daos_cont_destroy(w->poh, label, 1, NULL), -DER_NONEXIST)) {
-			*m = (struct full_model){.full_nr = m->full_nr};
-			return;
-		}
-	} while (!sim.healing);
+	m->is_doomed = true;
+	sim_call_begin(w, "destroying a full container");
+	if (sim_call_end(w, daos_cont_destroy(w->poh, label, 1, NULL), -DER_NONEXIST))
+		*m = (struct full_model){.full_nr = m->full_nr};
 }
 
 static void
@@ -141,6 +139,10 @@ full_run(struct sim_worker *w)
 	while (buf != NULL && !sim_work_over(w)) {
 		daos_handle_t coh = DAOS_HDL_INVAL;
 
+		if (model_of(w)->is_doomed) {
+			empty_all(w);
+			continue;
+		}
 		if (!full_open(w, &coh))
 			break;
 		while (!sim_work_over(w) && model_of(w)->obj_nr < OBJ_NR && fill_one(w, coh, buf))

@@ -226,9 +226,11 @@ CRT_RPC_DECLARE(cont_tgt_purged, CONT_TGT_PURGED_IN, CONT_TGT_PURGED_OUT)
 	POOL_OUT_HEAD(F) \
 	F(uint64_t, flags) \
 	F(uint64_t, capas) \
-	F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) F(uint64_t, user) F(cont_limits, limits) \
-		F(cont_limits, pool_limits) F(iov, pool_props) F(u64s, timeline) F(iov, losses) F(uint32_t, weakest) \
-			F(uint32_t, ec_cell_bytes) F(bool, has_csums)
+	F(uuid, pool_hdl) \
+	F(cont_snaps, snaps) \
+	F(iov, map) \
+	F(ranks, svc_ranks) F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props) \
+		F(u64s, timeline) F(iov, losses) F(uint32_t, weakest) F(uint32_t, ec_cell_bytes) F(bool, has_csums)
 CRT_RPC_DECLARE(cont_hdl_find, CONT_HDL_FIND_IN, CONT_HDL_FIND_OUT)
 
 #define CONT_SET_OWNER_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(string, user) F(string, group)

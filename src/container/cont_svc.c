@@ -635,6 +635,8 @@ destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont)
 	int            rc, begin_rc;
 
 	rc = cont_tgts_destroy(svc, cont);
+	if (rc == -DER_BUSY) /* A target still uses it. The user would take BUSY for a refusal that has erased nothing. */
+		rc = -DER_INPROGRESS;
 	if (daos_rc_ask_again(rc))
 		return rc;
 	begin_rc = pool_op_begin(svc, rpc, &op);

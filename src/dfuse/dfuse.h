@@ -359,6 +359,8 @@ MAY_YIELD void dfuse_leases_abandon(struct dfuse *d);
 MAY_YIELD uint64_t dfuse_loss_nr(struct dfuse *d);
 /** Process @pid opens a directory with @flags. If it may be sync(1), this stores the mount's changes: dfuse_syncfs.c. */
 MAY_YIELD int dfuse_syncfs_at_open(struct dfuse *d, int flags, pid_t pid) MUST_CHECK;
+/** Returns @rc of a sync, which may have freed the record of a loss. `sync -f` must still report it, even after a restart. */
+MAY_YIELD int dfuse_syncfs_note(struct dfuse *d, int rc) MUST_CHECK;
 /** After the workers have ended: has any container dropped changes? */
 bool dfuse_leases_lost_changes(struct dfuse *d);
 /** May the request @req of user @uid change anything? See dfs_leases_admit(). */

@@ -162,8 +162,8 @@ cont_open(struct dfuse *d, struct dfuse_pool *pool, const char *name, struct dfu
 		cont->read_only = true;
 		rc = restart_cont_open(d, pool, name, DAOS_COO_RO, &cont->coh, &info);
 	}
-	if (rc != 0)
-		return daos_der2errno(rc);
+	if (rc != 0) /* A link to a half-destroyed container must stay usable, so that the user can finish the destruction. */
+		return rc == -DER_CONT_DESTROYING ? ENOENT : daos_der2errno(rc);
 	uuid_copy(cont->uuid, info.ci_uuid);
 	dfuse_rollback_init(d, cont);
 	return cont_mount(d, pool, cont);
@@ -222,7 +222,7 @@ dfuse_cont_is_destroyed(const struct dfuse_cont *cont)
 	rc = daos_cont_open(cont->pool->poh, name, DAOS_COO_RO, &coh, NULL, NULL);
 	if (rc == 0)
 		(void)daos_cont_close(coh, NULL);
-	return rc == -DER_NONEXIST;
+	return rc == -DER_NONEXIST || rc == -DER_CONT_DESTROYING;
 }
 
 MAY_YIELD void

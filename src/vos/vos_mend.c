@@ -6,8 +6,8 @@
  * If it then matches its checksum, it is right, wherever the bytes came from. It cannot match if the damage is in bytes that were
  * overwritten and reclaimed, which nobody has any more, or if it was copied as lost. It gets a new checksum then, provided that
  * each piece was read exactly: at an epoch that both copies keep, and at which a reader here would read these very bytes.
- * If the pieces fill a block that was not copied as lost, a mismatch has no such excuse, and the next member is asked. If none matches,
- * the checksum yields only to all other members together.
+ * If the pieces fill a block that was not copied as lost, a mismatch has no such excuse, and the next member is asked. If none
+ * matches, the checksum yields only to all other members together, and they must be at least two.
  *
  * A parcel is mended as a whole: vos_sealed.c. A packed block has values of many keys: each is read exactly and comes back into the
  * heap, and the block goes with the last.

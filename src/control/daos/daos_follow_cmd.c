@@ -319,7 +319,7 @@ run_connection(struct follower *f)
 	if (rc == 0 && obj_check_secret(f->coh) == -DER_NO_PERM)
 		rc = fail_with(f, -DER_NO_PERM, "the source is encrypted, and " SECRET_IS_WRONG);
 	f->examined = 0; /* A rollback evicts the handle, and can bring lost files back. */
-	f->gives_up = rc == -DER_NONEXIST || rc == -DER_NO_PERM;
+	f->gives_up = rc == -DER_NONEXIST || rc == -DER_CONT_DESTROYING || rc == -DER_NO_PERM;
 	if (rc == 0)
 		rc = start_receiver(f) ?: send_hello(f);
 	f->metrics.is_connected = rc == 0;

@@ -45,9 +45,9 @@ struct rewrite {
 	daos_handle_t     super, object, shelter; /**< these handles follow no split */
 	daos_handle_t     remains;                /**< the object, for lists with gaps */
 	struct obj_reader reader;
-	daos_handle_t     to;                    /**< gets the values that are read */
-	uint64_t          value_nr;              /**< that were written */
-	uint64_t          dkey_nr;               /**< in the shelter */
+	daos_handle_t     to;       /**< gets the values that are read */
+	uint64_t          value_nr; /**< that were written */
+	uint64_t          dkey_nr;  /**< in the shelter */
 	struct cost       cost;
 	bool              has_protected_objects; /**< of S3, with a key or a retention in an extended attribute */
 };

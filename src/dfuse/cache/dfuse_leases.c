@@ -4,7 +4,6 @@
 
 #include "dfs/writeback/wb_conflict.h"
 #include "dfuse/ops/dfuse_dirs.h"
-#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define SERIES_NS (100 * NSEC_PER_MSEC)
@@ -210,7 +209,6 @@ dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_i
 	rc = dfuse_inode_sync(inode);
 	if (ino == FUSE_ROOT_ID) /* with -o subdir, programs cannot reach the container's root */
 		rc = with_name(inode, dfs_leases_forget_claims) ?: rc;
-	if (rc != 0 && dfuse_loss_nr(d) != d->synced_loss_nr) /* the record of the loss may be gone now */
-		restart_loss_save(d, true);
+	rc = dfuse_syncfs_note(d, rc);
 	dfuse_reply_err(req, write_rc != 0 ? write_rc : rc);
 }

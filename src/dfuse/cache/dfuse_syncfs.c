@@ -51,12 +51,21 @@ is_other_program_run(void *pid)
 	return bytes > 0;
 }
 
+MAY_YIELD int
+dfuse_syncfs_note(struct dfuse *d, int rc)
+{
+	if (rc != 0 && dfuse_loss_nr(d) != d->synced_loss_nr)
+		restart_loss_save(d, true);
+	return rc;
+}
+
 /** Calls that overlap all get the error. Other programs with the same flags, such as `sync DIR`, neither get it nor use it up. */
 MAY_YIELD int
 dfuse_syncfs_at_open(struct dfuse *d, int flags, pid_t pid)
 {
-	uint64_t synced_nr = d->synced_loss_nr, loss_nr;
-	int      rc;
+	const struct dfuse_running_req *self = dfuse_request_self();
+	uint64_t                        synced_nr = d->synced_loss_nr, loss_nr;
+	int                             rc;
 
 	if (!has_flags_of_sync(flags))
 		return 0;
@@ -68,10 +77,10 @@ dfuse_syncfs_at_open(struct dfuse *d, int flags, pid_t pid)
 	loss_nr = dfuse_loss_nr(d);
 	if (loss_nr == synced_nr || ult_offload(is_other_program_run, &pid) == 1)
 		return 0;
+	if (self->answered) /* The program was killed, so the next one must get the error. */
+		return EIO;
 	while (synced_nr < loss_nr && !atomic_compare_exchange_weak(&d->synced_loss_nr, &synced_nr, loss_nr))
 		;
 	restart_loss_save(d, false);
-	if (dfuse_loss_nr(d) != d->synced_loss_nr)
-		restart_loss_save(d, true);
-	return EIO;
+	return dfuse_syncfs_note(d, EIO);
 }

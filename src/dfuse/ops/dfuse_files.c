@@ -370,7 +370,7 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	else
 		rc = write_cached(d, inode, fi, buf, bytes, off);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
-		rc = dfuse_inode_sync(inode);
+		rc = dfuse_syncfs_note(d, dfuse_inode_sync(inode));
 	if (rc != 0)
 		write_fail(req, inode, fi, rc);
 	else

@@ -259,6 +259,10 @@ restart_extent_replay(struct dfuse *d, struct restart_record *record)
 
 	if (rc != 0)
 		return rc;
+	if (inode == NULL) { /* No descriptor is left to report the loss. */
+		d->loss_nr++;
+		restart_loss_save(d, true);
+	}
 	restart_record_free(&d->restart->state, record);
 	d->restart->state.header->stored_nr++;
 	return 0;

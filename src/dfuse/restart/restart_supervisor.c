@@ -463,7 +463,7 @@ supervisor_run(struct supervisor *s)
 	}
 	for (daemon_await(s); restart_prepare(s); daemon_await(s))
 		daemon_start(s, -1);
-	if (s->header->phase != RESTART_MOUNTING && s->header->phase != RESTART_ENDING)
+	if (s->header->phase != RESTART_MOUNTING && (s->header->phase != RESTART_ENDING || WIFSIGNALED(s->status)))
 		restart_journals_keep(s->state_fd);
 	mount_remove(s);
 	restart_sessions_abandon(s->state_fd, s->sys, s->header->mount_path);

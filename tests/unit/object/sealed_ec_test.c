@@ -297,12 +297,12 @@ parcels_are_folded_as_they_were_sealed(void **state)
 
 /** What EC aggregation has done. Each of these tests has its own cluster. */
 static struct {
-	atomic_bool members_are_full;
+	atomic_bool  members_are_full;
 	atomic_bool  one_object_is_full; /**< the first that is tried */
 	atomic_ulong full_oid_lo;
-	atomic_uint tried_stripes; /**< a bit for each */
-	atomic_uint trim_nr;
-	sem_t       encoded, dropped;
+	atomic_uint  tried_stripes; /**< a bit for each */
+	atomic_uint  trim_nr;
+	sem_t        encoded, dropped;
 } seen;
 
 __typeof__(obj_ec_update_run)       __real_obj_ec_update_run, __wrap_obj_ec_update_run;

@@ -254,11 +254,11 @@ __wrap_dss_rpc_send(crt_rpc_t *rpc)
 MAY_YIELD static int
 block_harm_ult(void *start)
 {
-	struct ds_pool_child    *child = ds_pool_child_lookup(pool_uuid);
-	struct vos_pool         *pool = child->spc_vos;
-	struct iovec             iov = {aligned_alloc(BIO_BLOCK_BYTES, BIO_BLOCK_BYTES), BIO_BLOCK_BYTES};
-	uint8_t                 *block = iov.iov_base;
-	int                      rc = umem_wait_proven(pool->umem, umem_last_seq(pool->umem));
+	struct ds_pool_child *child = ds_pool_child_lookup(pool_uuid);
+	struct vos_pool      *pool = child->spc_vos;
+	struct iovec          iov = {aligned_alloc(BIO_BLOCK_BYTES, BIO_BLOCK_BYTES), BIO_BLOCK_BYTES};
+	uint8_t              *block = iov.iov_base;
+	int                   rc = umem_wait_proven(pool->umem, umem_last_seq(pool->umem));
 
 	for (uint64_t blk = 0; rc == 0 && blk < pool->df->data_blk_nr; blk++) {
 		if ((pool->bitmap[blk / 64] >> (blk % 64) & 1) == 0 || vos_block_read(pool, blk, iov.iov_base) != 0 ||
@@ -276,9 +276,9 @@ block_harm_ult(void *start)
 static void
 expect_repair(uint64_t bytes, uint64_t off)
 {
-	static uint8_t    buf[65536];
-	uint64_t          mended_nr = shard_look(0, false).damage.mended_nr;
-	time_t            until = time(NULL) + 60;
+	static uint8_t buf[65536];
+	uint64_t       mended_nr = shard_look(0, false).damage.mended_nr;
+	time_t         until = time(NULL) + 60;
 
 	begin("cksum:off", OC_RP_2G1);
 	fill(buf, bytes, false);
