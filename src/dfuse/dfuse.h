@@ -349,7 +349,7 @@ MAY_YIELD void dfuse_leases_stop(struct dfuse *d);
 MAY_YIELD void dfuse_conts_each(struct dfuse *d, void (*fn)(dfs_t *dfs));
 /** True if no container has a change in memory or in flight. */
 MAY_YIELD bool dfuse_leases_are_clean(struct dfuse *d);
-/** Stores all changes that were made so far. EIO: the engines do not answer */
+/** Stores all changes that were made so far. ETIMEDOUT: the engines do not answer */
 MAY_YIELD int dfuse_leases_flush(struct dfuse *d) MUST_CHECK;
 /** Returns a measure of the acknowledged changes that are not stored yet. */
 MAY_YIELD uint64_t dfuse_backlog(struct dfuse *d);

@@ -2,7 +2,8 @@
 """One target of a pool is full, and the others are not."""
 import errno, itertools, os, pathlib, time
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, expect_right, wait_until
+from defects import outcome
 
 MIB = 1 << 20
 
@@ -108,3 +109,19 @@ def test_a_returning_rank_gets_space_from_a_later_file():
         wait_until('the rank is in service', lambda: not pool()['disabled_ranks'] and pool()['state'] == 'Ready', 90)
         c.stop('server0')
         assert [path.stat().st_size for path in (*older, youngest)] == [MIB] * len(older) + [1]
+
+
+@pytest.mark.known_defect('failed-truncation-changes-a-file')
+def test_a_truncation_that_fails_leaves_no_zeros():
+    with Cluster(engines=2, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '200MB', '--properties=rd_fac:0')
+        c.cont('tank', 'home', '--file-oclass=S2', '--dir-oclass=S1')
+        mnt = c.mount('tank', 'home', '--disable-caching', env={'DAOS_OBJ_RETRY_S': '0'})
+        (mnt / 'file').write_bytes(b'x' * 16 * MIB)
+        rank = 1 - first_rank_of(c, 'home', mnt)
+        host = next(i for i in range(2) if f'joined as rank {rank}' in c.console(f'server{i}'))
+        with open(mnt / 'file', 'r+b', 0) as file:
+            c.stop(f'server{host}')
+            assert outcome(file.truncate, 0) == 'EIO'
+            c.start_server(host)
+        expect_right(0 not in (c.mount(name='again') / 'file').read_bytes(), 'the file has zeros')

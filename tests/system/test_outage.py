@@ -151,6 +151,23 @@ def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted(name):
         wait_until('the write is stored', lambda: stored(c, name) == b'start\naccepted\n', 30)
 
 
+def test_a_soft_mount_keeps_a_write_to_a_new_file_whose_lease_has_expired():
+    c = system()
+    with far_mount(c, env={**NO_RETRIES, 'DFS_TEST_NO_FLUSH_TIMER': '1'}) as mnt:
+        fd = os.open(mnt / 'expired', os.O_CREAT | os.O_WRONLY)
+        os.write(fd, b'start\n')
+        c.stop('server0', signal.SIGKILL)
+        try:
+            expiry = time.monotonic() + 5
+            wait_until('the lease has expired', lambda: time.monotonic() > expiry)
+            os.write(fd, b'accepted\n')
+            assert outcome(os.fsync, fd) == 'EIO'
+        finally:
+            outcome(os.close, fd)
+            c.start_again(0)
+    assert stored(c, 'expired') == b'start\naccepted\n'
+
+
 @pytest.mark.parametrize('cut', ['short', 'long'])
 def test_a_write_does_not_outlive_its_lock(cut):
     """After a short cut, TCP delivers the first copy of the write. After a long one, the mount reconnects and could resend it."""

@@ -94,7 +94,7 @@ int dfs_lock_take(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const 
 /** EAGAIN: @ret_other is in the way */
 int dfs_lock_test(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const struct dfs_lock_wait *wait,
 		  struct cont_lock *ret_other) MUST_CHECK;
-/** Stores all cached names if this mount has a write lock on a file that other clients lock too. EIO: they stay in memory */
+/** Stores all cached names if this mount has a write lock on a file that other clients lock too. ETIMEDOUT: they stay cached */
 int dfs_lock_prepare_release(dfs_t *dfs, uint64_t ino) MUST_CHECK;
 /** Releases what the owner of @range holds there. The caller has stored its writes. Errors: ENOMEM | ENOLCK */
 int dfs_lock_release(dfs_t *dfs, uint64_t ino, const struct cont_lock *range) MUST_CHECK;

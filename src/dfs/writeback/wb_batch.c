@@ -705,7 +705,7 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 		}
 		ult_cond_broadcast(&wb->changed);
 	}
-	return rc == 0 ? 0 : EIO;
+	return rc == 0 ? 0 : ETIMEDOUT; /* The batch is kept. EIO would make a caller drop a buffered write that waits for it. */
 }
 
 MAY_YIELD int

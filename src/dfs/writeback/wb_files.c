@@ -161,16 +161,17 @@ perm_flush(dfs_obj_t *obj)
 {
 	uint32_t      nr = obj->perm_change_nr;
 	daos_obj_id_t dir;
+	int           rc;
 
 	if (nr == obj->perm_flushed_nr)
 		return 0;
 	wb_lock(obj->dfs->wb);
 	dir = obj->perm_dir;
 	wb_unlock(obj->dfs->wb);
-	if (wb_flush_dir(obj->dfs, dir) != 0) /* Only an outage does that. EIO would make the caller drop its buffered write. */
-		return ETIMEDOUT;
-	obj->perm_flushed_nr = nr;
-	return 0;
+	rc = wb_flush_dir(obj->dfs, dir);
+	if (rc == 0)
+		obj->perm_flushed_nr = nr;
+	return rc;
 }
 
 MAY_YIELD int
