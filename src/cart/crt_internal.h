@@ -30,6 +30,8 @@
 /* a request unanswered so long checks on its peer, and again, less and less often */
 #define CRT_CHECK_NS_MIN        (500 * 1000000ULL)
 #define CRT_CHECK_NS_MAX        (4000 * 1000000ULL)
+#define CRT_RESET_WINDOW_NS     (500 * 1000000ULL)  /* Requests this soon after a reset may be lost with the old connection, */
+#define CRT_RESET_TIMEOUT_NS    (3000 * 1000000ULL) /* so a client waits only this long for them. */
 #define CRT_RPC_POOL_NR_MAX     256
 #define CRT_XFER_WINDOW         16
 #define CRT_XFER_CHUNK_BYTES    (1u << 20)
@@ -407,6 +409,7 @@ struct crt_peer {
 	struct crt_path    *path;          /* NULL: it is not being probed */
 	bool                resolving, kicking, pinging;
 	bool                is_cut;   /* NA_CUT_LASTS */
+	uint64_t            reset_ns; /* when a cut has last healed; 0: never */
 	uint64_t            heard_ns; /* last reply */
 	char                uri[NA_URI_BYTES_MAX]; /* tag 0: what addr was made from */
 	na_addr_t           net;        /* through the provider; addr is this or link */

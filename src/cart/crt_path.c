@@ -339,8 +339,10 @@ crt_peer_check_cut(struct crt_peer *peer)
 	enum na_cut_state state = na_cut_check(peer->ctx->ep, peer->addr);
 
 	peer->is_cut = state == NA_CUT_LASTS;
-	if (state == NA_CUT_HEALED)
+	if (state == NA_CUT_HEALED) {
+		peer->reset_ns = plat_now_ns();
 		crt_peer_abort(peer, -DER_UNREACH);
+	}
 	return state != NA_CUT_HEALED;
 }
 

@@ -224,6 +224,8 @@ rpc_check(struct crt_rpc_priv *rpc, uint64_t now)
 	/* Servers hold some requests of clients on purpose, so a client waits for its ping first. */
 	if (now - peer->heard_ns >= CRT_CHECK_NS_MIN && (peer->ctx->crt->attr.server || peer->pinging))
 		crt_path_note(rpc);
+	if (!peer->ctx->crt->attr.server && peer->reset_ns != 0 && rpc->sent_ns - peer->reset_ns < CRT_RESET_WINDOW_NS)
+		rpc->deadline_ns = MIN_OF(rpc->deadline_ns, MAX_OF(now, rpc->sent_ns + CRT_RESET_TIMEOUT_NS));
 	rpc->wake_ns = MIN_OF(rpc->deadline_ns, now + (peer->is_cut ? NA_CUT_CHECK_NS : rpc->check_ns));
 	rpc->check_ns = MIN_OF(rpc->check_ns * 2, CRT_CHECK_NS_MAX);
 	d_binheap_update(&rpc->pub.cr_ctx->timeouts, &rpc->heap);

@@ -119,10 +119,11 @@ def test_a_mount_waits_through_a_cut_and_goes_on_at_once():
             assert not any(call.done() for call in calls[:3])
         back = time.monotonic()
         assert [call.result(60) for call in calls] == [None, 5, b'old', 3]
-        print(f'the mount went on after {time.monotonic() - back:.1f} s')
-        assert time.monotonic() - back < 10
+        pause = time.monotonic() - back
+        print(f'the mount went on after {pause:.1f} s')
         os.close(buffered)
         os.close(log)
+        assert pause < 10
         cluster.store(mnt)
         assert [stored(c, name) for name in ('buffered', 'log', 'new')] == [b'start\naccepted\n', b'start\nonce\n', b'new']
 
