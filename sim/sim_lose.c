@@ -8,6 +8,7 @@
  */
 #include "sim.h"
 
+#include "placement/pool_history.h"
 #include "pool/pool_internal.h"
 #include "rdb/rdb_internal.h"
 
@@ -82,7 +83,8 @@ is_missing(struct sim_engine *se, const struct pool_map *map)
 		lacks = lacks || pool_map_nodes_with(map, PO_ST_HAS_ALL) < sim_group_size();
 	if (se->gone == SIM_GONE_UNNOTICED && !has)
 		se->gone = SIM_GONE_NOTICED;
-	if (se->gone == SIM_GONE_NOTICED && !lacks)
+	/* A new disk serves without the cells of groups that wait for an absent rank. The map has a history until it gets them. */
+	if (se->gone == SIM_GONE_NOTICED && !lacks && (sim.opts.ec_data_nr == 0 || !pool_map_has_history(map)))
 		se->gone = SIM_GONE_NOT;
 	return lacks || se->gone != SIM_GONE_NOT || (has && se->state != SIM_ENGINE_UP);
 }
