@@ -268,7 +268,7 @@ a_batch_ends_with_its_handle(void **state)
 static MAY_YIELD void
 a_batch_outlasts_a_timeout(void **state)
 {
-	assert_int_equal(sync_with_fault("/timeout", -DER_TIMEDOUT, false), EIO);
+	assert_int_equal(sync_with_fault("/timeout", -DER_TIMEDOUT, false), ETIMEDOUT);
 	assert_string_equal(mounted_read("/timeout/new"), "stored");
 	assert_int_equal(dfs_sys_access(m.sys, "/timeout/" UNREADABLE, F_OK, 0), ENOENT);
 }
