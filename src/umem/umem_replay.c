@@ -7,7 +7,7 @@
  * what was. The writer has one batch in flight and writes the next only when it is durable, so any
  * whole batch further on, at its own position, proves damage: then opening is
  * refused and nothing is written. The seal that follows a log fallen idle makes this hold for the
- * last batch as well.
+ * last batch as well. That search passes a few unreadable blocks, which count as errors of the device.
  *
  * The last batch may note data that was on its way to the data blob with it: if a record's bytes are
  * not there, it and all behind it were never acknowledged and are left out. Earlier batches are not

@@ -147,7 +147,7 @@ dfuse_gate_init(struct dfuse_gate *gate, dev_t mount_device)
 	gate->state = DFUSE_GATE_OPEN;
 }
 
-/** Writes do not count: they stay in memory only while the name of their file does, or see dfuse_gate_close(). */
+/** Writes do not count. One to a cached file is stored with its name, and a buffered one calls dfuse_gate_close(). */
 static bool
 can_change_memory(uint32_t opcode)
 {
