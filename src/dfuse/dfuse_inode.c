@@ -10,6 +10,7 @@
 #include "dfuse/dfuse_moment.h"
 #include "dfuse/dfuse_snap.h"
 #include "dfuse/dfuse_top.h"
+#include "dfuse/dfuse_wal.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 #include "dfs/dir/dfs_listing.h"
@@ -786,6 +787,8 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 
 	if (rc != 0)
 		return rc == ENOENT ? ESTALE : rc;
+	if (S_ISREG(inode->st.st_mode))
+		dfuse_wal_open(inode);
 	if (fh & DFUSE_FH_WRITES)
 		dfuse_mark_set(d, inode);
 	ult_rwlock_wrlock(&inode->lock);

@@ -3,31 +3,70 @@
  * SQLite in WAL mode uses the file DATABASE-shm as shared memory. Its connections store to one page of it at the same time, so on
  * two hosts they would lose commits. Each connection holds a lock on one byte of that file, and dfuse gives that lock to one mount
  * at a time. SQLite tries again for 10 s, and then fails with "locking protocol".
+ *
+ * The locks of that file also guard the database and its log. SQLite never locks the log or a rollback journal. So a mount that has
+ * lost the locks must not write those files either.
  */
 #include "dfuse/dfuse_wal.h"
 
-#define INDEX_SUFFIX "-shm"
-#define IN_USE_BYTE  128
+#include <xxhash.h>
+
+#define INDEX_SUFFIX   "-shm"
+#define LOG_SUFFIX     "-wal"
+#define JOURNAL_SUFFIX "-journal"
+#define IN_USE_BYTE    128
 
 struct database {
 	daos_obj_id_t dir;
 	char          name[DFS_MAX_NAME + 1];
 };
 
-/** False: @inode is not the shared memory of a database. */
-static MAY_YIELD bool
-database_of(struct dfuse_inode *inode, struct database *ret_db)
+/** Any file can be a database. The others of its files are known by their suffixes. */
+enum role { ROLE_DATABASE, ROLE_INDEX, ROLE_LOG, ROLE_JOURNAL };
+
+static MAY_YIELD enum role
+role_of(struct dfuse_inode *inode, struct database *ret_db)
 {
+	static const char *const suffixes[] = {
+		[ROLE_INDEX] = INDEX_SUFFIX, [ROLE_LOG] = LOG_SUFFIX, [ROLE_JOURNAL] = JOURNAL_SUFFIX};
 	char *suffix;
 
 	ult_rwlock_rdlock(&inode->lock);
 	snprintf(ret_db->name, sizeof(ret_db->name), "%s", dfs_obj_where(inode->obj, &ret_db->dir));
 	ult_rwlock_unlock(&inode->lock);
 	suffix = strrchr(ret_db->name, '-');
-	if (suffix == NULL || strcmp(suffix, INDEX_SUFFIX) != 0)
-		return false;
-	*suffix = '\0';
-	return true;
+	for (enum role role = ROLE_INDEX; suffix != NULL && role < ARRAY_NR(suffixes); role++)
+		if (strcmp(suffix, suffixes[role]) == 0) {
+			*suffix = '\0';
+			return role;
+		}
+	return ROLE_DATABASE;
+}
+
+static uint64_t
+key_of(const struct database *db, enum role role)
+{
+	return (XXH3_64bits_withSeed(db->name, strlen(db->name), role) ^ dfs_oid2ino(db->dir)) | 1;
+}
+
+/**
+ * A refused write of a file in the write-back cache would hold up its whole batch. A log lives long, so it leaves that cache. A
+ * journal is there only if it is new, and then no other mount has it.
+ */
+MAY_YIELD void
+dfuse_wal_open(struct dfuse_inode *inode)
+{
+	struct database db;
+	enum role       role = role_of(inode, &db);
+	uint64_t        guard = 0;
+
+	if (db.name[0] == '\0') /* It was found by its number. */
+		return;
+	if (role == ROLE_DATABASE || (role == ROLE_LOG && dfs_lock_prepare(inode->obj) == 0))
+		guard = key_of(&db, ROLE_INDEX);
+	else if (role == ROLE_JOURNAL && !dfs_obj_is_cached(inode->obj))
+		guard = key_of(&db, ROLE_DATABASE);
+	dfs_session_set_guard(inode->obj, key_of(&db, role), guard);
 }
 
 /** The first connection takes the lock for writing before it shares it. So a mount that has no lock yet is joining another one. */
@@ -39,8 +78,8 @@ dfuse_wal_admit(struct dfuse_inode *inode, const struct cont_lock *want, const s
 	struct database      db;
 	int                  rc;
 
-	if (want->type != CONT_LOCK_READ || want->first != IN_USE_BYTE || want->last != IN_USE_BYTE || !database_of(inode, &db) ||
-	    dfuse_is_locked(inode))
+	if (want->type != CONT_LOCK_READ || want->first != IN_USE_BYTE || want->last != IN_USE_BYTE ||
+	    role_of(inode, &db) != ROLE_INDEX || dfuse_is_locked(inode))
 		return 0;
 	alone.type = CONT_LOCK_WRITE;
 	rc = dfs_lock_test(inode->cont->dfs, dfs_oid2ino(inode->ie.oid), &alone, &no_wait, &other);
@@ -68,13 +107,13 @@ dfuse_wal_leave(struct dfuse *d, struct dfuse_inode *inode)
 {
 	struct database      db;
 	struct dfuse_ientry *e =
-		d->behind_bytes > 0 && database_of(inode, &db) ? dfuse_itable_find(d->itable, inode->cont, db.dir) : NULL;
+		d->behind_bytes > 0 && role_of(inode, &db) == ROLE_INDEX ? dfuse_itable_find(d->itable, inode->cont, db.dir) : NULL;
 	struct dfuse_inode *dir;
 
 	if (e == NULL)
 		return;
 	dir = CONTAINER_OF(e, struct dfuse_inode, ie);
-	sibling_flush(d, dir, &db, "-wal");
+	sibling_flush(d, dir, &db, LOG_SUFFIX);
 	sibling_flush(d, dir, &db, "");
 	dfuse_inode_put(d, dir, 1);
 }

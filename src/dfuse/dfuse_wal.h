@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Keeps a SQLite database in WAL mode on one mount at a time. For all other files these functions do nothing. */
+/** Keeps a SQLite database in WAL mode on one mount at a time, and lets the locks of a database guard all of its files. */
 #pragma once
 
 #include "dfuse/dfuse.h"
 
 #include "dfs/session/dfs_session.h"
 
+/** After a regular file was pinned. */
+MAY_YIELD void dfuse_wal_open(struct dfuse_inode *inode);
 /** Before a lock is taken. ENOLCK: another mount uses the database */
 MAY_YIELD int dfuse_wal_admit(struct dfuse_inode *inode, const struct cont_lock *want, const struct dfs_lock_wait *wait) MUST_CHECK;
 /** Before a close releases locks. SQLite closes its other files later, so this stores their buffers for the next mount. */

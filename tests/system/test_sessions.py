@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client sessions on an installed system: locks, their queue, fencing, elections, and `daos filesystem clients`."""
-import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sys
+import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sqlite3, subprocess, sys
 import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
 from configurations import System
+from defects import outcome
 
 
 @cluster.shared
@@ -119,12 +120,62 @@ def test_a_silent_mount_loses_only_the_lock_that_another_one_wants(c, mount, fil
     with stopped(daemon_of(slow)):
         fcntl.flock(rival, fcntl.LOCK_EX)
         store(rival, b'newer')
+    assert outcome(os.pread, wanted, 9, 0) == 'EIO'  # or a reader would mix two versions
     assert_write_is_refused(wanted)
     store(unwanted, b'still mine')
+    assert os.pread(unwanted, 10, 0) == b'still mine'
     assert os.pread(rival, 9, 0) == b'newer' and not gets(idle_rival)
     for fd in wanted, rival:
         fcntl.flock(fd, fcntl.LOCK_UN)
     assert gets(wanted)
+
+
+WAL_WRITER = """import sqlite3, sys
+db = sqlite3.connect(sys.argv[1], isolation_level=None)
+db.executescript('pragma journal_mode=wal; create table t(x); insert into t values(1); pragma synchronous=off')
+print(flush=True), input()
+db.execute('insert into t values(0)')
+print(flush=True), input()"""
+
+
+def test_a_mount_that_has_lost_a_database_does_not_overwrite_its_log(c, mount):
+    """SQLite locks DATABASE-shm, and writes DATABASE-wal."""
+    slow = mount('--lock-timeout', 2)
+    with subprocess.Popen([sys.executable, '-c', WAL_WRITER, slow / 'db'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as old:
+        try:
+            assert old.stdout.readline()
+            cluster.store(slow)
+            old.stdin.write(b'\n')
+            assert old.stdout.readline()
+            with stopped(daemon_of(slow)):
+                new = sqlite3.connect(c.one / 'db', isolation_level=None)
+                new.execute('insert into t values(2)')
+                log = (c.two / 'db-wal').read_bytes()
+            c.run('sync', '-f', slow)
+        finally:
+            old.kill()
+    with contextlib.closing(new):
+        assert (c.two / 'db-wal').read_bytes() == log
+
+
+CONVERTER = """import fcntl, mmap, sys
+file = open(sys.argv[1], 'r+b')
+fcntl.flock(file, fcntl.LOCK_SH)
+mapping = mmap.mmap(file.fileno(), 3)
+mapping[:] = b'new'
+fcntl.flock(file, fcntl.LOCK_EX)"""
+
+
+def test_a_conversion_that_waits_stores_what_was_written_under_the_shared_lock(c, file, request):
+    other = file(c.two)
+    store(other, b'old')
+    fcntl.flock(other, fcntl.LOCK_SH)
+    with subprocess.Popen([sys.executable, '-c', CONVERTER, c.one / request.node.name]):
+        try:
+            wait_until('it has given up its lock, and waits', lambda: client_of(c, c.one)['waiting'] == 1)
+            assert os.pread(other, 3, 0) == b'new'
+        finally:
+            fcntl.flock(other, fcntl.LOCK_UN)
 
 
 def test_the_locks_of_a_killed_mount_end_without_a_timeout(c, mount, file):

@@ -16,6 +16,7 @@
 #define REFUSED_NS   (2 * NSEC_PER_SEC)  /* between two attempts that an earlier release makes fail */
 #define START_NS     (30 * NSEC_PER_SEC) /* as for other requests to the pool service */
 #define REPORT_NS    NSEC_PER_SEC        /* the least time between two reports of open files */
+#define NO_FILE      UINT64_MAX          /* see dfs_creator_of() */
 
 /* ---- tables ---- */
 
@@ -84,6 +85,15 @@ struct renewal {
 	uint64_t             question_nr, generation;
 	uint64_t             reported_ns; /**< 0: this leader has no report */
 };
+
+/** The service checks the token of an empty claim, and has nothing else to do. */
+int
+session_confirm(struct dfs_session *session)
+{
+	struct cont_session_in in = {.step = CONT_SESSION_CLAIM, .flags = CONT_CLAIM_ENDS, .file = NO_FILE};
+
+	return session_call(session->dfs, &in, NULL, NULL);
+}
 
 static int
 array_replace(struct crt_u64_array *own, struct crt_u64_array news)
@@ -193,7 +203,7 @@ session_join(struct dfs_session *session)
 	return rc;
 }
 
-/** Takes the result of a join or a renewal. */
+/** Takes the result of a join or a renewal. NONEXIST can come from a rank that has lost its replica, and a copy may take over. */
 static void
 state_update(struct dfs_session *session, int rc)
 {
@@ -203,11 +213,11 @@ state_update(struct dfs_session *session, int rc)
 		session->refusal = rc;
 	if (rc == 0)
 		session->state = SESSION_ACTIVE;
-	else if (rc == -DER_NO_HDL || rc == -DER_NONEXIST)
+	else if (rc == -DER_NO_HDL)
 		session->state = SESSION_ENDED;
 	else if (rc == -DER_MISMATCH || rc == -DER_UNREG)
 		session->state = SESSION_REFUSED;
-	else if (rc == -DER_EVICTED && session->state == SESSION_ACTIVE)
+	else if ((rc == -DER_EVICTED || rc == -DER_NONEXIST) && session->state == SESSION_ACTIVE)
 		session->state = SESSION_JOINING;
 	if (session->state != SESSION_ACTIVE)
 		session->valid_ns = 0;

@@ -61,6 +61,11 @@ void dfs_session_end(dfs_t *dfs);
  */
 int  dfs_session_pin(dfs_obj_t *file) MUST_CHECK;
 void dfs_session_unpin(dfs_obj_t *file);
+/**
+ * Programs can lock one file to guard another. The caller gives the pinned @file a @key, and names the key of its @guard, or 0.
+ * While the locks of that guard are lost, those of @file count as lost too. Both values end with the last pin.
+ */
+void dfs_session_set_guard(dfs_obj_t *file, uint64_t key, uint64_t guard);
 /** Pins a number that no file has, until the session ends. */
 int dfs_session_pin_number(dfs_t *dfs, uint64_t number) MUST_CHECK;
 /** By this mount. */
@@ -110,5 +115,10 @@ enum dfs_lock_state {
 };
 /** Of this mount. It never waits. */
 enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
+/**
+ * Call this after a read. It sends a request only if the file is locked, and the session may have been fenced without knowing it.
+ * EIO: the locks are lost, so another client may have changed what was read. ENOLCK: the service does not reply
+ */
+int dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait) MUST_CHECK;
 /** Between dfs_session_prepare() and dfs_session_start(). EEXIST: the file has locks already */
 int dfs_lock_restore(dfs_t *dfs, const struct dfs_saved_locks *locks) MUST_CHECK;

@@ -53,6 +53,7 @@ struct dfs_session {
 	_Atomic uint64_t complete_from;     /**< The session may have missed questions before this time. */
 	struct d_hash    files;             /**< with locks */
 	_Atomic uint32_t file_nr;
+	_Atomic uint32_t lost_nr;       /**< of those, in the state DFS_LOCKS_LOST */
 	d_list_t         local_waiters; /**< for finding deadlocks */
 
 	struct session_release releases[SESSION_RELEASE_NR];
@@ -80,11 +81,15 @@ int session_items_list(struct d_hash *table, struct crt_u64_array *ret_inos) MUS
 /** Sends @in with the ID and the token of the mount's session, if it has one. */
 int session_call(dfs_t *dfs, struct cont_session_in *in, int (*on_reply)(const struct cont_session_out *out, void *arg),
 		 void *arg) MUST_CHECK;
+/** Does the service still accept the token? Errors: EVICTED */
+int session_confirm(struct dfs_session *session) MUST_CHECK;
 
 /* ---- session_pins.c ---- */
 
 /** Keeps those of @files that are pinned, and sorts them. The others cannot be pinned again unless they have a name. */
 void session_pins_answer(struct dfs_session *session, struct crt_u64_array *files);
+/** As dfs_session_set_guard() has stated it. The caller holds the lock. */
+bool session_pins_is_guard(struct dfs_session *session, uint64_t guard_ino, uint64_t ino);
 void session_pins_free(struct dfs_session *session);
 
 /* ---- session_locks.c ---- */

@@ -123,6 +123,13 @@ waiters_wake(struct locked_file *file)
 	ult_cond_broadcast(&file->changed);
 }
 
+static void
+state_set(struct locked_file *file, enum dfs_lock_state state)
+{
+	file->session->lost_nr += (state == DFS_LOCKS_LOST) - (file->state == DFS_LOCKS_LOST);
+	file->state = state;
+}
+
 /** Follows each change of file->held. */
 static void
 held_publish(struct locked_file *file)
@@ -131,9 +138,9 @@ held_publish(struct locked_file *file)
 	struct dfs_saved_locks         saved = {.ino = file->item.ino, .set = file->held, .record = file->record};
 
 	if (file->held.nr == 0)
-		file->state = DFS_UNLOCKED;
+		state_set(file, DFS_UNLOCKED);
 	else if (file->state == DFS_UNLOCKED)
-		file->state = DFS_LOCKED;
+		state_set(file, DFS_LOCKED);
 	saved.is_lost = file->state == DFS_LOCKS_LOST;
 	if (conf->save_locks != NULL)
 		conf->save_locks(conf->arg, &saved);
@@ -173,9 +180,9 @@ held_lose(struct locked_file *file)
 	if (file->state != DFS_LOCKED)
 		return;
 	D_ERROR("the locks on inode %ju are lost, because this client was evicted or silent for %u s (--lock-timeout), or the "
-		"pool service was recovered. Writes to that file fail until it is unlocked or closed\n",
+		"pool service was recovered. Reads and writes of that file fail until it is unlocked or closed\n",
 		(uintmax_t)file->item.ino, file->session->timeout_s);
-	file->state = DFS_LOCKS_LOST;
+	state_set(file, DFS_LOCKS_LOST);
 	held_publish(file);
 }
 
@@ -521,6 +528,39 @@ dfs_lock_held(dfs_t *dfs, uint64_t ino, const struct cont_lock *range)
 	return type;
 }
 
+struct guard_search {
+	uint64_t            ino;
+	enum dfs_lock_state state;
+};
+
+static int
+file_guards(struct d_hash_node *node, void *arg)
+{
+	const struct locked_file  *file = (struct locked_file *)node;
+	const struct guard_search *search = arg;
+
+	return file->state == search->state &&
+	       (file->item.ino == search->ino || session_pins_is_guard(file->session, file->item.ino, search->ino));
+}
+
+/** Is the file or its guard in @state? This visits all locked files, so callers first rule out the usual case. */
+static bool
+is_guarded(struct dfs_session *session, uint64_t ino, enum dfs_lock_state state)
+{
+	int found;
+
+	pthread_mutex_lock(&session->lock);
+	found = d_hash_foreach(&session->files, file_guards, &(struct guard_search){ino, state});
+	pthread_mutex_unlock(&session->lock);
+	return found != 0;
+}
+
+static bool
+is_lost(struct dfs_session *session, uint64_t ino)
+{
+	return session->lost_nr > 0 && is_guarded(session, ino, DFS_LOCKS_LOST);
+}
+
 enum dfs_lock_state
 dfs_lock_state(dfs_t *dfs, uint64_t ino)
 {
@@ -530,11 +570,45 @@ dfs_lock_state(dfs_t *dfs, uint64_t ino)
 
 	if (session == NULL || session->file_nr == 0)
 		return DFS_UNLOCKED;
+	if (is_lost(session, ino))
+		return DFS_LOCKS_LOST;
 	pthread_mutex_lock(&session->lock);
 	file = (struct locked_file *)session_item_find(&session->files, ino);
 	state = file == NULL ? DFS_UNLOCKED : file->state;
 	pthread_mutex_unlock(&session->lock);
 	return state;
+}
+
+/** A session becomes active only after it has reclaimed its locks. So if it is active after the reply, it knows of each loss. */
+static int
+session_await_proof(struct dfs_session *session, const struct dfs_lock_wait *wait)
+{
+	uint64_t begun_ns = plat_now_ns();
+	int      rc = 0;
+
+	for (uint64_t ns = PAUSE_MIN_NS; rc == 0; ns = MIN_OF(2 * ns, PAUSE_MAX_NS)) {
+		if (session->state == SESSION_REFUSED || (session_confirm(session) == 0 && session->state == SESSION_ACTIVE))
+			return 0;
+		if (session->state == SESSION_ENDED || (!client_waits(session->client) && plat_now_ns() - begun_ns > OUTAGE_NS))
+			return ENOLCK;
+		(void)wait->on_pause(wait->arg, true);
+		(void)!ult_eventual_timedwait(&session->stop, ns, &(int){0});
+		rc = wait->on_pause(wait->arg, false);
+	}
+	return rc;
+}
+
+int
+dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait)
+{
+	struct dfs_session *session = dfs->session;
+	int                 rc = 0;
+
+	if (session == NULL || session->file_nr == 0 || session->state == SESSION_LOCAL)
+		return 0;
+	if (plat_boot_ns() >= session->valid_ns && is_guarded(session, ino, DFS_LOCKED))
+		rc = session_await_proof(session, wait);
+	return rc == 0 && is_lost(session, ino) ? EIO : rc;
 }
 
 /* ---- for the session ---- */
@@ -549,7 +623,7 @@ held_restore(struct locked_file *file, const struct dfs_saved_locks *locks)
 	for (; file->held.nr < locks->set.nr; file->held.nr++)
 		file->held.v[file->held.nr] = locks->set.v[file->held.nr];
 	file->record = locks->record;
-	file->state = locks->is_lost ? DFS_LOCKS_LOST : DFS_LOCKED;
+	state_set(file, locks->is_lost ? DFS_LOCKS_LOST : DFS_LOCKED);
 	file->claim = file->session->state == SESSION_LOCAL ? CLAIM_NONE : CLAIM_SHARED;
 	if (locks->predates_sessions)
 		file->session->join_flags |= CONT_JOIN_INHERITS;

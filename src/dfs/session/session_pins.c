@@ -15,13 +15,12 @@
 
 _Static_assert(DFS_SESSION_ASK_NR_MAX == CONT_SESSION_ASK_NR_MAX, "one call is one request");
 
-#define NO_FILE UINT64_MAX /* see dfs_creator_of() */
-
 struct session_pin {
 	struct session_item item;
 	uint32_t            nr;
 	bool                is_confirmed; /**< The file cannot have been freed before the first pin. */
 	bool                was_asked;    /**< A reaper has had to leave it. */
+	uint64_t            key, guard;   /**< of dfs_session_set_guard() */
 };
 
 static struct session_pin *
@@ -138,6 +137,31 @@ dfs_keep_open(dfs_obj_t *file)
 	return rc == ENOENT ? ESTALE : rc;
 }
 
+void
+dfs_session_set_guard(dfs_obj_t *file, uint64_t key, uint64_t guard)
+{
+	struct dfs_session *session = file->dfs->session;
+	struct session_pin *pin;
+
+	if (session == NULL)
+		return;
+	pthread_mutex_lock(&session->lock);
+	pin = pin_find(session, dfs_oid2ino(file->oid));
+	if (pin != NULL) {
+		pin->key = key;
+		pin->guard = guard;
+	}
+	pthread_mutex_unlock(&session->lock);
+}
+
+bool
+session_pins_is_guard(struct dfs_session *session, uint64_t guard_ino, uint64_t ino)
+{
+	const struct session_pin *guard = pin_find(session, guard_ino), *pin = pin_find(session, ino);
+
+	return guard != NULL && pin != NULL && pin->guard != 0 && pin->guard == guard->key;
+}
+
 int
 dfs_session_pin_number(dfs_t *dfs, uint64_t number)
 {
@@ -213,13 +237,11 @@ dfs_session_confirm_pin(dfs_obj_t *file)
 	return rc == ENOENT ? ESTALE : rc;
 }
 
-/** The service checks the token of an empty claim, and has nothing else to do. A join moves complete_from before the token. */
+/** A join moves complete_from before the token. */
 static bool
 pin_has_lasted(struct dfs_session *session, const dfs_obj_t *file)
 {
-	struct cont_session_in in = {.step = CONT_SESSION_CLAIM, .flags = CONT_CLAIM_ENDS, .file = NO_FILE};
-
-	return session_call(session->dfs, &in, NULL, NULL) == 0 && file->named_at >= session->complete_from;
+	return session_confirm(session) == 0 && file->named_at >= session->complete_from;
 }
 
 /** The entry answers without the pool service. But a file that was removed from a full pool has none, and can still be intact. */

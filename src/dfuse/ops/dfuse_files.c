@@ -258,6 +258,8 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 	dfuse_inode_accessed(d, inode, fi->flags);
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
 	rc = fills_pages(fi) ? dfuse_pages_read(d, inode, buf, size, off, &got) : dfuse_direct_read(d, inode, buf, size, off, &got);
+	if (rc == 0)
+		rc = dfuse_locks_confirm(d, inode);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
 	else

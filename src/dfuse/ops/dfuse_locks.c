@@ -124,13 +124,13 @@ lock_take(struct lock_request *request, struct dfuse_inode *inode, const struct 
 static MAY_YIELD bool
 may_have_written(struct dfuse_inode *inode, const struct cont_lock *want)
 {
-	enum cont_lock_type held =
-		want->type == CONT_LOCK_WRITE ? CONT_LOCK_NONE : dfs_lock_held(inode->cont->dfs, number_of(inode), want);
+	enum cont_lock_type held = dfs_lock_held(inode->cont->dfs, number_of(inode), want);
+	bool                converts = want->is_flock && want->type == CONT_LOCK_WRITE; /* It has no lock while it waits. */
 
 	/* The kernel writes mapped pages back only by dropping all pages. SQLite ends a shared fcntl lock after each query. */
-	if (held == CONT_LOCK_READ && want->type == CONT_LOCK_NONE)
+	if (held == CONT_LOCK_READ && (want->type == CONT_LOCK_NONE || converts))
 		return dfuse_behind_has_data(inode) || (want->is_flock && dfuse_pages_may_be_dirty(inode));
-	return held == CONT_LOCK_WRITE;
+	return held == CONT_LOCK_WRITE && want->type != CONT_LOCK_WRITE;
 }
 
 static MAY_YIELD void
@@ -263,4 +263,14 @@ dfuse_locks_check(struct dfuse_inode *inode)
 	if (dfs_lock_state(inode->cont->dfs, number_of(inode)) == DFS_LOCKS_LOST)
 		return EIO;
 	return inode->gone_set ? 0 : dfs_session_confirm_pin(inode->obj);
+}
+
+MAY_YIELD int
+dfuse_locks_confirm(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct lock_request  request = {d, dfuse_request_self(), false};
+	struct dfs_lock_wait wait = {.on_pause = request_pauses, .arg = &request};
+	int                  rc = dfs_lock_confirm(inode->cont->dfs, number_of(inode), &wait);
+
+	return rc == ENOLCK ? EIO : rc;
 }
