@@ -46,6 +46,26 @@ bio_dev_is_volatile(const struct bio_dev *dev)
 	return dev->ram_owned;
 }
 
+/**
+ * Linux reports a failed write-back once for each open file description. Of several flushes, only one gets that error, and it may
+ * not be the one whose page was dropped. So a second description is asked under a lock, and its error stays.
+ * No page lies behind the end of the file, so the call has nothing to wait for.
+ */
+int
+bio_dev_writeback_err(struct bio_dev *dev)
+{
+	int err;
+
+	if (dev->watch_fd < 0)
+		return 0;
+	pthread_mutex_lock(&dev->watch_lock);
+	if (sync_file_range(dev->watch_fd, INT64_MAX - 1, 1, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 && errno != ENOSYS)
+		dev->writeback_err = errno;
+	err = dev->writeback_err;
+	pthread_mutex_unlock(&dev->watch_lock);
+	return err;
+}
+
 /* ---- blocking I/O ---- */
 
 static int
@@ -56,6 +76,8 @@ call_blocking(struct bio_dev *dev, enum bio_op op, uint64_t off, void *buf, size
 	__atomic_fetch_add(&dev->blocked_nr, 1, __ATOMIC_RELAXED);
 	err = bio_timeout_call(dev, op, off, buf, bytes);
 	__atomic_fetch_sub(&dev->blocked_nr, 1, __ATOMIC_RELAXED);
+	if (err == 0 && op == BIO_OP_FLUSH)
+		err = bio_dev_writeback_err(dev);
 	if (err == 0 || err == ETIME)
 		return err == 0 ? 0 : -DER_NVME_IO;
 	if (op == BIO_OP_FLUSH)
@@ -134,14 +156,16 @@ open_fd(struct bio_dev *dev, int flags)
 {
 	flags |= O_RDWR | O_CLOEXEC;
 	dev->fd = open_when_free(dev->name, flags | O_DIRECT);
-	dev->direct = dev->fd >= 0;
-	if (dev->fd < 0 && errno == EINVAL) {
+	if (dev->fd >= 0)
+		return 0;
+	if (errno == EINVAL)
 		dev->fd = open(dev->name, flags, 0600);
-		if (dev->fd >= 0)
-			D_NOTE("%s: no direct I/O here, going through the page cache\n",
-			       dev->name);
-	}
-	return dev->fd >= 0 ? 0 : open_errno2der(dev->name, errno);
+	if (dev->fd >= 0)
+		dev->watch_fd = open(dev->name, O_RDONLY | O_CLOEXEC);
+	if (dev->watch_fd < 0)
+		return open_errno2der(dev->name, errno);
+	D_NOTE("%s: no direct I/O here, going through the page cache\n", dev->name);
+	return 0;
 }
 
 static int
@@ -205,8 +229,11 @@ dev_free(struct bio_dev *dev)
 	bio_patrol_end(dev);
 	if (dev->fd >= 0 && !bio_dev_has_hung(dev)) /* see bio_abandon.c */
 		close(dev->fd);
+	if (dev->watch_fd >= 0 && !bio_dev_has_hung(dev)) /* closing a file can wait for its pages */
+		close(dev->watch_fd);
 	if (dev->ram_owned)
 		bio_ram_destroy(dev->ram);
+	pthread_mutex_destroy(&dev->watch_lock);
 	pthread_mutex_destroy(&dev->change_lock);
 	pthread_mutex_destroy(&dev->table_lock);
 	free(dev->table);
@@ -222,7 +249,9 @@ dev_new(const struct bio_dev_attr *attr, struct bio_dev **ret_dev)
 	if (dev == NULL)
 		return -DER_NOMEM;
 	dev->fd   = -1;
+	dev->watch_fd = -1;
 	dev->kind = attr->kind;
+	pthread_mutex_init(&dev->watch_lock, NULL);
 	pthread_mutex_init(&dev->change_lock, NULL);
 	pthread_mutex_init(&dev->table_lock, NULL);
 	dev->name  = strdup(attr->path == NULL ? "(ram)" : attr->path);
@@ -349,9 +378,9 @@ refuse_ram_content(struct bio_dev *dev)
 
 /** What is in the file, and that it is there. */
 static int
-sync_file(const struct bio_dev *dev)
+sync_file(struct bio_dev *dev)
 {
-	int err = fsync(dev->fd) != 0 ? errno : d_file_sync_name(dev->name);
+	int err = fsync(dev->fd) != 0 ? errno : bio_dev_writeback_err(dev) ?: d_file_sync_name(dev->name);
 
 	if (err == 0)
 		return 0;

@@ -16,7 +16,9 @@ struct bio_dev {
 	char               *name;
 	enum bio_kind       kind;
 	int                 fd;       /**< -1: RAM */
-	bool                direct;   /**< opened with O_DIRECT */
+	int                   watch_fd; /**< bio_dev_writeback_err(), as the next two; -1: RAM, or direct I/O */
+	int                   writeback_err;
+	pthread_mutex_t       watch_lock;
 	bool                  may_block; /**< its file system can wait in io_uring_enter(): kernel threads have to submit */
 	struct bio_ram     *ram;
 	bool                ram_owned;
@@ -49,6 +51,8 @@ struct bio_dev {
 int bio_dev_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
 int bio_dev_pwrite(struct bio_dev *dev, uint64_t off, const void *buf, size_t bytes) MUST_CHECK;
 int bio_dev_sync(struct bio_dev *dev) MUST_CHECK;
+/** Call this after each flush that has succeeded. An errno: the kernel has dropped a write since the opening. It does not block. */
+int bio_dev_writeback_err(struct bio_dev *dev) MUST_CHECK;
 /** errno of an I/O to a DER code: NOSPACE, NOMEM, NVME_IO for a device that hangs, else IO. */
 int bio_errno2der(int err);
 

@@ -486,9 +486,12 @@ bio_io_complete(struct bio_io *io)
 {
 	bio_cb_t cb  = io->cb;
 	void    *arg = io->arg;
+	int      err = io->rc == 0 && io->flushes ? bio_dev_writeback_err(io->blob->dev) : 0;
 	int      rc;
 
 	bio_io_check_invariants(io);
+	if (UNLIKELY(err != 0))
+		bio_io_error(io, "write-back", err);
 	bio_bounce_deliver(io);
 	count_done(io);
 	rc = io->rc;

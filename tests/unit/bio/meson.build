@@ -13,3 +13,6 @@ test('bio/probe', executable('bio_probe_test', 'bio_probe_test.c', include_direc
   dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode')
 test('bio/fault', executable('bio_fault_test', 'bio_fault_test.c', include_directories: inc,
   dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode', timeout: 120)
+test('bio/writeback', executable('bio_writeback_test', 'bio_writeback_test.c', include_directories: inc,
+  link_args: ['-Wl,--wrap=open64,--wrap=sync_file_range'],
+  dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode')
