@@ -130,7 +130,7 @@ MAY_YIELD int pool_tgts_create(struct engine *eng, const uuid_t uuid, uint32_t t
 MAY_YIELD int pool_shard_create(const struct vos_store *on, const uuid_t uuid, const struct vos_pool_size *size) MUST_CHECK;
 /** @sent: 0 if there is no request */
 MAY_YIELD int pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent) MUST_CHECK;
-/** For a pool with the mark below, before it starts: destroys its shards, unless they have been used. */
+/** For a pool with the mark below, before it starts: destroys its shards, unless they may have been used. */
 MAY_YIELD int pool_tgts_settle(struct engine *eng, const uuid_t uuid) MUST_CHECK;
 /** Of BIO_TGT_SYS: the pool's shards are being made; or they were when the engine ended. */
 #define POOL_MAKING_ROLE BIO_ROLE_DATA

@@ -118,8 +118,11 @@ fits(struct engine *eng, struct demand *d, uint64_t meta_bytes, uint64_t data_by
 	store.data = NULL;
 	demand_add_store(d, &store, &space);
 	for (uint32_t i = 0; i < d->nr; i++) {
+		/* The mark of unfinished shards is gone before the service needs its space. */
+		uint64_t mark_bytes = store.meta != NULL && d->of[i].dev != store.meta ? BIO_CLUSTER_BYTES : 0;
+
 		bio_dev_space(d->of[i].dev, &left);
-		if (d->of[i].bytes > left.free_bytes)
+		if (d->of[i].bytes + mark_bytes > left.free_bytes)
 			return false;
 	}
 	dss_dev_space(eng, &scm_total, &scm_free, &nvme_total, &nvme_free);

@@ -243,19 +243,6 @@ scan_on(void *arg, uint32_t tgt)
 	return scan_store(&dss_self()->dx_store, BIO_ROLE_META, &((struct found *)arg)[tgt]);
 }
 
-/** Shards that were being made when the engine ended. */
-MAY_YIELD static int
-unmake_unfinished(struct engine *eng)
-{
-	struct found found;
-	int          rc = scan_store(&dss_self()->dx_store, POOL_MAKING_ROLE, &found);
-
-	for (uint32_t i = 0; i < found.nr && rc == 0; i++)
-		rc = pool_tgts_settle(eng, found.v[i]);
-	free(found.v);
-	return rc;
-}
-
 static bool
 is_found(const struct found *found, const uuid_t uuid)
 {
@@ -263,6 +250,20 @@ is_found(const struct found *found, const uuid_t uuid)
 		if (uuid_compare(found->v[i], uuid) == 0)
 			return true;
 	return false;
+}
+
+/** Shards that were being made when the engine ended. Several devices can have the mark of one pool. */
+MAY_YIELD static int
+unmake_unfinished(struct engine *eng)
+{
+	struct found found;
+	int          rc = scan_store(&dss_self()->dx_store, POOL_MAKING_ROLE, &found);
+
+	for (uint32_t i = 0; i < found.nr && rc == 0; i++)
+		if (!is_found(&(struct found){.v = found.v, .nr = i}, found.v[i]))
+			rc = pool_tgts_settle(eng, found.v[i]);
+	free(found.v);
+	return rc;
 }
 
 /**

@@ -74,36 +74,85 @@ unmake_on(void *arg, uint32_t tgt)
 }
 
 /**
- * While shards are being made a small blob says so. Should the engine end meanwhile, its next start takes away what there is:
- * later nobody could tell pieces that never were whole from damaged shards.
+ * While shards are being made, a small blob on each of their devices says so. Should the engine end meanwhile, its next start takes
+ * away what there is: later nobody could tell pieces that never were whole from damaged shards. No pool starts beside its mark, so
+ * a blob on a marked device has never served. One on another device may have, while the marked devices were absent.
  */
 struct mark {
 	struct bio_dev    *dev;
 	struct bio_blob_id id;
-	bool               set;
 };
 
+static struct mark
+mark_of(const uuid_t uuid, struct bio_dev *dev)
+{
+	struct mark mark = {.dev = dev, .id = {.tgt = BIO_TGT_SYS, .role = POOL_MAKING_ROLE}};
+
+	uuid_copy(mark.id.pool, uuid);
+	return mark;
+}
+
 static int
-mark_blocking(void *arg)
+mark_create(void *arg)
 {
 	struct mark *mark = arg;
 
-	return mark->set ? bio_blob_create(mark->dev, &mark->id, BIO_CLUSTER_BYTES) : bio_blob_destroy(mark->dev, &mark->id);
+	return bio_blob_create(mark->dev, &mark->id, BIO_CLUSTER_BYTES);
+}
+
+static int
+mark_destroy(void *arg)
+{
+	struct mark *mark = arg;
+
+	return bio_blob_destroy(mark->dev, &mark->id);
+}
+
+/** The last space of a device is for the pool. */
+static bool
+gets_mark(const struct tgts_make *make, struct bio_dev *dev)
+{
+	struct vos_pool_size space;
+	struct bio_dev_space left;
+	uint64_t             bytes = 0;
+
+	vos_pool_space(make->size, &space);
+	for (const struct vos_store *on = make->stores; on < make->stores + make->tgt_nr; on++)
+		bytes += (on->wal == dev) * space.wal_bytes + (on->meta == dev) * space.meta_bytes +
+			 (on->data == dev) * space.data_bytes;
+	bio_dev_space(dev, &left);
+	return (bytes > 0 || dev == dss_self()->dx_store.meta) && bytes + BIO_CLUSTER_BYTES <= left.free_bytes;
 }
 
 MAY_YIELD static int
-mark_set(const uuid_t uuid, bool set)
+marks_set(const struct tgts_make *make)
 {
-	struct mark mark = {.id = {.tgt = BIO_TGT_SYS, .role = POOL_MAKING_ROLE}, .set = set};
-	int         rc;
+	const struct vos_store *own = &dss_self()->dx_store;
+	int                     rc = 0;
 
 	D_ASSERT_SYS_XS();
-	uuid_copy(mark.id.pool, uuid);
-	mark.dev = set ? dss_self()->dx_store.meta : vos_store_dev(&dss_self()->dx_store, &mark.id);
-	if (mark.dev == NULL)
-		return 0;
-	rc = ult_offload(mark_blocking, &mark);
-	return rc == (set ? -DER_NOSPACE : -DER_NONEXIST) ? 0 : rc; /* the last room is for the pool */
+	for (uint32_t i = 0; own->meta != NULL && i < own->dev_nr && (rc == 0 || rc == -DER_NOSPACE); i++) {
+		struct mark mark = mark_of(make->uuid, own->devs[i]);
+
+		rc = gets_mark(make, mark.dev) ? ult_offload(mark_create, &mark) : 0;
+	}
+	return rc == -DER_NOSPACE ? 0 : rc;
+}
+
+MAY_YIELD static int
+marks_clear(const uuid_t uuid)
+{
+	const struct vos_store *own = &dss_self()->dx_store;
+	int                     rc = 0;
+
+	D_ASSERT_SYS_XS();
+	for (uint32_t i = 0; i < own->dev_nr; i++) {
+		struct mark mark = mark_of(uuid, own->devs[i]);
+		int         dev_rc = bio_blob_exists(mark.dev, &mark.id) ? ult_offload(mark_destroy, &mark) : 0;
+
+		rc = rc ?: dev_rc;
+	}
+	return rc;
 }
 
 static void
@@ -136,21 +185,21 @@ make_all(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vo
 	rc = dss_tgt_collective(eng, check_on, &make);
 	if (rc == 0)
 		rc = make_init(eng, &make);
-	if (rc == 0)
-		rc = mark_set(uuid, true);
 	if (rc != 0) {
 		make_fini(&make);
 		return rc;
 	}
-	rc = dss_tgt_collective(eng, make_on, &make);
+	rc = marks_set(&make);
 	if (rc == 0)
-		rc = mark_set(uuid, false);
+		rc = dss_tgt_collective(eng, make_on, &make);
+	if (rc == 0)
+		rc = marks_clear(uuid);
 	if (rc == 0)
 		rc = pool_start_created(eng, uuid, tgt_nr);
 	if (rc != 0) {
 		undo = dss_tgt_collective(eng, unmake_on, &make);
 		if (undo == 0)
-			undo = mark_set(uuid, false);
+			undo = marks_clear(uuid);
 		if (undo != 0)
 			D_ERROR("pool " DF_UUID ": shards of a failed creation remain: " DF_RC ". Destroy the pool.",
 				DP_UUID(uuid), DP_RC(undo));
@@ -202,12 +251,33 @@ pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent)
 	pool_stop(eng, uuid);
 	rc = dss_tgt_collective(eng, unmake_on, &make);
 	if (rc == 0)
-		rc = mark_set(uuid, false);
+		rc = marks_clear(uuid);
 	ult_mutex_unlock(turn_of(pm, uuid));
 	return rc;
 }
 
-/** Errors: BUSY the shard has a container. One that was left unfinished does not open. */
+/** Does each blob of this target's shard lie on a device with the mark? */
+static bool
+is_all_marked(const uuid_t uuid)
+{
+	static const uint32_t   roles[] = {BIO_ROLE_WAL, BIO_ROLE_META, BIO_ROLE_DATA};
+	const struct vos_store *own = &dss_self()->dx_store;
+
+	for (uint32_t i = 0; i < own->dev_nr; i++) {
+		struct mark        mark = mark_of(uuid, own->devs[i]);
+		struct bio_blob_id id = mark.id;
+
+		id.tgt = own->tgt;
+		for (size_t k = 0; k < ARRAY_NR(roles); k++) {
+			id.role = roles[k];
+			if (bio_blob_exists(mark.dev, &id) && !bio_blob_exists(mark.dev, &mark.id))
+				return false;
+		}
+	}
+	return true;
+}
+
+/** Errors: BUSY the shard has a container, or it does not open and may have one */
 MAY_YIELD static int
 check_unused_on(void *uuid, uint32_t tgt)
 {
@@ -215,7 +285,7 @@ check_unused_on(void *uuid, uint32_t tgt)
 	struct vos_pool     *shard;
 
 	if (vos_pool_open(&dss_self()->dx_store, uuid, &shard) != 0)
-		return 0;
+		return is_all_marked(uuid) ? 0 : -DER_BUSY;
 	vos_pool_query(shard, &info);
 	vos_pool_close(shard);
 	return info.cont_nr > 0 ? -DER_BUSY : 0;
@@ -226,8 +296,8 @@ pool_tgts_settle(struct engine *eng, const uuid_t uuid)
 {
 	int rc = dss_tgt_collective(eng, check_unused_on, (void *)uuid);
 
-	if (rc == -DER_BUSY) /* The disk with the mark was absent, and the shards on the others have served meanwhile. */
-		return mark_set(uuid, false);
+	if (rc == -DER_BUSY) /* The disks with the mark may have been absent, while the shards on the others have served. */
+		return marks_clear(uuid);
 	if (rc != 0)
 		return rc;
 	D_NOTE("pool " DF_UUID ": the engine ended while its shards were being made; what there is of them is removed",

@@ -226,6 +226,42 @@ def test_an_old_mark_of_unfinished_shards_erases_no_container():
         assert has_data(c, 'used')
 
 
+def blobs_of(disk, pool):
+    """The offset of each blob of that pool, by its target and its role."""
+    with open(disk, 'rb') as file:
+        [nr] = struct.unpack('<I', os.pread(file.fileno(), 4, (1 << 20) + 40))
+        entries = struct.iter_unpack('<16s5I220x', os.pread(file.fileno(), 256 * nr, (1 << 20) + 4096))
+    return {(tgt, role): cluster << 20 for uuid, tgt, role, _, _, cluster in entries if uuid.hex() == pool.replace('-', '')}
+
+
+def invert_metadata(disk, pool):
+    """The shard does not open until the next call."""
+    with open(disk, 'r+b') as file:
+        offset = blobs_of(disk, pool)[0, 2]
+        os.pwrite(file.fileno(), os.pread(file.fileno(), 1 << 20, offset).translate(bytes(range(255, -1, -1))), offset)
+
+
+def test_a_mark_of_unfinished_shards_erases_no_unreadable_shard_of_another_disk():
+    class TwoDisks(Cluster):
+        def server_config(self, i):
+            return super().server_config(i).replace(f'{self.dir}/disk0', f'{self.dir}/disk0, {self.dir}/second')
+
+    with TwoDisks(targets=1, disk='512MiB') as c:
+        c.up()
+        unfinished, used = c.pool('unfinished', '100MB')['uuid'], pool_with_data(c, 'used')
+        first, second = c.dir / 'disk0', c.dir / 'second'
+        for pool, disk in (unfinished, first), (used, second):
+            c.dmg('system', 'stop', check=True)
+            invert_metadata(disk, pool)
+            mark_as_unfinished(first, pool)
+            c.dmg('system', 'start', check=True)
+            assert ((0, 2) in blobs_of(disk, pool)) == (pool == used)
+        c.dmg('system', 'stop', check=True)
+        invert_metadata(second, used)
+        c.dmg('system', 'start', check=True)
+        assert has_data(c, 'used')
+
+
 def test_the_test_of_a_pool_destroys_only_its_own_container():
     with Cluster() as c:
         c.up()
