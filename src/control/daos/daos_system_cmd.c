@@ -2,6 +2,7 @@
 /** daos pool list, daos health check, daos server-version: the whole system, as far as the user may see it. */
 #include <daos_damage.h>
 #include <daos_mgmt.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,8 @@
 #include "control/common/pool_print.h"
 #include "control/daos/daos_health_cmd.h"
 #include "control/daos/daos_pool_cmd.h"
+
+#define EXAMINER_NR_MAX 64u
 
 /* ---- pools ---- */
 
@@ -81,22 +84,59 @@ cont_health(daos_handle_t poh, const uuid_t uuid)
 	return daos_health_str(health);
 }
 
+struct examination {
+	daos_handle_t               poh;
+	struct daos_pool_cont_info *list;
+	const char                **healths;
+	daos_size_t                 nr;
+	_Atomic daos_size_t         next;
+};
+
+static void *
+examiner_main(void *arg)
+{
+	struct examination *ex = arg;
+
+	for (daos_size_t i = ex->next++; i < ex->nr; i = ex->next++)
+		ex->healths[i] = cont_health(ex->poh, ex->list[i].pci_uuid);
+	return NULL;
+}
+
+/** Each container waits for a silent target, so they do that side by side. */
+static void
+conts_examine(struct examination *ex)
+{
+	pthread_t others[EXAMINER_NR_MAX - 1];
+	size_t    nr = 0;
+
+	while (nr < ARRAY_NR(others) && nr + 1 < ex->nr && pthread_create(&others[nr], NULL, examiner_main, ex) == 0)
+		nr++;
+	examiner_main(ex);
+	while (nr > 0)
+		pthread_join(others[--nr], NULL);
+}
+
 /** Add each container and its health to the array @conts. */
 static int
 add_conts(daos_handle_t poh, json_t *conts)
 {
-	struct daos_pool_cont_info *list;
-	daos_size_t                 nr;
-	char                        uuid[37];
-	int                         rc = daos_conts_fetch(poh, &list, &nr);
+	struct examination ex = {.poh = poh};
+	char               uuid[37];
+	int                rc = daos_conts_fetch(poh, &ex.list, &ex.nr);
 
 	if (rc != 0)
 		return rc;
-	for (daos_size_t i = 0; i < nr; i++)
-		json_array_append_new(conts, json_pack("{s:s, s:s, s:s}", "container_uuid", uuid_text(list[i].pci_uuid, uuid),
-						       "container_label", list[i].pci_label, "health",
-						       cont_health(poh, list[i].pci_uuid)));
-	free(list);
+	ex.healths = calloc(ex.nr + 1, sizeof(*ex.healths));
+	if (ex.healths == NULL) {
+		free(ex.list);
+		return -DER_NOMEM;
+	}
+	conts_examine(&ex);
+	for (daos_size_t i = 0; i < ex.nr; i++)
+		json_array_append_new(conts, json_pack("{s:s, s:s, s:s}", "container_uuid", uuid_text(ex.list[i].pci_uuid, uuid),
+						       "container_label", ex.list[i].pci_label, "health", ex.healths[i]));
+	free(ex.healths);
+	free(ex.list);
 	return 0;
 }
 
