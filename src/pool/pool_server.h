@@ -22,7 +22,8 @@ struct ds_pool {
 	_Atomic uint64_t sp_reint_mode;  /**< DAOS_REINT_MODE_* */
 	_Atomic uint32_t sp_ref;
 	_Atomic bool     sp_asking;      /**< a ULT asks the service for a newer map */
-	_Atomic bool     sp_keeps_faulty; /**< the service has refused to exclude the targets of a faulty device here */
+	_Atomic bool     sp_keeps_faulty;  /**< the service has refused to exclude the targets of a faulty device here */
+	_Atomic bool     sp_svc_is_faulty; /**< its only replica lies on such a device, and cannot store an exclusion */
 	_Atomic bool     sp_filling;     /**< a target of the pool, here or elsewhere, is being filled, or gets data of others */
 	_Atomic bool     sp_moving;      /**< data moves between targets */
 	_Atomic uint64_t sp_copied_objs, sp_copied_recs,

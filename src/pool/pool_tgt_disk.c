@@ -32,7 +32,8 @@ ds_pool_child_awaits_exclusion(const struct ds_pool_child *child)
 {
 	const struct ds_pool *pool = child->spc_pool;
 
-	return !pool->sp_keeps_faulty && dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, child->spc_tgt_idx);
+	return !pool->sp_keeps_faulty && !pool->sp_svc_is_faulty &&
+	       dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, child->spc_tgt_idx);
 }
 
 bool
@@ -138,12 +139,15 @@ pool_without(struct ds_pool *pool, const struct disk *disk)
 	int                 stopped, rc = -DER_AGAIN;
 
 	while (!pm->heal_stopping && rc != 0 && rc != -DER_NONEXIST && rc != -DER_RF) {
+		pool->sp_svc_is_faulty =
+			dss_tgt_is_faulty(pool->sp_engine, pool->sp_uuid, BIO_TGT_SYS) && !pool_has_other_replicas(pool);
 		rc = pool_disk_tell(pool, disk->idx, POOL_MAP_DISK_FAILED);
 		if (rc != 0 && rc != -DER_NONEXIST && rc != -DER_RF)
 			(void)!ult_eventual_timedwait(&pm->heal_stop, PAUSE_NS, &stopped);
 	}
 	if (rc != 0)
 		pool->sp_keeps_faulty = true;
+	pool->sp_svc_is_faulty = false;
 	if (rc == -DER_RF)
 		D_ERROR("pool " DF_UUID ": its targets on a faulty device stay in service, because it cannot work without them",
 			DP_UUID(pool->sp_uuid));

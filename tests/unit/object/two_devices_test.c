@@ -11,7 +11,9 @@
 #include <string.h>
 #include <daos.h>
 #include "bio/bio_ram.h"
+#include "client/client_layout.h"
 #include "object_calls.h"
+#include "placement/placement.h"
 #include "testcluster.h"
 
 #define BIG_BYTES 9000u
@@ -228,12 +230,69 @@ test_faulty(void **state)
 	come_back();
 }
 
+static daos_obj_id_t
+oid_led_by(d_rank_t rank)
+{
+	for (uint64_t n = 1;; n++) {
+		daos_obj_id_t     oid = oc_oid(n, DAOS_OT_MULTI_HASHED, OC_RP_2G1);
+		struct pl_layout *layout;
+		d_rank_t          leader;
+
+		assert_int_equal(client_obj_layout(coh, oid, &layout), 0);
+		leader = pl_group_leader(layout, 0)->rank;
+		free(layout);
+		if (leader == rank)
+			return oid;
+	}
+}
+
+/** Only the leader of a group serves a snapshot. No other member can succeed it, so a read that waited for that would never end. */
+static void
+test_faulty_beside_the_only_replica(void **state)
+{
+	static char         value[256 << 10]; /* A small one is still in memory. */
+	daos_key_t          key = oc_key("key");
+	daos_iod_t          iod = {.iod_name = key, .iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(value), .iod_nr = 1};
+	d_sg_list_t         sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){value, sizeof(value), sizeof(value)}};
+	daos_prop_t        *props = tc_props("rd_fac:1");
+	daos_handle_t       oh, th;
+	daos_epoch_t        epoch;
+	struct dss_dev_info info;
+
+	setenv("DAOS_SVC_LOST_S", "2", 1); /* Between its attempts, the client asks the service for a map. */
+	tc = tc_start(&(struct tc_opts){.engine_nr = 2, .tgt_nr = 1, .dev_bytes = 400u << 20});
+	tc_pool_create_sized(tc, "pool", 64u << 20, 128u << 20, NULL);
+	client = tc_client_start(tc);
+	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_create_with_label(poh, "cont", props, NULL, NULL), 0);
+	daos_prop_free(props);
+	assert_int_equal(daos_cont_open(poh, "cont", DAOS_COO_RW, &coh, NULL, NULL), 0);
+	assert_int_equal(daos_obj_open(coh, oid_led_by(0), DAOS_OO_RW, &oh, NULL), 0);
+	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &key, 1, &iod, &sgl, NULL), 0);
+	assert_int_equal(daos_cont_create_snap(coh, &epoch, NULL, NULL), 0);
+	assert_int_equal(daos_tx_open_snap(coh, epoch, &th, NULL), 0);
+	assert_int_equal(dss_dev_info(tc_engine(tc, 0), 0, &info), 0);
+	assert_int_equal(dss_dev_set_faulty(tc_engine(tc, 0), info.uuid), 0);
+	assert_int_equal(daos_obj_fetch(oh, th, 0, &key, 1, &iod, &sgl, NULL, NULL), -DER_NVME_IO);
+
+	tc_engine_stop(tc, 0);
+	tc_engine_start(tc, 0);
+	assert_int_equal(daos_obj_fetch(oh, th, 0, &key, 1, &iod, &sgl, NULL, NULL), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_obj_close(oh, NULL), 0);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
+	tc_client_stop(tc, client);
+	tc_stop(tc);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test_setup_teardown(test_writes_fail, start, stop),
-	    cmocka_unit_test_setup_teardown(test_faulty, start, stop),
+		cmocka_unit_test_setup_teardown(test_writes_fail, start, stop),
+		cmocka_unit_test_setup_teardown(test_faulty, start, stop),
+		cmocka_unit_test(test_faulty_beside_the_only_replica),
 	};
 
 	return cmocka_run_group_tests_name("object/two_devices", tests, NULL, NULL);
