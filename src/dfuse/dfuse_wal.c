@@ -43,6 +43,12 @@ role_of(struct dfuse_inode *inode, struct database *ret_db)
 	return ROLE_DATABASE;
 }
 
+MAY_YIELD bool
+dfuse_wal_is_index(struct dfuse_inode *inode)
+{
+	return role_of(inode, &(struct database){0}) == ROLE_INDEX;
+}
+
 static uint64_t
 key_of(const struct database *db, enum role role)
 {
@@ -51,7 +57,7 @@ key_of(const struct database *db, enum role role)
 
 /**
  * A refused write of a file in the write-back cache would hold up its whole batch. A log lives long, so it leaves that cache. A
- * journal is there only if it is new, and then no other mount has it.
+ * new journal mostly ends with its transaction, so it stays there, and has no guard until it is opened again.
  */
 MAY_YIELD void
 dfuse_wal_open(struct dfuse_inode *inode)

@@ -6,6 +6,7 @@
 
 #include "dfs/session/dfs_session.h"
 
+MAY_YIELD bool dfuse_wal_is_index(struct dfuse_inode *inode);
 /** After a regular file was pinned. */
 MAY_YIELD void dfuse_wal_open(struct dfuse_inode *inode);
 /** Before a lock is taken. ENOLCK: another mount uses the database */

@@ -117,10 +117,12 @@ def test_a_silent_mount_loses_only_the_lock_that_another_one_wants(c, mount, fil
     slow = mount('--lock-timeout', 4)
     wanted, unwanted, rival, idle_rival = file(slow), file(slow, '.2'), file(c.one), file(c.one, '.2')
     assert gets(wanted) and gets(unwanted)
+    store(wanted, b'older')
     with stopped(daemon_of(slow)):
         fcntl.flock(rival, fcntl.LOCK_EX)
         store(rival, b'newer')
     assert outcome(os.pread, wanted, 9, 0) == 'EIO'  # or a reader would mix two versions
+    assert outcome(os.copy_file_range, wanted, unwanted, 5, 0, 0) == 'EIO'
     assert_write_is_refused(wanted)
     store(unwanted, b'still mine')
     assert os.pread(unwanted, 10, 0) == b'still mine'
@@ -135,7 +137,11 @@ db = sqlite3.connect(sys.argv[1], isolation_level=None)
 db.executescript('pragma journal_mode=wal; create table t(x); insert into t values(1); pragma synchronous=off')
 print(flush=True), input()
 db.execute('insert into t values(0)')
-print(flush=True), input()"""
+print(flush=True), input()
+try:
+    db.execute('insert into t values(0)')
+except sqlite3.OperationalError:
+    print('refused')"""
 
 
 def test_a_mount_that_has_lost_a_database_does_not_overwrite_its_log(c, mount):
@@ -152,10 +158,25 @@ def test_a_mount_that_has_lost_a_database_does_not_overwrite_its_log(c, mount):
                 new.execute('insert into t values(2)')
                 log = (c.two / 'db-wal').read_bytes()
             c.run('sync', '-f', slow)
+            assert old.communicate(b'\n')[0] == b'refused\n'
         finally:
             old.kill()
     with contextlib.closing(new):
         assert (c.two / 'db-wal').read_bytes() == log
+
+
+@pytest.mark.known_defect('intercepted-read-misses-a-lost-lock')
+def test_an_intercepted_read_fails_after_the_loss_of_its_lock(c, mount, file, request):
+    mnt, rival = mount(), file(c.one)
+    store(rival, b'older')
+    script = 'import fcntl, sys; f = open(sys.argv[1], "rb", 0); fcntl.flock(f, fcntl.LOCK_SH); print(flush=True); input(); print(f.read(5))'
+    env = {**c.env, 'LD_PRELOAD': str(cluster.build / 'src/intercept/libioil.so'), 'D_IL_EAGER': '1'}
+    with subprocess.Popen([sys.executable, '-c', script, mnt / request.node.name], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env) as old:
+        assert old.stdout.readline()
+        c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
+        assert gets(rival)
+        store(rival, b'newer')
+        cluster.expect_right(old.communicate(b'\n')[0] == b'', 'it has read the bytes of the next holder')
 
 
 CONVERTER = """import fcntl, mmap, sys

@@ -203,7 +203,7 @@ session_join(struct dfs_session *session)
 	return rc;
 }
 
-/** Takes the result of a join or a renewal. NONEXIST can come from a rank that has lost its replica, and a copy may take over. */
+/** Takes the result of a join or a renewal. */
 static void
 state_update(struct dfs_session *session, int rc)
 {
@@ -217,7 +217,9 @@ state_update(struct dfs_session *session, int rc)
 		session->state = SESSION_ENDED;
 	else if (rc == -DER_MISMATCH || rc == -DER_UNREG)
 		session->state = SESSION_REFUSED;
-	else if ((rc == -DER_EVICTED || rc == -DER_NONEXIST) && session->state == SESSION_ACTIVE)
+	else if (rc == -DER_NONEXIST && session->state != SESSION_NEW)
+		session->state = SESSION_UNSERVED;
+	else if (rc == -DER_EVICTED && session->state == SESSION_ACTIVE)
 		session->state = SESSION_JOINING;
 	if (session->state != SESSION_ACTIVE)
 		session->valid_ns = 0;

@@ -111,7 +111,7 @@ enum cont_lock_type dfs_lock_held(dfs_t *dfs, uint64_t ino, const struct cont_lo
 enum dfs_lock_state {
 	DFS_UNLOCKED,
 	DFS_LOCKED,
-	DFS_LOCKS_LOST, /**< Another client may have had them. Changes of the file fail until all of them are released. */
+	DFS_LOCKS_LOST, /**< Another client may have had them. Reads and changes of the file fail until all of them are released. */
 };
 /** Of this mount. It never waits. */
 enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);

@@ -15,9 +15,10 @@ enum session_state {
 	SESSION_NEW,     /**< It has never joined. */
 	SESSION_JOINING, /**< The service has another leader, or has fenced the session. */
 	SESSION_ACTIVE,
-	SESSION_REFUSED, /**< An earlier release is in the way. */
-	SESSION_ENDED,   /**< Its handle was closed or evicted. */
-	SESSION_LOCAL,   /**< The mount shows a snapshot, which nobody can change. */
+	SESSION_UNSERVED, /**< A rank has no service for the pool. It is destroyed, or a copy of the service may still take over. */
+	SESSION_REFUSED,  /**< An earlier release is in the way. */
+	SESSION_ENDED,    /**< Its handle was closed or evicted. */
+	SESSION_LOCAL,    /**< The mount shows a snapshot, which nobody can change. */
 };
 
 #define SESSION_RELEASE_NR 8192u

@@ -122,10 +122,10 @@ lock_take(struct lock_request *request, struct dfuse_inode *inode, const struct 
 
 /** Does @want give up a lock under which a program may have written? Writers can also share a lock, to keep a compactor out. */
 static MAY_YIELD bool
-may_have_written(struct dfuse_inode *inode, const struct cont_lock *want)
+may_have_written(struct dfuse_inode *inode, const struct cont_lock *want, bool waits)
 {
 	enum cont_lock_type held = dfs_lock_held(inode->cont->dfs, number_of(inode), want);
-	bool                converts = want->is_flock && want->type == CONT_LOCK_WRITE; /* It has no lock while it waits. */
+	bool                converts = waits && want->is_flock && want->type == CONT_LOCK_WRITE; /* It has no lock meanwhile. */
 
 	/* The kernel writes mapped pages back only by dropping all pages. SQLite ends a shared fcntl lock after each query. */
 	if (held == CONT_LOCK_READ && (want->type == CONT_LOCK_NONE || converts))
@@ -143,7 +143,7 @@ change(fuse_req_t req, fuse_ino_t ino, const struct cont_lock *want, bool waits)
 	int                 rc;
 
 	dfuse_itable_get(d->itable, &inode->ie); /* the request outlives a program that is killed */
-	if (may_have_written(inode, want))
+	if (may_have_written(inode, want, waits))
 		write_back(d, inode);
 	rc = want->type == CONT_LOCK_NONE ? dfs_lock_release(dfs, number_of(inode), want) : lock_take(&request, inode, want);
 	dfuse_reply_err(req, rc);
@@ -266,11 +266,13 @@ dfuse_locks_check(struct dfuse_inode *inode)
 }
 
 MAY_YIELD int
-dfuse_locks_confirm(struct dfuse *d, struct dfuse_inode *inode)
+dfuse_locks_confirm(struct dfuse *d, const struct dfuse_running_req *run, struct dfuse_inode *inode)
 {
-	struct lock_request  request = {d, dfuse_request_self(), false};
+	struct lock_request  request = {d, run, false};
 	struct dfs_lock_wait wait = {.on_pause = request_pauses, .arg = &request};
 	int                  rc = dfs_lock_confirm(inode->cont->dfs, number_of(inode), &wait);
 
+	if (rc == EIO && dfuse_wal_is_index(inode)) /* SQLite would die of SIGBUS, before its next lock can fail. */
+		return 0;
 	return rc == ENOLCK ? EIO : rc;
 }
