@@ -360,8 +360,8 @@ dfs_cont_scan(daos_handle_t poh, const char *cont, uint64_t flags, const char *n
 
 /** What dfs_cont_check() does with objects that no name leads to. */
 enum {
-	DFS_CHECK_PRINT = (1 << 0), /**< print their IDs */
-	DFS_CHECK_REMOVE = (1 << 1),
+	DFS_CHECK_PRINT = (1 << 0),     /**< print their IDs */
+	DFS_CHECK_REMOVE = (1 << 1),    /**< delete them, unless the container has a loss of data that it has not accepted */
 	DFS_CHECK_RELINK = (1 << 2),    /**< give them names below /lost+found; not with DFS_CHECK_REMOVE */
 	DFS_CHECK_VERIFY = (1 << 3),    /**< compare the copies of each object, and print how many have others that differ */
 	DFS_CHECK_EVICT_ALL = (1 << 4), /**< close the handles of all others first */

@@ -6,11 +6,25 @@ from defects import outcome
 from test_shrinking import lose_two_disks_and_use_rank_3, pool_led_by_rank_0, retire_rank_3, write_files, wrong_files
 
 MOVED = 'removed', 'checked', 'accepted', 'copied'
+FOLDERS = [f'd{n}' for n in range(24)]
+
+
+def unnamed_file(folder, text):
+    fd = os.open(folder, os.O_TMPFILE | os.O_RDWR)
+    os.write(fd, text.encode())
+    os.fsync(fd)
+    return fd
+
+
+def name_and_close(c, fd, path):
+    c.run('ln', '-L', f'/proc/{os.getpid()}/fd/{fd}', path, check=True)
+    os.close(fd)
 
 
 @shared
 def after_a_loss():
-    """In each container of MOVED, all files went from dNAME/f to NAME after the old copies were made."""
+    """In each container of MOVED, all files went from dNAME/f to NAME after the old copies were made.
+    In the container "nameless", the old copies of FOLDERS have no names."""
     c = Cluster(engines=4, targets=1, disk='512MiB')
     pool_led_by_rank_0(c)
     c.roots = {}
@@ -23,19 +37,31 @@ def after_a_loss():
         for name in c.files:
             (m / f'd{name}').mkdir()
             (m / name).rename(m / f'd{name}/f')
-    c.cont('tank', 'unnamed', '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')  # The list of orphans has two replicas.
+    for cont in 'unnamed', 'nameless':
+        c.cont('tank', cont, '--dir-oclass=RP_4G1', '--file-oclass=RP_4G1')  # The list of orphans has two replicas.
     mounts = [c.mount('tank', 'unnamed', '--disable-caching', name=f'm{n}') for n in range(16)]  # Each uses one part of it.
-    fds = [os.open(m, os.O_TMPFILE | os.O_RDWR) for m in mounts]
-    for fd in fds:
-        os.write(fd, b'data')
-        os.fsync(fd)
+    fds = [unnamed_file(m, 'data') for m in mounts]
+    m = c.mount('tank', 'nameless', name='first')
+    (m / 'new').mkdir()  # Files that are created here have four replicas.
+    c.umount(m)
+    c.daos('fs', 'set-attr', 'tank', 'nameless', '--dfs-path=/', '--oclass=RP_2G1', check=True)
+    writers = [c.mount('tank', 'nameless', '--disable-caching', name=f'w{n}') for n in range(8)]
+    late_files = {}
+    for n, folder in enumerate(FOLDERS):
+        (path := writers[n % len(writers)] / folder).mkdir()
+        late_files[path] = unnamed_file(path.parent / 'new', f'{folder}/linked')
     retire_rank_3(c)
     for m in c.roots.values():
         for name in c.files:
             (m / f'd{name}/f').rename(m / name)
     for m, fd in zip(mounts, fds):
-        c.run('ln', '-L', f'/proc/{os.getpid()}/fd/{fd}', m / m.name, check=True)
-        os.close(fd)
+        name_and_close(c, fd, m / m.name)
+        c.umount(m)
+    for path, fd in late_files.items():
+        name_and_close(c, fd, path / 'linked')
+        (created := path.parent / 'new/created').write_text(f'{path.name}/created')
+        created.rename(path / 'created')
+    for m in writers:
         c.umount(m)
     lose_two_disks_and_use_rank_3(c)
     c.pool('other', '400MB')
@@ -53,6 +79,20 @@ def test_the_removal_of_a_returned_name_spares_the_moved_file():
     assert wrong_files(c, 'removed', c.files) == []
     c.daos('fs', 'check', 'tank', 'removed', '--flags=remove', check=True)  # frees the listed orphans
     assert wrong_files(c, 'removed', c.files) == []
+
+
+def test_a_check_keeps_files_whose_names_are_lost():
+    c = after_a_loss()
+    check = 'fs', 'check', 'tank', 'nameless'
+    kept = c.daos(*check, '--flags=remove')
+    c.daos(*check, '--flags=relink', '--dir-name=found', check=True)
+    c.daos('cont', 'accept-loss', 'tank', 'nameless', '--force', check=True)
+    c.daos(*check, '--flags=remove', check=True)
+    root = c.mount('tank', 'nameless', name='nameless')
+    found = sorted(path.read_text() for path in root.rglob('*') if path.is_file())
+    assert found == sorted(f'{folder}/{name}' for folder in FOLDERS for name in ('created', 'linked')), kept
+    assert kept.rc == 1 and '--flags relink' in kept.err, kept
+    assert f' {len(os.listdir(root / "lost+found/found"))} objects without a name stay' in kept.out, kept
 
 
 def test_a_check_names_and_removes_returned_names():

@@ -544,6 +544,9 @@ check(struct cli *cli, const char **damage)
 		*damage = "old copies have restored former names or entries; repair that with --flags relink";
 	else if (left.df_hidden_nr > 0)
 		*damage = "readers do not see parts of some files or directories; recover them with --flags relink";
+	else if (left.df_orphan_nr > 0 && (flags & DFS_CHECK_REMOVE))
+		*damage = "the check has kept orphans that may have lost their names; recover them with --flags relink, "
+			  "or run `daos container accept-loss` before you delete them";
 	else if (left.df_orphan_nr > 0)
 		*damage = "the file system has orphans; recover them with --flags relink, or delete them with --flags remove";
 	return err;

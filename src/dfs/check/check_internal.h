@@ -14,6 +14,7 @@ struct check {
 	dfs_t         *dfs;
 	dfs_t         *view; /**< for reading the tree: @dfs, or a snapshot */
 	bool           is_shared;
+	bool           has_open_loss; /**< An object without a name may have lost it. Only a removal sets this. */
 	daos_handle_t  table;
 	daos_epoch_t   epoch; /**< of the snapshot that it is of */
 	uint64_t       flags;

@@ -232,7 +232,7 @@ check_handle_lost(struct check *c, daos_obj_id_t oid)
 	c->lost_nr++;
 	if (c->flags & DFS_CHECK_PRINT)
 		printf("oid[%" PRIu64 "]: %s\n", c->lost_nr, name);
-	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK))) {
+	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK)) || c->has_open_loss) {
 		c->left.df_orphan_nr++;
 		return 0;
 	}

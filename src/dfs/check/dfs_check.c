@@ -89,8 +89,13 @@ run(struct check *c, const char *name)
 		rc = check_mark_below_damaged(c);
 	if (rc == 0)
 		rc = check_each_lost(c, check_mark_tail);
+	if (rc == 0 && (c->flags & DFS_CHECK_REMOVE)) /* The walk may have brought the news of a loss. */
+		rc = dfs_loss_is_open(c->dfs->coh, c->epoch, &c->has_open_loss);
 	if (rc == 0)
 		rc = check_each_lost(c, check_handle_lost);
+	if (rc == 0 && c->has_open_loss && c->left.df_orphan_nr > 0)
+		printf("DFS checker: %" PRIu64 " objects without a name stay, because a loss of data may have taken their names\n",
+		       c->left.df_orphan_nr);
 	if (rc == 0 && (c->flags & DFS_CHECK_DROP_LOST))
 		rc = dfs_drop_note_relinked(c->dfs);
 	if (c->lost != NULL)
