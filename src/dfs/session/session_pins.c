@@ -222,6 +222,7 @@ dfs_session_is_pinned(dfs_t *dfs, ino_t ino)
 	return is_pinned;
 }
 
+/** A reaper may have heard during the fence that an orphan is closed, and can free it later. So each call checks an orphan. */
 int
 dfs_session_confirm_pin(dfs_obj_t *file)
 {
@@ -232,7 +233,7 @@ dfs_session_confirm_pin(dfs_obj_t *file)
 	if (file->named_at >= from)
 		return 0;
 	rc = dfs_obj_confirm(file);
-	if (rc == 0)
+	if (rc == 0 && file->orphan == DFS_ORPHAN_NONE)
 		file->named_at = from;
 	return rc == ENOENT ? ESTALE : rc;
 }
