@@ -74,7 +74,7 @@ struct dfs_obj {
 	_Atomic uint32_t perm_change_nr, perm_flushed_nr; /**< changes of its mode or owner in memory; those known to be sent */
 	daos_obj_id_t    perm_dir;                        /**< where the last one was made */
 
-	_Atomic uint64_t named_at; /**< when it was last seen to have a name: dfs_session_now() */
+	_Atomic uint64_t named_at; /**< It had a name at this dfs_session_now(), or later. 0: a pin must check that */
 	_Atomic bool     is_kept;  /**< dfs_keep_open() has pinned it */
 
 	_Atomic uint64_t findable_ns; /**< A diff from a state before this time can find the file's name: diff/diff_hint.h. */

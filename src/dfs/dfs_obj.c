@@ -170,7 +170,6 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	obj->oclass     = entry->oclass;
 	obj->parent_oid = parent_oid;
 	obj->in_table = entry->link_nr > 0;
-	obj->named_at = dfs_session_now(dfs);
 	atomic_init(&obj->findable_ns, (uint64_t)entry->ctime.tv_sec * NSEC_PER_SEC + (uint64_t)entry->ctime.tv_nsec);
 	obj->has_acl = dfs_entry_has_acl(entry);
 	if (dfs_entry_has_quota_mark(entry))

@@ -4,6 +4,7 @@
 #include "dfs/dfs_ctime.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
+#include "dfs/session/dfs_session.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <sys/sysmacros.h>
@@ -99,6 +100,7 @@ truncate_new(struct open_args *a, const struct dfs_entry *entry)
 static int
 open_existing(struct open_args *a, dfs_obj_t **ret_obj)
 {
+	uint64_t         named_at = dfs_session_now(a->dfs);
 	struct dfs_entry entry;
 	int              rc;
 
@@ -110,6 +112,8 @@ open_existing(struct open_args *a, dfs_obj_t **ret_obj)
 		rc = truncate_new(a, &entry);
 	if (rc == 0)
 		rc = finish_open(a, &entry, ret_obj);
+	if (rc == 0)
+		(*ret_obj)->named_at = named_at;
 	free(entry.value);
 	return rc;
 }
@@ -204,6 +208,7 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 {
 	struct dfs_delta   reservation = {0};
 	struct dfs_entry   entry, there;
+	uint64_t           named_at = dfs_session_now(a->dfs);
 	bool               is_cached = false;
 	int                rc;
 
@@ -221,6 +226,7 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 	if (rc == 0)
 		rc = dfs_obj_from_entry(a->dfs, a->parent->oid, a->name, a->flags, &entry, ret_obj);
 	if (rc == 0) {
+		(*ret_obj)->named_at = named_at;
 		(*ret_obj)->is_created = true;
 		(*ret_obj)->record_doubted = true; /* a new directory has no record */
 		dfs_trail_set(*ret_obj, a->parent);
@@ -379,6 +385,8 @@ dfs_open_unnamed_as(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, daos_oclass_id_t
 		rc = dfs_reserve_new(a.parent, &entry, &reservation);
 	if (rc == 0) /* no entry of a directory is called "/" */
 		rc = dfs_obj_from_entry(dfs, a.parent->oid, "/", O_RDWR, &entry, obj);
+	if (rc == 0)
+		(*obj)->named_at = dfs_session_now(dfs);
 	if (rc == 0 && (rc = dfs_unnamed_add(*obj, &entry)) != 0) {
 		(void)dfs_release(*obj);
 		*obj = NULL;

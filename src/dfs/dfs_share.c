@@ -254,8 +254,5 @@ dfs_obj_global2local(dfs_t *dfs, int flags, d_iov_t glob, dfs_obj_t **obj)
 				   .chunk_size = desc.chunk_size,
 				   .oclass = desc.oclass,
 				   .value = S_ISLNK(desc.mode) ? desc.value : NULL};
-	rc = dfs_obj_from_entry(dfs, desc.parent_oid, desc.name, flags == 0 ? desc.flags : flags, &entry, obj);
-	if (rc == 0)
-		(*obj)->named_at = 0; /* This process has not seen the name. */
-	return rc;
+	return dfs_obj_from_entry(dfs, desc.parent_oid, desc.name, flags == 0 ? desc.flags : flags, &entry, obj);
 }

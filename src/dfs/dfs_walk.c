@@ -8,6 +8,7 @@
  * they begin with it.
  */
 #include "dfs/names/dfs_record.h"
+#include "dfs/session/dfs_session.h"
 #include "dfs/writeback/wb_ops.h"
 
 /** A directory the walk is in, or came through. */
@@ -205,6 +206,7 @@ int
 dfs_walk(dfs_t *dfs, const dfs_obj_t *start, const char *path, int flags, dfs_obj_t **ret_obj)
 {
 	struct walk w = {.dfs = dfs, .flags = flags};
+	uint64_t    named_at = dfs_session_now(dfs);
 	int         rc;
 
 	if (path[0] == '\0')
@@ -215,6 +217,8 @@ dfs_walk(dfs_t *dfs, const dfs_obj_t *start, const char *path, int flags, dfs_ob
 	rc     = w.rest == NULL ? ENOMEM : walk_push_obj(&w, start);
 	if (rc == 0)
 		rc = walk_run(&w, ret_obj);
+	if (rc == 0)
+		(*ret_obj)->named_at = named_at;
 	if (rc == 0 && S_ISDIR((*ret_obj)->mode))
 		walk_trail_set(&w, start, *ret_obj);
 	free(w.rest);

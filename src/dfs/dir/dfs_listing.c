@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "dfs/session/dfs_session.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <daos_uns.h>
@@ -233,7 +234,7 @@ page_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, const char *na
 					    [AT_DUNS] = iod_of(DFS_XATTR_PREFIX DUNS_XATTR_NAME, NULL)};
 	daos_anchor_t        next = *anchor;
 	struct dc_obj_survey survey = {.oh = dir->oh, .anchor = &next, .iod_nr = AT_NR, .iods = iods, .ref_at = MODE_BYTES};
-	uint64_t             begin_ns = plat_now_ns();
+	uint64_t             begin_ns = plat_now_ns(), named_at = dfs_session_now(dir->dfs);
 	int                  rc;
 
 	survey.nr_max = MIN_OF(nr_max, OBJ_SURVEY_NR_MAX);
@@ -251,6 +252,8 @@ page_read(dfs_obj_t *dir, daos_anchor_t *anchor, uint32_t nr_max, const char *na
 		survey.ends[0].is_known = 0;
 	if (rc == 0)
 		rc = page_make(dir->dfs, &survey, begin_ns, ret_page);
+	for (uint32_t i = 0; rc == 0 && i < (*ret_page)->nr; i++)
+		(*ret_page)->names[i].named_at = named_at;
 	if (rc == 0)
 		*anchor = next;
 	dc_obj_survey_fini(&survey);
@@ -350,6 +353,7 @@ dfs_listed_open(dfs_obj_t *dir, const struct dfs_listed *listed, int flags, dfs_
 	rc = dfs_obj_from_entry(dir->dfs, dir->oid, listed->name, flags, &listed->entry, &obj);
 	if (rc != 0)
 		return rc;
+	obj->named_at = listed->named_at;
 	if (listed->has_usage) {
 		client_array_note_seen(obj->oh, listed->usage.newest);
 		dfs_entry_stat_with(dir->dfs, &listed->entry, &listed->usage, ret_st);

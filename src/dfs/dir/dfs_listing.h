@@ -19,6 +19,7 @@ struct dfs_listed {
 	bool                      is_leased; /**< a read lease covers @usage */
 	bool                      is_counted; /**< the caller sets this if it has the link count of this directory already */
 	struct client_array_usage usage;
+	uint64_t                  named_at; /**< as in struct dfs_obj */
 };
 
 struct dfs_listing {

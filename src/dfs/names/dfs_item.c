@@ -6,6 +6,7 @@
 #include "dfs/dfs_internal.h"
 #include "dfs/dir/dfs_sorted.h"
 #include "dfs/names/dfs_txn.h"
+#include "dfs/session/dfs_session.h"
 #include "object/client/obj_client.h"
 
 #define VALUE_BYTES_USUAL 4096 /* small enough for the reply to carry the value */
@@ -122,6 +123,7 @@ dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char *name,
 {
 	daos_handle_t th = txn == NULL ? DAOS_TX_NONE : dfs_txn_handle(txn);
 	int           rc = dfs_parent_check(dfs, &dir);
+	uint64_t      named_at = rc == 0 && txn == NULL ? dfs_session_now(dfs) : 0; /* A transaction reads an earlier state. */
 
 	*ret_item = (struct dfs_item){0};
 	if (rc == 0)
@@ -132,7 +134,9 @@ dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char *name,
 		rc = item_follow(dfs, th, attrs, ret_item);
 	if (rc == 0)
 		rc = dfs_obj_from_entry(dfs, dir->oid, name, dfs->writable ? O_RDWR : O_RDONLY, &ret_item->entry, &ret_item->obj);
-	if (rc != 0)
+	if (rc == 0)
+		ret_item->obj->named_at = named_at;
+	else
 		dfs_item_close(ret_item);
 	return rc;
 }

@@ -7,6 +7,7 @@
 #include "dfs/names/dfs_record.h"
 
 #include "base/planted.h"
+#include "dfs/session/dfs_session.h"
 #include "object/client/obj_client.h"
 
 struct dfs_place
@@ -196,12 +197,15 @@ dfs_place_forget(dfs_t *dfs, const struct dfs_gone *gone)
 static int
 open_if_same(dfs_t *dfs, daos_handle_t oh, daos_obj_id_t dir, const char *key, ino_t ino, dfs_obj_t **ret_obj)
 {
+	uint64_t         named_at = dfs_session_now(dfs);
 	struct dfs_entry entry;
 	int              rc = dfs_entry_find(dfs, oh, key, true, &entry);
 
 	if (rc != 0)
 		return rc;
 	rc = dfs_oid2ino(entry.oid) != ino ? ENOENT : dfs_obj_from_entry(dfs, dir, key, dfs->root.flags, &entry, ret_obj);
+	if (rc == 0)
+		(*ret_obj)->named_at = named_at;
 	free(entry.value);
 	return rc;
 }

@@ -81,7 +81,7 @@ int dfs_session_confirm_data(dfs_obj_t *file) MUST_CHECK;
 int dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool *ret_is_open) MUST_CHECK;
 /** Asks for the right to free files without that question. It lasts while *dfs->notice is 0. EEXIST: it is refused */
 int dfs_session_exempt(dfs_t *dfs) MUST_CHECK;
-/** The value of dfs_obj.named_at for an object whose name was just read. */
+/** The value of dfs_obj.named_at. Take it before the request for the name, because the reply can be handled late. */
 uint64_t dfs_session_now(dfs_t *dfs);
 
 /* ---- locks: session_locks.c. Taking and testing need a session. Inode number 0 guards the container's attributes. ---- */

@@ -43,7 +43,7 @@ dfs_session_now(dfs_t *dfs)
 	return session == NULL ? 0 : session->clock;
 }
 
-/** The time of an answer about this very file does not count, because an object is created a moment after its lookup. */
+/** The time matters only for answers that the session has forgotten. */
 static bool
 may_be_freed(struct dfs_session *session, const dfs_obj_t *file)
 {
