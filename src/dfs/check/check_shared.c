@@ -72,19 +72,27 @@ mark_all_at(struct check *c, daos_epoch_t epoch)
 	return rc;
 }
 
+static int
+sessions_ask(struct check *c, uint64_t number, bool *ret_is_open)
+{
+	uint64_t begin_ns = plat_now_ns();
+	int      rc;
+
+	do
+		rc = dfs_session_find_open(c->dfs, &number, 1, ret_is_open);
+	while (awaits_clients(rc, begin_ns));
+	return rc != 0 || *ret_is_open ? rc : dfs_clients_list(c->dfs->coh, client_refuse_fenced, NULL);
+}
+
 /** Marks @oid and what is below it, if a session has @number open. */
 static int
 spare_if_open(struct check *c, daos_obj_id_t oid, uint64_t number)
 {
-	uint64_t begin_ns = plat_now_ns();
-	bool     is_open = false;
-	int      rc;
+	bool is_open = false;
+	int  rc = sessions_ask(c, number, &is_open);
 
-	do
-		rc = dfs_session_find_open(c->dfs, &number, 1, &is_open);
-	while (awaits_clients(rc, begin_ns));
-	if (rc == 0 && !is_open)
-		rc = dfs_clients_list(c->dfs->coh, client_refuse_fenced, NULL);
+	if (rc == 0 && !is_open) /* A fenced client may have joined between the question and the list. */
+		rc = sessions_ask(c, number, &is_open);
 	c->spared_nr += is_open;
 	c->doubted_nr += !is_open;
 	return rc != 0 || !is_open ? rc : daos_der2errno(check_mark_object(c, oid)) ?: check_mark_below(c, oid);
