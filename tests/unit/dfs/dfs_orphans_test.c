@@ -7,6 +7,8 @@
 #include "client/client_array.h"
 #include "container/cont_notice.h"
 #include "container/cont_session.h"
+#include "dfs/dir/dfs_listing.h"
+#include "dfs/names/dfs_item.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/session/session_internal.h"
@@ -16,21 +18,31 @@
 #define OK(call) assert_int_equal(call, 0)
 
 static uint32_t ask_nr;
-static bool     is_silent;       /* some client does not respond */
-static void (*before_ask)(void); /* runs once */
+static bool     is_silent; /* some client does not respond */
+static void (*before_ask)(void), (*after_ask)(void);
+
+static void
+run_once(void (**hook)(void))
+{
+	void (*fn)(void) = *hook;
+
+	*hook = NULL;
+	if (fn != NULL)
+		fn();
+}
 
 typeof(dfs_session_find_open) __wrap_dfs_session_find_open, __real_dfs_session_find_open;
 
 int
 __wrap_dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool *ret_is_open)
 {
-	void (*fn)(void) = before_ask;
+	int rc;
 
 	ask_nr++;
-	before_ask = NULL;
-	if (fn != NULL)
-		fn();
-	return is_silent ? EAGAIN : __real_dfs_session_find_open(dfs, inos, nr, ret_is_open);
+	run_once(&before_ask);
+	rc = is_silent ? EAGAIN : __real_dfs_session_find_open(dfs, inos, nr, ret_is_open);
+	run_once(&after_ask);
+	return rc;
 }
 
 static _Atomic bool           has_no_leader, loses_joins;
@@ -512,6 +524,80 @@ a_copy_of_a_freed_file_cannot_be_kept(void **state)
 	user_stop();
 }
 
+static _Thread_local void (*after_fetch)(void);
+
+typeof(daos_obj_fetch) __wrap_daos_obj_fetch, __real_daos_obj_fetch;
+
+int
+__wrap_daos_obj_fetch(daos_handle_t oh, daos_handle_t th, uint64_t flags, daos_key_t *dkey, unsigned int nr, daos_iod_t *iods,
+		      d_sg_list_t *sgls, daos_iom_t *ioms, daos_event_t *ev)
+{
+	int rc = __real_daos_obj_fetch(oh, th, flags, dkey, nr, iods, sgls, ioms, ev);
+
+	run_once(&after_fetch);
+	return rc;
+}
+
+/** Answers about other numbers then take all slots in the session's memory. */
+static void
+free_and_forget(void)
+{
+	OK(dfs_remove(m.fs, NULL, "f", false, NULL));
+	assert_int_equal(orphan_nr_after_search(), 0);
+	for (uint64_t number = 1; number <= 16 * SESSION_RELEASE_NR; number++)
+		session_pins_answer(user->session, &(struct crt_u64_array){.nr = 1, .v = (uint64_t[]){number}});
+}
+
+enum lookup { LOOKUP_BY_PATH, LOOKUP_BY_NAME, LOOKUP_OF_ITEM, LOOKUP_BY_LISTING };
+
+/** @meanwhile runs when the engine has read the entry. */
+static void
+user_look_up(enum lookup how, void (*meanwhile)(void))
+{
+	struct dfs_listing *page;
+	struct dfs_item     item;
+
+	after_fetch = meanwhile;
+	if (how == LOOKUP_BY_PATH) {
+		OK(dfs_lookup(user, "/f", O_RDONLY, &file, NULL, NULL));
+	} else if (how == LOOKUP_BY_NAME) {
+		OK(dfs_lookup_rel(user, NULL, "f", O_RDONLY, &file, NULL, NULL));
+	} else if (how == LOOKUP_OF_ITEM) {
+		OK(dfs_item_open(user, NULL, NULL, "f", NULL, &item));
+		OK(dfs_dup(user, item.obj, O_RDONLY, &file));
+		dfs_item_close(&item);
+	} else {
+		OK(dfs_listing_read_name(&user->root, "f", &page));
+		run_once(&after_fetch);
+		OK(dfs_listed_open(&user->root, page->names, O_RDONLY, &file, &(struct stat){0}));
+		dfs_listing_free(page);
+	}
+	assert_null(after_fetch);
+}
+
+static void
+refuse_request(void)
+{
+	fail_msg("the pin of a file that was just looked up has fetched its entry");
+}
+
+static void
+a_file_that_is_freed_during_its_lookup_cannot_be_kept(void **state)
+{
+	user_start();
+	for (enum lookup how = LOOKUP_BY_PATH; how <= LOOKUP_BY_LISTING; how++) {
+		file_make("f", 4);
+		user_look_up(how, NULL);
+		after_fetch = refuse_request;
+		OK(dfs_keep_open(file));
+		OK(dfs_release(file));
+		user_look_up(how, free_and_forget);
+		assert_int_equal(dfs_keep_open(file), ESTALE);
+		OK(dfs_release(file));
+	}
+	mount_close(user);
+}
+
 static void
 a_kept_file_gives_errors_if_it_was_freed_during_a_silence(void **state)
 {
@@ -572,14 +658,30 @@ kept_open(void)
 }
 
 static void
+user_evict(void)
+{
+	loses_joins = true;
+	OK(dfs_client_evict(m.fs->coh, user->session->id));
+}
+
+static void
+user_rejoin(void)
+{
+	uint64_t token = user->session->token;
+
+	loses_joins = false;
+	while (user->session->token == token || user->session->state != SESSION_ACTIVE)
+		dfs_pause(10 * NSEC_PER_MSEC);
+}
+
+static void
 a_kept_file_gives_errors_before_its_client_knows_of_an_eviction(void **state)
 {
 	for (int has_event = 0; has_event < 2; has_event++) {
 		daos_size_t bytes = 0;
 
 		kept_open();
-		loses_joins = true;
-		OK(dfs_client_evict(m.fs->coh, user->session->id));
+		user_evict();
 		OK(kept_io(false, has_event, &bytes));
 		assert_int_equal(bytes, 4);
 		OK(dfs_remove(m.fs, NULL, "kept", false, NULL));
@@ -590,6 +692,34 @@ a_kept_file_gives_errors_before_its_client_knows_of_an_eviction(void **state)
 		assert_int_equal(kept_io(true, has_event, NULL), ESTALE);
 		user_stop();
 	}
+}
+
+static void
+rejoin_and_use(void)
+{
+	daos_size_t bytes = 0;
+
+	user_rejoin();
+	OK(kept_io(false, false, &bytes));
+	assert_int_equal(bytes, 4);
+	OK(kept_io(true, false, NULL));
+}
+
+/** The client returns between the reaper's question and its claim. */
+static void
+a_kept_orphan_works_after_an_eviction_until_it_is_freed(void **state)
+{
+	daos_size_t bytes = 0;
+
+	kept_open();
+	user_evict();
+	after_ask = rejoin_and_use;
+	OK(dfs_remove(m.fs, NULL, "kept", false, NULL));
+	assert_true(orphan_nr_after_search() == 0 && after_ask == NULL);
+	assert_int_equal(kept_io(false, false, &bytes), ESTALE);
+	assert_int_equal(dfs_get_size(user, file, &bytes), ESTALE);
+	assert_int_equal(kept_io(true, false, NULL), ESTALE);
+	user_stop();
 }
 
 /** In a full pool, a removed file gets no row in the list of orphans. */
@@ -720,6 +850,29 @@ a_check_removes_only_what_nobody_uses(void **state)
 	assert_true(before_ask == NULL && stored_bytes(open) == 0 && stored_bytes(unnamed) == 4 && stored_bytes(unsent.oid) == 4);
 }
 
+/** The session's last report lacks that pin. */
+static void
+evict_and_pin_creator(void)
+{
+	user_evict();
+	OK(dfs_session_pin_number(user, dfs_creator_of(dfs_oid2ino(unsent.oid))));
+}
+
+static void
+a_check_spares_the_new_file_of_a_fenced_client_that_returns(void **state)
+{
+	user_start();
+	OK(dfs_oid_new(user, &user->root, S_IFREG, 0, &unsent.oid));
+	OK(dfs_obj_from_entry(user, user->root.oid, "unsent", O_RDWR, &unsent, &file));
+	OK(dfs_extend(user, file, 4));
+	before_ask = evict_and_pin_creator;
+	after_ask = user_rejoin;
+	OK(dfs_cont_check(m.poh, "cont", DFS_CHECK_REMOVE, NULL));
+	assert_null(after_ask);
+	assert_int_equal(stored_bytes(unsent.oid), 4);
+	user_stop();
+}
+
 /** A session makes the service refuse to exempt m.fs, so that all of its removals go through the list. */
 static int
 start(void **state)
@@ -766,14 +919,17 @@ main(void)
 		cmocka_unit_test(a_rollback_at_any_step_of_a_removal_restores_the_quota),
 		cmocka_unit_test(only_the_first_reader_waits_for_a_leader),
 		cmocka_unit_test(a_copy_of_a_freed_file_cannot_be_kept),
+		cmocka_unit_test(a_file_that_is_freed_during_its_lookup_cannot_be_kept),
 		cmocka_unit_test(a_kept_file_gives_errors_if_it_was_freed_during_a_silence),
 		cmocka_unit_test(a_kept_file_gives_errors_before_its_client_knows_of_an_eviction),
+		cmocka_unit_test(a_kept_orphan_works_after_an_eviction_until_it_is_freed),
 		cmocka_unit_test(a_kept_file_needs_no_entry_while_its_session_lasts),
 		cmocka_unit_test(a_transaction_cannot_change_a_file_whose_lock_is_lost),
 		cmocka_unit_test(a_transaction_ends_when_a_request_has_given_up),
 		cmocka_unit_test(a_new_file_stays_until_its_creator_ends),
 		cmocka_unit_test(a_new_file_is_either_named_or_freed),
 		cmocka_unit_test(a_check_removes_only_what_nobody_uses),
+		cmocka_unit_test(a_check_spares_the_new_file_of_a_fenced_client_that_returns),
 	};
 
 	return cmocka_run_group_tests_name("dfs/orphans", tests, start, mounted_stop);

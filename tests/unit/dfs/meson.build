@@ -55,7 +55,8 @@ if is_variable('testcluster_dep')
   test('dfs/orphans',
     executable('dfs_orphans_test', 'dfs_orphans_test.c', 'dfs_mounted.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=dfs_session_find_open,--wrap=dc_cont_session,--wrap=daos_tx_commit,--wrap=daos_array_write'),
+      link_args: ['-Wl,--wrap=dfs_session_find_open,--wrap=dc_cont_session',
+                  '-Wl,--wrap=daos_tx_commit,--wrap=daos_array_write,--wrap=daos_obj_fetch']),
     suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/journal',
     executable('dfs_journal_test', 'dfs_journal_test.c', 'dfs_mounted.c', include_directories: inc,
