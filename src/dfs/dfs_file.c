@@ -482,14 +482,14 @@ dfs_seek(dfs_t *dfs, dfs_obj_t *obj, daos_off_t from, bool data, daos_off_t *ret
 	int         rc;
 
 	rc = dfs_get_size(dfs, obj, &size);
-	if (rc == 0 && from >= size)
-		rc = ENXIO;
 	if (rc != 0)
 		return rc;
-	rc = client_array_seek(obj->oh, from, data, ret_off);
+	rc = from >= size ? -DER_NONEXIST : client_array_seek(obj->oh, from, data, ret_off);
 	if (rc == 0 && data && *ret_off > from) /* A program that skips lost data would copy it as zeros. */
 		return losses_check(obj, &(daos_range_t){.rg_idx = from, .rg_len = *ret_off - from}, 1);
-	return rc == -DER_NONEXIST ? ENXIO : daos_der2errno(rc);
+	if (rc != 0 && rc != -DER_NONEXIST)
+		return daos_der2errno(rc);
+	return dfs_loss_check_end(obj) ?: rc == 0 ? 0 : ENXIO;
 }
 
 int

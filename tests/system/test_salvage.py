@@ -100,6 +100,15 @@ def grows(path):
     return found == data.ljust(12 * CHUNK, b'\0') + b'x'
 
 
+def last_bytes_found(fds, names, copy):
+    """Seeks and copies the last byte of files that were opened before the loss."""
+    with open(copy, 'wb') as to:
+        found = {(outcome(os.lseek, fds[name], last, os.SEEK_DATA), outcome(os.copy_file_range, fds[name], to.fileno(), 1, last), last)
+                 for name in names for last in [len(FILES[name]) - 1]}
+    copy.unlink()
+    return {'right' if at == last else at for at, _, last in found}, {'right' if nr == 1 else nr for _, nr, _ in found}
+
+
 def listed(c, kind):
     return {row['path'][1:] for row in damaged(c) if row['type'] == kind}
 
@@ -120,6 +129,7 @@ def seen():
         (old_mount / 'dir').mkdir()
         for name, data in FILES.items():
             (old_mount / name).write_bytes(data)
+        fds = {name: os.open(old_mount / name, os.O_RDONLY) for name in FILES}
         followed = [follow(c, 'intact')]
         for i in 3, 4:
             c.lose(i)
@@ -137,6 +147,9 @@ def seen():
 
         c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
         wait_until('the redundancy is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 240)
+        s.sought, s.copied_ranges = last_bytes_found(fds, s.lost, old_mount / 'dir/copy')
+        for fd in fds.values():
+            os.close(fd)
         s.on_old_mount = {outcome((old_mount / name).read_bytes) for name in s.lost}
         s.copied = [name for name in s.lost if c.run('cp', old_mount / name, c.dir / 'copy').rc == 0]
         for n in range(30):
@@ -213,6 +226,10 @@ def test_an_accepted_loss_stays_listed_and_gives_errors(seen):
     assert seen.on_old_mount == {'EIO'} and seen.copied == [] and seen.by_gateway == (expected(seen.lost, 'refused'), None)
     assert '[Errno 5]' in seen.by_python, seen.by_python
     assert seen.statuses == ['UNCLEAN', 'HEALTHY', 'HEALTHY']
+
+
+def test_an_open_file_does_not_end_where_its_data_is_lost(seen):
+    assert (seen.sought - {'right'}, seen.copied_ranges - {'right'}) == ({'EIO'}, {'EIO'})
 
 
 def test_a_large_container_is_healthy_if_it_is_new_or_was_examined(seen):

@@ -7,6 +7,7 @@
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include "dfs/dfs_loss.h"
 
 #define PIECE_BYTES  ((off_t)DFUSE_IO_BYTES)
 #define CALL_BYTES   (256 * PIECE_BYTES) /* of data; the program calls again, and can take a signal in between */
@@ -96,7 +97,7 @@ end_find(struct copy *c)
 	daos_size_t size;
 	int         rc;
 
-	rc = dfs_get_size(c->from->cont->dfs, c->from->obj, &size);
+	rc = dfs_get_size(c->from->cont->dfs, c->from->obj, &size) ?: dfs_loss_check_end(c->from->obj);
 	if (rc == 0)
 		rc = dfuse_file_confirm_end(c->d, c->from, (off_t)size);
 	if (rc == 0)
