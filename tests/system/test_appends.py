@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Appends that cross the border of a chunk, by several mounts."""
-import concurrent.futures, os
+"""Appends that cross the border of a chunk, by several mounts. Asynchronous writes beyond the end of a file."""
+import concurrent.futures, contextlib, ctypes, errno, mmap, os, platform, struct
 import pytest
 import cluster
-from cluster import Cluster, daemon_of, wait_until
-from defects import paused
+from cluster import Cluster, daemon_of, expect_right, wait_until
+from defects import outcome, paused, write_synced
 from test_mount_handover import daemon_kill, needs_resend
-from test_mount_restart import Supervised
+from test_mount_restart import Supervised, libc
 
 RECORD_BYTES = 900_001
+MIB = 1 << 20
+BEYOND_THE_QUOTA = 1 << 41
+IO_SETUP, IO_DESTROY, IO_SUBMIT, IO_GETEVENTS = (206, 207, 209, 208) if platform.machine() == 'x86_64' else (0, 1, 2, 4)
 
 
 @cluster.shared
@@ -79,3 +82,74 @@ def test_receipts_decide_appends_after_a_crash(name, options, monkeypatch):
             os.truncate(m.mnt / 'log', size)
             m.crash()
             assert (m.mnt / 'log').stat().st_size == size
+
+
+# ---- asynchronous writes ----
+
+@pytest.fixture(scope='module')
+def limited():
+    """Two mounts of a container with a quota."""
+    c = system()
+    c.cont('tank', 'limited')
+    c.daos('fs', 'set-quota', 'tank', 'limited', '--bytes', '1TB', check=True)
+    return [c.mount('tank', 'limited', '-t', '4', name=f'limited{i}') for i in range(2)]
+
+
+@pytest.fixture(scope='module')
+def submit():
+    """Writes through io_submit(2), and returns the count or the negative errno. Without @data the buffer is a bad address."""
+    def submit(fd, data, at=0):
+        memory, event = aligned(data or bytes(4096)), ctypes.create_string_buffer(32)
+        address = ctypes.addressof(ctypes.c_char.from_buffer(memory)) if data else 4096
+        iocb = ctypes.create_string_buffer(struct.pack('QQHhIQQq16x', 0, 0, 1, 0, fd, address, len(memory), at))
+        assert libc.syscall(IO_SUBMIT, context, one, ctypes.byref(ctypes.pointer(iocb))) == 1
+        assert libc.syscall(IO_GETEVENTS, context, one, one, event, None) == 1
+        return struct.unpack('QQqq', event)[2]
+
+    context, one = ctypes.c_ulong(), ctypes.c_long(1)
+    assert libc.syscall(IO_SETUP, 1, ctypes.byref(context)) == 0
+    yield submit
+    libc.syscall(IO_DESTROY, context)
+
+
+def aligned(data):
+    memory = mmap.mmap(-1, len(data))
+    memory.write(data)
+    return memory
+
+
+@contextlib.contextmanager
+def direct(path, flags=0):
+    fd = os.open(path, os.O_CREAT | os.O_WRONLY | os.O_DIRECT | flags)
+    try:
+        yield fd
+    finally:
+        os.close(fd)
+
+
+def test_a_failed_asynchronous_write_keeps_the_bytes_of_another_host(limited, submit):
+    ours, theirs = (mnt / 'failed' for mnt in limited)
+    with direct(ours) as fd:
+        write_synced(theirs, b'theirs')
+        assert submit(fd, bytes(2 * MIB), BEYOND_THE_QUOTA) == -errno.EDQUOT
+        assert theirs.read_bytes() == b'theirs'
+        os.ftruncate(fd, 3)
+        assert theirs.read_bytes() == b'the'
+
+
+@pytest.mark.known_defect('bad-buffer-truncates-a-file')
+def test_an_asynchronous_write_from_a_bad_address_keeps_the_bytes_of_another_host(limited, submit):
+    ours, theirs = (mnt / 'faulted' for mnt in limited)
+    with direct(ours) as fd:
+        write_synced(theirs, b'theirs')
+        assert submit(fd, None, MIB) == -errno.EFAULT
+    expect_right(theirs.read_bytes() == b'theirs', 'the kernel has truncated the file')
+
+
+def test_a_program_can_truncate_after_its_direct_write_has_failed(limited):
+    ours, theirs = (mnt / 'undone' for mnt in limited)
+    with direct(ours) as fd:
+        os.write(fd, aligned(bytes(8192)))
+        assert outcome(os.pwrite, fd, aligned(bytes(4096)), BEYOND_THE_QUOTA) == 'EDQUOT'
+        os.ftruncate(fd, 4096)
+    assert theirs.stat().st_size == 4096

@@ -105,6 +105,32 @@ dfuse_direct_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 	return rc;
 }
 
+/* ---- failed writes ---- */
+
+/**
+ * After a failed asynchronous write beyond the size that it has cached, the kernel truncates the file to that size. That would
+ * remove the bytes of other hosts. The requests look like those of write(2) and ftruncate(2), so only the thread tells them apart:
+ * it waits uninterruptibly for such a write, and interruptibly for any other.
+ */
+MAY_YIELD void
+dfuse_direct_failed(struct dfuse_inode *inode, uint64_t fh, int flags, pid_t pid)
+{
+	uint64_t seen;
+
+	if (!(flags & O_DIRECT) || dfuse_thread_sleeps(pid))
+		return;
+	seen = inode->direct.failed_fh;
+	while (seen < fh && !atomic_compare_exchange_weak(&inode->direct.failed_fh, &seen, fh))
+		;
+}
+
+/** The kernel holds the inode's lock from the write to its truncation, so no other truncation comes between them. */
+bool
+dfuse_direct_take_failure(struct dfuse_inode *inode, uint64_t fh)
+{
+	return fh <= atomic_exchange(&inode->direct.failed_fh, 0);
+}
+
 /* ---- reading ---- */
 
 static MAY_YIELD void

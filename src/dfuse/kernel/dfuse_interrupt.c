@@ -33,6 +33,7 @@
 #define SUSPECT_EACH_NS NSEC_PER_SEC
 #define AWAIT_EACH_NS   (20 * NSEC_PER_MSEC)
 #define UNKNOWN_WAIT_NS (10 * NSEC_PER_SEC) /* of a program that cannot be seen */
+#define SETTLE_TRY_NR   100
 
 /* ---- requests under way ---- */
 
@@ -314,6 +315,26 @@ static MAY_YIELD int
 look_at(pid_t pid, int (*judge)(const char *status))
 {
 	return pid == 0 ? -1 : ult_offload(look_run, &(struct look){pid, judge});
+}
+
+static int
+state_of(const char *status)
+{
+	static const char key[] = "\nState:\t";
+	const char       *line = strstr(status, key);
+
+	return line == NULL ? -1 : line[strlen(key)];
+}
+
+/** A thread that has just sent its request may need a CPU before it can go to sleep. */
+MAY_YIELD bool
+dfuse_thread_sleeps(pid_t pid)
+{
+	int state = look_at(pid, state_of);
+
+	for (unsigned nr = 0; state == 'R' && nr < SETTLE_TRY_NR && dfuse_pause(NSEC_PER_MSEC); nr++)
+		state = look_at(pid, state_of);
+	return state == 'S';
 }
 
 /** When dfuse gives up, the programs live on, and their requests may still take effect. */

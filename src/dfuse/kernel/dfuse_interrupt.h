@@ -59,6 +59,9 @@ int dfuse_is_dying(const char *status);
 /** Has it a signal that it does not block? -1: nobody can say. */
 int dfuse_is_signalled(const char *status);
 
+/** Is thread @pid in an interruptible sleep? False also if dfuse cannot see it. */
+MAY_YIELD bool dfuse_thread_sleeps(pid_t pid);
+
 struct dfuse;
 struct fuse_buf;
 /** False only if a program can safely repeat the system call after this request has failed. */

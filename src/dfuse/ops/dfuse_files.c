@@ -297,11 +297,13 @@ dfuse_file_reached(struct dfuse_inode *inode, off_t end)
 	restart_node_save_size(inode);
 }
 
-static void
+static MAY_YIELD void
 write_fail(fuse_req_t req, struct dfuse_inode *inode, const struct fuse_file_info *fi, int error)
 {
 	if (fi->writepage)
 		dfuse_writeback_failed(dfuse_of(req), inode, error);
+	else
+		dfuse_direct_failed(inode, fi->fh, fi->flags, fuse_req_ctx(req)->pid);
 	dfuse_reply_err(req, error);
 }
 
@@ -374,6 +376,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		rc = write_cached(d, inode, fi, buf, bytes, off);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_syncfs_note(d, dfuse_inode_sync(inode));
+	if (rc == 0 && bytes < (size_t)given) /* the kernel fails an asynchronous write that is short */
+		dfuse_direct_failed(inode, fi->fh, fi->flags, fuse_req_ctx(req)->pid);
 	if (rc != 0)
 		write_fail(req, inode, fi, rc);
 	else

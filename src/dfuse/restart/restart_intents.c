@@ -290,6 +290,14 @@ restart_intent_resolve(struct dfuse *d, struct saved_intent *intent)
 
 /* ---- when a request comes again ---- */
 
+static MAY_YIELD void
+append_note_failure(const struct dfuse_running_req *run)
+{
+	const struct fuse_write_in *in = body_of(run);
+
+	dfuse_direct_failed(run->inodes[0], in->fh, (int)in->flags, run->pid);
+}
+
 /** Answers an append that has taken effect. False: it has not, and must run again. */
 static MAY_YIELD bool
 append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct saved_intent *intent)
@@ -301,6 +309,8 @@ append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct
 
 	if (rc == ENOENT)
 		return false;
+	if (rc != 0 || bytes < in->size)
+		append_note_failure(run);
 	if (rc != 0) {
 		restart_reply_send(d, run->unique, dfuse_errno(rc), NULL, 0);
 		return true;
@@ -394,6 +404,8 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 	if (earlier != NULL && earlier->outcome == SAVED_DONE)
 		return done_request_finish(d, run, buf, earlier);
 	rc = earlier != NULL && earlier->outcome == SAVED_FAILED ? earlier->error : dfuse_errno(intent_save(d, run));
+	if (rc != 0 && run->opcode == FUSE_WRITE)
+		append_note_failure(run);
 	if (rc != 0)
 		restart_reply_send(d, run->unique, rc, NULL, 0);
 	return rc == 0;
