@@ -46,8 +46,8 @@ def stopped(pid: int) -> typing.Iterator[None]:
         os.kill(pid, signal.SIGCONT)
 
 
-def child(fn: typing.Callable[[], object]) -> int:
-    """Runs on the same core as all other children. Returns once it waits for the mount."""
+def child(fn: typing.Callable[[], object], *places: str) -> int:
+    """Runs on the same core as all other children. Returns once it waits for the mount, or at one of these places in the kernel."""
     pid = os.fork()
     if pid == 0:
         try:
@@ -58,7 +58,7 @@ def child(fn: typing.Callable[[], object]) -> int:
             os._exit(e.errno or 1)
         finally:
             os._exit(1)
-    wait_until('it waits for the mount', lambda: any(word in text_of(f'/proc/{pid}/wchan') for word in ('request_wait', 'fuse')))
+    wait_until('it waits for the mount', lambda: any(word in text_of(f'/proc/{pid}/wchan') for word in places or ('request_wait', 'fuse')))
     return pid
 
 
@@ -124,6 +124,37 @@ def test_the_write_of_a_killed_program_keeps_its_data() -> None:
     assert os.pread(fds[0], MIB, 0) == b'a' * MIB and os.pread(fds[1], MIB, 0) == b'b' * MIB
     for fd in fds:
         os.close(fd)
+
+
+def test_the_read_ahead_of_a_killed_program_leaves_its_entry_alone() -> None:
+    """The read-ahead waits for a buffered write, and is answered early. The next read comes into the entry that it had."""
+    def read_ahead_and_linger() -> None:
+        os.posix_fadvise(fd, 0, 1 << 16, os.POSIX_FADV_WILLNEED)
+        os.pwrite(busy, b'y', 0)  # no signal ends the wait for the inode's lock, so dfuse sees that this program is dying
+
+    def read() -> None:
+        assert memory[:4096] == data[:4096]
+
+    m, data = Mount('ahead'), os.urandom(MIB)
+    for name in ('ahead', 'busy'):
+        (m.path / name).write_bytes(data)
+    cluster.store(m.path)
+    fd, busy = os.open(m.path / 'ahead', os.O_RDWR), os.open(m.path / 'busy', os.O_RDWR | os.O_DIRECT)
+    os.pwrite(fd, b'first', MIB)
+    os.fsync(fd)
+    os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+    with mmap.mmap(fd, MIB, prot=mmap.PROT_READ) as memory:
+        with system().engines_stopped():
+            os.pwrite(fd, b'buffered', MIB)
+            holder = child(lambda: os.pwrite(busy, b'x', 0))
+            killed = child(read_ahead_and_linger, 'rwsem', 'down_write', 'fuse')
+            reader = child(read, 'folio', 'page')
+            os.kill(killed, signal.SIGKILL)
+            wait_until('the kernel reads the page again', lambda: 'request_wait' in text_of(f'/proc/{reader}/wchan'))
+        assert [end_of(pid) for pid in (holder, killed, reader)] == [0, -signal.SIGKILL, 0]
+    assert os.pread(fd, 2 * MIB, 0) == data + b'buffered'
+    os.close(fd)
+    os.close(busy)
 
 
 def test_programs_go_on_when_dfuse_ends() -> None:

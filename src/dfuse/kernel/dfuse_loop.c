@@ -253,7 +253,7 @@ dfuse_answer_buf(void)
 {
 	struct worker *w = ult_xs_get_data(ult_xs_self());
 
-	return w->begun->entry == NULL ? NULL : dfuse_ring_lend(w->begun->entry);
+	return w->begun->entry == NULL ? NULL : dfuse_ring_lend(w->begun->entry, &w->begun->run);
 }
 
 struct dfuse_ring *

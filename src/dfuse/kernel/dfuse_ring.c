@@ -281,23 +281,8 @@ is_well_formed(const struct ring_header_wire *wire)
 	return wire->payload_bytes <= DFUSE_IO_BYTES && wire->in.len >= known && wire->in.len - known <= sizeof(wire->op);
 }
 
-void *
-dfuse_ring_message(struct dfuse_ring_entry *e, void *copy, const struct dfuse_running_req *run)
-{
-	size_t head_bytes = e->wire.in.len - e->wire.payload_bytes;
-	char  *in_place = is_write_back(&e->wire) ? dfuse_ring_lend(e) : NULL;
-	char  *message = in_place != NULL ? in_place - head_bytes : copy;
-
-	e->run = run;
-	if (in_place == NULL)
-		memcpy(message + head_bytes, payload_of(e), e->wire.payload_bytes);
-	memcpy(message, &e->wire.in, sizeof(e->wire.in));
-	memcpy(message + sizeof(e->wire.in), e->wire.op, head_bytes - sizeof(e->wire.in));
-	return message;
-}
-
-void *
-dfuse_ring_lend(struct dfuse_ring_entry *e)
+static void *
+entry_lend(struct dfuse_ring_entry *e)
 {
 	struct dfuse *d = e->ring->attr.d;
 
@@ -308,6 +293,31 @@ dfuse_ring_lend(struct dfuse_ring_entry *e)
 	}
 	e->lent = true;
 	return payload_of(e);
+}
+
+void *
+dfuse_ring_message(struct dfuse_ring_entry *e, void *copy, const struct dfuse_running_req *run)
+{
+	size_t head_bytes = e->wire.in.len - e->wire.payload_bytes;
+	char  *in_place = is_write_back(&e->wire) ? entry_lend(e) : NULL;
+	char  *message = in_place != NULL ? in_place - head_bytes : copy;
+
+	e->run = run;
+	if (in_place == NULL)
+		memcpy(message + head_bytes, payload_of(e), e->wire.payload_bytes);
+	memcpy(message, &e->wire.in, sizeof(e->wire.in));
+	memcpy(message + sizeof(e->wire.in), e->wire.op, head_bytes - sizeof(e->wire.in));
+	return message;
+}
+
+/** Only this thread commits the entry early, and only after the request has been marked as answered. */
+void *
+dfuse_ring_lend(struct dfuse_ring_entry *e, const struct dfuse_running_req *run)
+{
+	if (run->answered)
+		return NULL;
+	D_ASSERT(e->busy && e->run == run && !e->lent);
+	return entry_lend(e);
 }
 
 static void

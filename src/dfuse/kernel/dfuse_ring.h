@@ -37,7 +37,7 @@ void dfuse_ring_close(struct dfuse_ring *ring);
  */
 void *dfuse_ring_message(struct dfuse_ring_entry *entry, void *copy, const struct dfuse_running_req *run);
 /** Where the DFUSE_IO_BYTES of its answer need no copy. From now on it is not answered early for a program that is killed.
- *  NULL: dfuse is stopping, and must be able to answer every request early. */
-void *dfuse_ring_lend(struct dfuse_ring_entry *entry);
+ *  NULL: dfuse is stopping, and must be able to answer every request early. Or @run is answered, and has lost @entry. */
+void *dfuse_ring_lend(struct dfuse_ring_entry *entry, const struct dfuse_running_req *run);
 /** Answer as through the device. Returns the bytes; 0: the ring has no such request. */
 size_t dfuse_ring_answer(struct dfuse_ring *ring, const struct iovec *iovs, int iov_nr);
