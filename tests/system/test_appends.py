@@ -153,3 +153,29 @@ def test_a_program_can_truncate_after_its_direct_write_has_failed(limited):
         assert outcome(os.pwrite, fd, aligned(bytes(4096)), BEYOND_THE_QUOTA) == 'EDQUOT'
         os.ftruncate(fd, 4096)
     assert theirs.stat().st_size == 4096
+
+
+def pieces(first, nr):
+    return b''.join(bytes([(first + i) % 256]) * MIB for i in range(nr))
+
+
+def test_the_pieces_of_an_asynchronous_append_keep_their_order(limited, submit):
+    ours, theirs = (mnt / 'ordered' for mnt in limited)
+    with direct(ours, os.O_APPEND) as fd:
+        for first in (0, 8, 16):
+            assert submit(fd, pieces(first, 8)) == 8 * MIB
+    assert list(theirs.read_bytes()[::MIB]) == list(range(24))
+    theirs.unlink()
+
+
+@needs_resend
+def test_the_pieces_of_an_asynchronous_append_keep_their_order_after_a_crash(limited, submit):
+    theirs = limited[1] / 'resent'
+    with Supervised(system(), 'resending', 'tank', 'limited', '-t', '2') as m, direct(m.mnt / 'resent', os.O_APPEND) as fd, \
+            concurrent.futures.ThreadPoolExecutor(1) as pool:
+        job = pool.submit(submit, fd, pieces(0, 24))
+        wait_until('it appends', lambda: theirs.stat().st_size > 0, first_pause=0)
+        daemon_kill(m)
+        assert job.result() == 24 * MIB
+    assert list(theirs.read_bytes()[::MIB]) == list(range(24))
+    theirs.unlink()

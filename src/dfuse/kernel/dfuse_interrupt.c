@@ -18,6 +18,9 @@
  *
  * An abandoned unlink or rename names only directories, so it holds up no request for its file. But after EINTR the kernel looks
  * those names up again. That lookup waits, so that no program opens and writes a file which is about to lose its name.
+ *
+ * The kernel divides a large asynchronous write, and sends all pieces at once. So an append with O_DIRECT waits in the same way
+ * for the earlier ones to its file. That also gives each of them the file's one receipt in turn (restart_intents.c).
  */
 #include "dfuse/kernel/dfuse_interrupt.h"
 
@@ -27,6 +30,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "dfuse/dfuse.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define LOOK_EACH_NS    (100 * NSEC_PER_MSEC)
@@ -50,6 +54,8 @@ dfuse_running_init(struct dfuse_running *r)
 		pthread_mutex_init(&r->stripes[i].lock, NULL);
 		d_list_init(&r->stripes[i].reqs);
 	}
+	ult_mutex_init(&r->turn_lock);
+	ult_cond_init(&r->turn_passed);
 }
 
 void
@@ -206,18 +212,24 @@ must_follow(const struct dfuse_running_req *req, const struct dfuse_running_req 
 }
 
 static bool
-follows_abandoned(struct dfuse_running *r, const struct dfuse_running_req *req)
+holds_up(const struct dfuse_running_req *earlier, const struct dfuse_running_req *req)
+{
+	return (earlier->is_abandoned && earlier->page_wait_nr == 0 && must_follow(req, earlier)) ||
+	       (earlier->is_direct_append && req->is_direct_append && shares_node(earlier, req));
+}
+
+bool
+dfuse_running_is_held_up(struct dfuse_running *r, const struct dfuse_running_req *req)
 {
 	const struct dfuse_running_req *other;
 	bool                            found = false;
 
-	if (LIKELY(r->abandoned_nr == 0))
+	if (LIKELY(r->abandoned_nr == 0 && !req->is_direct_append))
 		return false;
 	for (struct dfuse_running_stripe *s = r->stripes; s < r->stripes + DFUSE_RUNNING_STRIPES && !found; s++) {
 		pthread_mutex_lock(&s->lock);
 		d_list_for_each(other, &s->reqs, link)
-			found |= other->is_abandoned && other->page_wait_nr == 0 && other->unique < req->unique &&
-				 must_follow(req, other);
+			found |= (other->unique & ~RESTART_RESENT) < (req->unique & ~RESTART_RESENT) && holds_up(other, req);
 		pthread_mutex_unlock(&s->lock);
 	}
 	return found;
@@ -230,14 +242,19 @@ is_close(uint32_t opcode)
 	return opcode == FUSE_FLUSH || opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
 }
 
+/** Only the end of an append wakes the waiters. They poll for the rare events. */
 MAY_YIELD bool
-dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req)
+dfuse_turn_await(struct dfuse *d, const struct dfuse_running_req *req)
 {
-	if (is_close(req->opcode) || !follows_abandoned(&d->running, req))
+	struct dfuse_running *r = &d->running;
+
+	if (is_close(req->opcode) || !dfuse_running_is_held_up(r, req))
 		return true;
 	dfuse_request_waits(true);
-	while (!req->answered && dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))
-		;
+	ult_mutex_lock(&r->turn_lock);
+	while (!req->answered && !dfuse_has_ended() && dfuse_running_is_held_up(r, req))
+		(void)!ult_cond_timedwait(&r->turn_passed, &r->turn_lock, AWAIT_EACH_NS);
+	ult_mutex_unlock(&r->turn_lock);
 	dfuse_request_waits(false);
 	if (!req->answered && !dfuse_has_ended())
 		return true;
@@ -246,12 +263,20 @@ dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req)
 }
 
 MAY_YIELD void
+dfuse_turn_pass(struct dfuse_running *r)
+{
+	ult_mutex_lock(&r->turn_lock);
+	ult_cond_broadcast(&r->turn_passed);
+	ult_mutex_unlock(&r->turn_lock);
+}
+
+MAY_YIELD void
 dfuse_abandoned_await_close(struct dfuse *d, const struct dfuse_running_req *req)
 {
-	if (!follows_abandoned(&d->running, req))
+	if (!dfuse_running_is_held_up(&d->running, req))
 		return;
 	dfuse_request_waits(true);
-	while (dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))
+	while (dfuse_pause(AWAIT_EACH_NS) && dfuse_running_is_held_up(&d->running, req))
 		;
 	dfuse_request_waits(false);
 }

@@ -6,6 +6,7 @@
 #include <sys/types.h>
 #include "base/list.h"
 #include "base/util.h"
+#include "ult/ult.h"
 
 #define DFUSE_RUNNING_STRIPES 16
 
@@ -16,6 +17,7 @@ struct dfuse_running_req {
 	uint64_t nodes[2]; /**< the second is the target of a copy or a rename; 0: none */
 	uint32_t opcode;
 	bool     has_effect;   /**< dfuse_request_has_effect() */
+	bool     is_direct_append; /**< it may be one of several pieces of a write */
 	bool     is_abandoned; /**< it has an effect and is answered; under the lock of its stripe */
 
 	const struct ult *task;         /**< that serves it */
@@ -40,6 +42,8 @@ struct dfuse_running {
 		d_list_t        reqs;
 	} stripes[DFUSE_RUNNING_STRIPES];
 	_Atomic uint32_t abandoned_nr;
+	struct ult_mutex turn_lock;
+	struct ult_cond  turn_passed;
 };
 
 void dfuse_running_init(struct dfuse_running *r);
@@ -49,6 +53,8 @@ void dfuse_running_del(struct dfuse_running *r, struct dfuse_running_req *req);
 struct dfuse_running_req *dfuse_running_get(struct dfuse_running *r, uint64_t unique);
 /** Surrounds a wait for the kernel's pages. If the calling task serves a request, that request holds up no later one meanwhile. */
 void dfuse_running_waits_for_pages(struct dfuse_running *r, bool waits);
+/** Is an earlier request in flight that @req must not overtake? */
+bool dfuse_running_is_held_up(struct dfuse_running *r, const struct dfuse_running_req *req);
 /** Is it still under way? */
 bool dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid);
 
@@ -66,8 +72,10 @@ struct dfuse;
 struct fuse_buf;
 /** False only if a program can safely repeat the system call after this request has failed. */
 bool dfuse_request_has_effect(const struct fuse_buf *buf);
-/** Waits for the earlier requests of killed programs that @req must not overtake. False: it must not run. */
-MAY_YIELD bool dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req);
+/** Waits for the earlier requests that @req must not overtake. False: it must not run. */
+MAY_YIELD bool dfuse_turn_await(struct dfuse *d, const struct dfuse_running_req *req);
+/** A direct append has left the requests in flight. */
+MAY_YIELD void dfuse_turn_pass(struct dfuse_running *r);
 /** The same wait for a close, which has to run in any case. */
 MAY_YIELD void dfuse_abandoned_await_close(struct dfuse *d, const struct dfuse_running_req *req);
 /** The errno of a request that is answered before its handler has ended. */

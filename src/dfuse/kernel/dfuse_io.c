@@ -71,11 +71,13 @@ io_read(int fd, void *buf, size_t bytes, void *userdata)
 {
 	struct dfuse *d = userdata;
 	ssize_t       got = restart_request_read(d, fd, buf, bytes);
+	uint64_t      unique;
 
 	if (got < (ssize_t)sizeof(struct fuse_in_header))
 		return got;
-	if (d->guard.last_unique != NULL && ((struct fuse_in_header *)buf)->unique > *d->guard.last_unique)
-		atomic_store_explicit(d->guard.last_unique, ((struct fuse_in_header *)buf)->unique, memory_order_relaxed);
+	unique = ((struct fuse_in_header *)buf)->unique & ~RESTART_RESENT;
+	if (d->guard.last_unique != NULL && unique > *d->guard.last_unique)
+		atomic_store_explicit(d->guard.last_unique, unique, memory_order_relaxed);
 	dfuse_io_arrived(d, buf, (size_t)got);
 	return got;
 }

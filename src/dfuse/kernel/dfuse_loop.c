@@ -24,6 +24,7 @@
 
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -44,6 +45,7 @@
 #define FREE_NR_MAX     32 /* buffers kept for later, of each kind */
 #define STACK_BYTES     (128 * 1024)
 #define SPIN_NS         400000 /* as other clients: an engine's read or flush often takes less than that */
+#define LISTING_NS      50000
 #define GRACE_NS        (10ULL * 1000000000)
 
 struct loop;
@@ -74,6 +76,8 @@ struct worker {
 	struct request     *free_reqs;
 	struct io_buf      *free_bufs;
 	unsigned            free_req_nr, free_buf_nr, running_nr, watch_nr;
+	_Atomic uint64_t    taken_nr;  /* requests so far, with the one that it may be reading */
+	_Atomic uint64_t    listed_nr; /* of these: that have reached dfuse.running, or are interrupts */
 	unsigned            room_nr; /* for requests: REQ_NR_MAX, or more */
 	struct ult_timer    stuck;   /* armed while there is no room */
 	struct ult_eventual end;  /* of reading */
@@ -92,6 +96,7 @@ struct loop {
 	unsigned          worker_nr;
 	_Atomic bool      ended; /* invariant 3 */
 	_Atomic bool        has_begun;
+	_Atomic bool        has_new_request; /* follows_repeats() */
 	struct ult_eventual begun; /* the session, or its end */
 	struct worker     workers[WORKER_NR_MAX];
 };
@@ -175,6 +180,15 @@ truncates_at_open(const struct fuse_buf *buf)
 	const struct fuse_open_in *in = dfuse_request_body(buf, sizeof(*in));
 
 	return ((const struct fuse_in_header *)buf->mem)->opcode == FUSE_OPEN && in != NULL && (in->flags & O_TRUNC);
+}
+
+static bool
+is_direct_append(const struct fuse_buf *buf)
+{
+	const struct fuse_write_in *in = dfuse_request_body(buf, sizeof(*in));
+
+	return ((const struct fuse_in_header *)buf->mem)->opcode == FUSE_WRITE && in != NULL &&
+	       !(in->write_flags & FUSE_WRITE_CACHE) && (in->flags & O_APPEND) && (in->flags & O_DIRECT);
 }
 
 /* ---- requests ---- */
@@ -374,6 +388,7 @@ interrupt_run(void *arg)
 	const struct fuse_interrupt_in *in = (const void *)((const struct fuse_in_header *)r->buf.mem + 1);
 	uint64_t                        unique = in->unique;
 
+	w->listed_nr++;
 	request_put(r);
 	restart_busy_add(w->loop->d, -1);
 	dfuse_interrupt_watch(w->loop->d, unique);
@@ -424,6 +439,35 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 	dfuse_behind_request_end(d, &flushed);
 }
 
+/** The kernel puts the requests that it repeats at the head of its queue. What it forgets has a queue of its own. */
+static bool
+follows_repeats(const struct fuse_in_header *hdr)
+{
+	return !(hdr->unique & RESTART_RESENT) && hdr->opcode != FUSE_FORGET && hdr->opcode != FUSE_BATCH_FORGET;
+}
+
+static bool
+may_have_unread_repeats(const struct loop *loop)
+{
+	return !loop->has_new_request && poll(&(struct pollfd){.fd = loop->fd, .events = POLLIN}, 1, 0) != 0;
+}
+
+/** Waits until dfuse.running has the requests before @run. Another worker may be reading one, and repeats come in any order. */
+static MAY_YIELD void
+earlier_requests_await(struct loop *loop, const struct dfuse_running_req *run)
+{
+	dfuse_request_waits(true);
+	while ((run->unique & RESTART_RESENT) && may_have_unread_repeats(loop) && dfuse_pause(LISTING_NS))
+		;
+	for (const struct worker *w = loop->workers; w < loop->workers + loop->worker_nr; w++) {
+		uint64_t taken_nr = w->taken_nr;
+
+		while (w->listed_nr < taken_nr && w->listed_nr < w->taken_nr && dfuse_pause(LISTING_NS))
+			;
+	}
+	dfuse_request_waits(false);
+}
+
 static MAY_YIELD void
 request_serve(struct dfuse *d, struct request *r, bool changes)
 {
@@ -431,7 +475,9 @@ request_serve(struct dfuse *d, struct request *r, bool changes)
 
 	if (changes)
 		d->changing_nr++;
-	if (dfuse_abandoned_await(d, &r->run) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
+	if (r->run.is_direct_append)
+		earlier_requests_await(r->worker->loop, &r->run);
+	if (dfuse_turn_await(d, &r->run) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
 	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)) && dfuse_squash_admit(d, &r->run, &r->buf))
 		request_dispatch(d, r, changes);
 	if (d->restart != NULL)
@@ -456,10 +502,16 @@ request_run(void *arg)
 	r->run.nodes[1] = dfuse_request_second_node(&r->buf);
 	r->run.opcode = hdr->opcode;
 	r->run.has_effect = dfuse_request_has_effect(&r->buf);
+	r->run.is_direct_append = is_direct_append(&r->buf);
 	dfuse_running_add(&d->running, &r->run);
+	w->listed_nr++;
+	if (UNLIKELY(!w->loop->has_new_request) && follows_repeats(hdr))
+		w->loop->has_new_request = true;
 	if (restart_request_admit(d, &r->run, &r->buf, changes))
 		request_serve(d, r, changes);
 	dfuse_running_del(&d->running, &r->run);
+	if (r->run.is_direct_append)
+		dfuse_turn_pass(&d->running);
 	restart_busy_add(d, -1);
 	if (UNLIKELY(is_init))
 		loop_begin(w->loop);
@@ -497,9 +549,12 @@ request_next(struct worker *w, struct request **ret_r)
 	if (r == NULL)
 		return -EAGAIN;
 	restart_busy_add(w->loop->d, 1); /* until the request ends */
+	w->taken_nr++;
 	rc = fuse_session_receive_buf(w->loop->d->session, &r->from_device);
-	if (rc <= 0)
+	if (rc <= 0) {
+		w->taken_nr--;
 		restart_busy_add(w->loop->d, -1);
+	}
 	r->buf = r->from_device;
 	r->entry = NULL;
 	if (rc > 0)
@@ -564,6 +619,7 @@ ring_request_take(void *arg, struct dfuse_ring_entry *entry)
 	r->buf.size = ((const struct fuse_in_header *)r->buf.mem)->len;
 	dfuse_io_arrived(w->loop->d, r->buf.mem, r->buf.size);
 	restart_busy_add(w->loop->d, 1);
+	w->taken_nr++;
 	w->running_nr++;
 	return true;
 }

@@ -13,6 +13,8 @@
 #include "dfuse/dfuse_itable.h"
 #include "platform/platform.h"
 
+#define RESENT (1ULL << 63) /* the kernel sets it in the number of a request that it repeats */
+
 /* ---- options ---- */
 
 #define ARGV_MAX 24
@@ -363,6 +365,22 @@ requests_under_way(void **state)
 	}
 }
 
+static void
+repeated_requests_keep_their_place(void **state)
+{
+	static struct dfuse_running running = {.abandoned_nr = 1};
+	struct dfuse_running_req    abandoned = {.unique = 4 | RESENT, .nodes = {8}, .has_effect = true, .is_abandoned = true};
+	struct dfuse_running_req    req = {.unique = 6, .nodes = {8}, .has_effect = true};
+
+	(void)state;
+	dfuse_running_init(&running);
+	dfuse_running_add(&running, &abandoned);
+	assert_true(dfuse_running_is_held_up(&running, &req));
+	req.unique = 2 | RESENT;
+	assert_false(dfuse_running_is_held_up(&running, &req));
+	dfuse_running_del(&running, &abandoned);
+}
+
 /** SIGKILL alone ends a program at once; other signals may be handled. */
 static void
 who_is_dying(void **state)
@@ -400,6 +418,7 @@ main(void)
 		cmocka_unit_test(table_replaces),
 		cmocka_unit_test(table_with_threads),
 		cmocka_unit_test(requests_under_way),
+		cmocka_unit_test(repeated_requests_keep_their_place),
 		cmocka_unit_test(who_is_dying),
 		cmocka_unit_test(who_has_a_signal),
 	};
