@@ -4,8 +4,9 @@ import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, 
 import time
 import pytest
 import cluster
-from cluster import wait_until
+from cluster import expect_right, wait_until
 from configurations import System
+from defects import paused, write_synced
 
 pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
@@ -310,6 +311,75 @@ def test_a_name_that_another_client_made_during_a_crash_is_not_taken_for_ours(c,
             ours = pool.submit(errno_of, os.mkdir, here / str(round))
             os.kill(pid, signal.SIGKILL)
             assert {errno_of(os.mkdir, there / str(round)), ours.result()} == {0, errno.EEXIST}
+
+
+@pytest.fixture(scope='module')
+def uncached(c):
+    """Other clients need not wait for the leases of its dead daemon."""
+    with Supervised(c, 'uncached', 'tank', 'home', '--disable-caching') as m:
+        yield m
+
+
+def crash_before_reply(m, call, has_taken_effect, meanwhile):
+    """Kills the daemon when the engines have carried the call out, and runs meanwhile() before the restart. Returns the call's errno.
+
+    The daemon and the engines take turns, so the daemon sees no reply before the test has looked.
+    """
+    daemon, engines = m.daemon(), m.c.engine_pids()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        def step():
+            with paused(*engines):
+                os.kill(daemon, signal.SIGCONT)
+                concurrent.futures.wait([result], timeout=0.02)
+                os.kill(daemon, signal.SIGSTOP)
+                wait_until('the daemon has stopped', lambda: cluster.has_stopped(daemon), first_pause=0.001)
+            assert not result.done(), 'no crash came within the call'
+            return any(has_taken_effect() for _ in range(10))
+
+        with paused(m.supervisor.pid):
+            os.kill(daemon, signal.SIGSTOP)
+            try:
+                result = pool.submit(errno_of, call)
+                wait_until('the call has taken effect', step, first_pause=0)
+            finally:
+                os.kill(daemon, signal.SIGKILL)
+            meanwhile()
+        return result.result()
+
+
+@pytest.mark.parametrize('source', ['named', 'unnamed'])
+def test_a_link_that_another_client_moves_during_a_restart_is_not_repeated(uncached, there, source):
+    """A mail reader moves a message that was just delivered."""
+    here = uncached.mnt / there.name
+    fd = os.open(here, os.O_TMPFILE | os.O_RDWR) if source == 'unnamed' else os.open(here / 'tmp', os.O_CREAT | os.O_RDWR)
+    os.write(fd, b'mail')
+    error = crash_before_reply(uncached, lambda: name_give(fd, here / 'new'), (there / 'new').exists,
+                               lambda: os.rename(there / 'new', there / 'cur'))
+    os.close(fd)
+    assert error == (0 if source == 'unnamed' else errno.EIO)
+    assert not (there / 'new').exists() and (there / 'cur').read_text() == 'mail'
+
+
+@pytest.mark.known_defect('restart-repeats-a-link')
+def test_a_link_that_another_client_removes_during_a_restart_stays_removed(uncached, there):
+    here = uncached.mnt / there.name
+    (there / 'tmp').touch()
+    crash_before_reply(uncached, lambda: os.link(here / 'tmp', here / 'new'), (there / 'new').exists, (there / 'new').unlink)
+    expect_right(os.listdir(there) == ['tmp'], 'the name has returned')
+
+
+@pytest.mark.known_defect('restart-repeats-a-truncation')
+@pytest.mark.parametrize('how', ['truncate', 'open'])
+def test_a_truncation_keeps_what_another_client_writes_after_it_during_a_restart(uncached, there, how):
+    def append():
+        with open(there / 'f', 'ab') as file:
+            file.write(b'new')
+
+    path = uncached.mnt / there.name / 'f'
+    write_synced(there / 'f', b'old')
+    crash_before_reply(uncached, lambda: os.truncate(path, 0) if how == 'truncate' else os.close(os.open(path, os.O_WRONLY | os.O_TRUNC)),
+                       lambda: (there / 'f').stat().st_size == 0, append)
+    expect_right((there / 'f').read_bytes() == b'new', 'the truncation has run twice')
 
 
 def test_busy_programs_notice_nothing(here, there, m):

@@ -12,13 +12,13 @@
 
 struct dfuse_running_req {
 	d_list_t link;
-	uint64_t unique; /**< the kernel's number of it */
-	pid_t    pid;    /**< the thread that asks; 0: the kernel itself, or one we cannot see */
+	uint64_t unique;   /**< the kernel's number of it */
+	pid_t    pid;      /**< the thread that asks; 0: the kernel itself, or one we cannot see */
 	uint64_t nodes[2]; /**< the second is the target of a copy or a rename; 0: none */
 	uint32_t opcode;
-	bool     has_effect;   /**< dfuse_request_has_effect() */
+	bool     has_effect;       /**< dfuse_request_has_effect() */
 	bool     is_direct_append; /**< it may be one of several pieces of a write */
-	bool     is_abandoned; /**< it has an effect and is answered; under the lock of its stripe */
+	bool     is_abandoned;     /**< it has an effect and is answered; under the lock of its stripe */
 
 	const struct ult *task;         /**< that serves it */
 	uint32_t          page_wait_nr; /**< dfuse_running_waits_for_pages(); under the lock of its stripe */
@@ -34,6 +34,7 @@ struct dfuse_running_req {
 	struct restart_record       *intent;
 	struct restart_handle       *closed; /**< the handle that it releases */
 	bool                         waits_for_lock, has_reply;
+	bool                         is_linked; /**< an earlier daemon has made the link that it asks for */
 };
 
 struct dfuse_running {

@@ -435,14 +435,16 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 		fuse_reply_readlink(req, buf);
 }
 
+/** @param is_linked  a daemon that has crashed has stored the name */
 static MAY_YIELD int
-add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
+add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, bool is_linked, struct stat *ret_st)
 {
-	int rc;
+	int rc = 0;
 
 	dfuse_behind_flush(inode); /* a temporary file appears with its contents */
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? ENOENT : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
+	if (!is_linked)
+		rc = inode->gone_set ? ENOENT : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && inode->is_tmpfile) {
 		inode->gone.found = inode->is_tmpfile = false;
 		dfuse_export_note(inode);
@@ -464,7 +466,10 @@ dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char 
 	struct stat         st;
 	int                 rc;
 
-	rc = dir->cont == NULL || dir->cont != inode->cont ? EXDEV : add_name(d, inode, dir, new_name, &st);
+	if (dir->cont == NULL || dir->cont != inode->cont)
+		rc = EXDEV;
+	else
+		rc = add_name(d, inode, dir, new_name, dfuse_request_self()->is_linked, &st);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
 		return;

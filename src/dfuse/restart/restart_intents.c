@@ -118,6 +118,19 @@ xattr_find(struct dfuse_inode *inode, const char *name, const void *want, size_t
 	return rc == ENODATA ? 0 : rc;
 }
 
+static MAY_YIELD int
+links_count(struct dfuse_inode *inode, uint64_t *ret_nr)
+{
+	struct stat st;
+	int         rc;
+
+	ult_rwlock_rdlock(&inode->lock);
+	rc = inode->gone_set ? ENOENT : dfs_ostat(inode->cont->dfs, inode->obj, &st);
+	ult_rwlock_unlock(&inode->lock);
+	*ret_nr = rc == 0 ? st.st_nlink : 0;
+	return rc == ENOENT ? 0 : rc;
+}
+
 /* ---- before a request ---- */
 
 static int
@@ -154,6 +167,8 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 		return place_note(d, inode, name, true, &intent->from);
 	case FUSE_LINK:
 		intent->from.oid = run->inodes[1]->ie.oid;
+		if (links_count(run->inodes[1], &intent->before) == 0) /* a file with lost data can still be linked */
+			intent->flags = SAVED_LINKS_COUNTED;
 		return place_note(d, inode, name, true, &intent->to);
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
@@ -245,6 +260,31 @@ rename_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_
 	return SAVED_DONE;
 }
 
+/** The new name is not that of the file. The link has had no effect, or another client has moved the name since. */
+static MAY_YIELD enum saved_outcome
+moved_link_resolve(struct dfuse *d, struct saved_intent *intent)
+{
+	struct dfuse_inode *dir = restart_inode_find(d, intent->to.dir_node);
+	struct dfuse_inode *inode = intent->flags & SAVED_LINKS_COUNTED ? inode_by_oid(d, dir, intent->from.oid) : NULL;
+	uint64_t            link_nr;
+	bool                was_unnamed;
+	int                 rc;
+
+	if (inode == NULL)
+		return SAVED_NOT_DONE;
+	was_unnamed = inode->is_tmpfile;
+	rc = links_count(inode, &link_nr);
+	dfuse_inode_put(d, inode, 1);
+	if (rc == 0 && link_nr <= intent->before)
+		return SAVED_NOT_DONE;
+	if (rc != 0 || !was_unnamed) { /* the further name may be another client's own link */
+		intent->error = EIO;
+		return SAVED_FAILED;
+	}
+	inode_follow_name(d, dir, &intent->to, intent->from.oid);
+	return SAVED_DONE;
+}
+
 /** @from_now and @to_now have the two names of @intent now. */
 static MAY_YIELD enum saved_outcome
 names_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_now, daos_obj_id_t to_now)
@@ -257,7 +297,9 @@ names_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_n
 		inode_lose_name(d, restart_inode_find(d, intent->from.dir_node), intent->from.oid);
 		return SAVED_DONE;
 	case FUSE_LINK:
-		if (!is_same_oid(to_now, intent->from.oid) || is_same_oid(to_now, intent->to.oid))
+		if (!is_same_oid(to_now, intent->from.oid))
+			return moved_link_resolve(d, intent);
+		if (is_same_oid(to_now, intent->to.oid))
 			return SAVED_NOT_DONE;
 		inode_follow_name(d, restart_inode_find(d, intent->to.dir_node), &intent->to, to_now);
 		return SAVED_DONE;
@@ -352,7 +394,7 @@ request_turn_into_lookup(struct fuse_buf *buf, const char *name)
 
 /** For a request that has taken effect. True: it was rewritten into one that only gets the result. */
 static bool
-done_request_finish(struct dfuse *d, const struct dfuse_running_req *run, struct fuse_buf *buf, const struct saved_intent *intent)
+done_request_finish(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf, const struct saved_intent *intent)
 {
 	switch (intent->opcode) {
 	case FUSE_CREATE:
@@ -361,8 +403,10 @@ done_request_finish(struct dfuse *d, const struct dfuse_running_req *run, struct
 	case FUSE_MKDIR:
 	case FUSE_MKNOD:
 	case FUSE_SYMLINK:
-	case FUSE_LINK:
 		request_turn_into_lookup(buf, intent->to.name);
+		return true;
+	case FUSE_LINK: /* a lookup would miss a name that another client has moved */
+		run->is_linked = true;
 		return true;
 	}
 	restart_reply_send(d, run->unique, 0, NULL, 0);

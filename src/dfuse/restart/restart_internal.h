@@ -125,12 +125,14 @@ struct saved_place {
 	char          name[DFS_MAX_NAME + 1];
 };
 
+#define SAVED_LINKS_COUNTED 1 /* in the flags of a link; the intents of earlier releases lack it */
+
 /** What was true before a request that must not be carried out twice. */
 struct saved_intent {
 	uint32_t           opcode, flags;
 	_Atomic uint32_t   outcome; /**< enum saved_outcome */
 	int32_t            error;
-	uint64_t           before; /**< of an extended attribute: whether it existed */
+	uint64_t           before; /**< of an extended attribute: whether it existed; of a link: the file's link count */
 	daos_obj_id_t      mark;   /**< of a create: dfs_oid_mark() */
 	struct saved_place from, to;
 
