@@ -11,6 +11,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
+#include "bio/bio_fault.h"
 #include "pool/pool_internal.h"
 
 MAY_YIELD int
@@ -100,11 +101,16 @@ mark_create(void *arg)
 	return bio_blob_create(mark->dev, &mark->id, BIO_CLUSTER_BYTES);
 }
 
+/** A faulty device keeps its mark, and the start at which it returns decides again. */
 static int
 mark_destroy(void *arg)
 {
 	struct mark *mark = arg;
 
+	if (bio_dev_is_faulty(mark->dev)) {
+		bio_blob_forget(mark->dev, &mark->id);
+		return 0;
+	}
 	return bio_blob_destroy(mark->dev, &mark->id);
 }
 
@@ -296,8 +302,10 @@ pool_tgts_settle(struct engine *eng, const uuid_t uuid)
 {
 	int rc = dss_tgt_collective(eng, check_unused_on, (void *)uuid);
 
-	if (rc == -DER_BUSY) /* The disks with the mark may have been absent, while the shards on the others have served. */
+	if (rc == -DER_BUSY) { /* The disks with the mark may have been absent, while the shards on the others have served. */
+		D_NOTE("pool " DF_UUID ": its shards are marked as unfinished, but may be in use, so they stay", DP_UUID(uuid));
 		return marks_clear(uuid);
+	}
 	if (rc != 0)
 		return rc;
 	D_NOTE("pool " DF_UUID ": the engine ended while its shards were being made; what there is of them is removed",

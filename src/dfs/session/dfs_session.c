@@ -177,7 +177,7 @@ join_replied(const struct cont_session_out *out, void *arg)
 	if (out->rc != 0)
 		return out->rc;
 	if (out->verdict == CONT_LOST)
-		session->complete_from = ++session->clock;
+		session->complete_from = session->fenced_at = ++session->clock;
 	session->token = out->token;
 	session->timeout_s = (uint32_t)out->serial;
 	return 0;

@@ -119,6 +119,6 @@ enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
  * Call this after a read. It sends a request only if the file is locked, and the session may have been fenced without knowing it.
  * EIO: the locks are lost, so another client may have changed what was read. ENOLCK: the service does not reply
  */
-int dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait) MUST_CHECK;
+MAY_YIELD int dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait) MUST_CHECK;
 /** Between dfs_session_prepare() and dfs_session_start(). EEXIST: the file has locks already */
 int dfs_lock_restore(dfs_t *dfs, const struct dfs_saved_locks *locks) MUST_CHECK;

@@ -52,6 +52,7 @@ struct dfs_session {
 	bool             pins_have_changed; /**< since the last report */
 	_Atomic uint64_t clock;             /**< It rises with each answer. */
 	_Atomic uint64_t complete_from;     /**< The session may have missed questions before this time. */
+	_Atomic uint64_t fenced_at;         /**< The same, if others may have answered in its place. */
 	struct d_hash    files;             /**< with locks */
 	_Atomic uint32_t file_nr;
 	_Atomic uint32_t lost_nr;       /**< of those, in the state DFS_LOCKS_LOST */

@@ -580,7 +580,7 @@ dfs_lock_state(dfs_t *dfs, uint64_t ino)
 }
 
 /** A session becomes active only after it has reclaimed its locks. So if it is active after the reply, it knows of each loss. */
-static int
+static MAY_YIELD int
 session_await_proof(struct dfs_session *session, const struct dfs_lock_wait *wait)
 {
 	uint64_t begun_ns = plat_now_ns();
@@ -598,7 +598,7 @@ session_await_proof(struct dfs_session *session, const struct dfs_lock_wait *wai
 	return rc;
 }
 
-int
+MAY_YIELD int
 dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait)
 {
 	struct dfs_session *session = dfs->session;

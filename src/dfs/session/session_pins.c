@@ -233,7 +233,7 @@ dfs_session_confirm_pin(dfs_obj_t *file)
 	if (file->named_at >= from)
 		return 0;
 	rc = dfs_obj_confirm(file);
-	if (rc == 0 && file->orphan == DFS_ORPHAN_NONE)
+	if (rc == 0 && (file->orphan == DFS_ORPHAN_NONE || file->named_at >= session->fenced_at))
 		file->named_at = from;
 	return rc == ENOENT ? ESTALE : rc;
 }

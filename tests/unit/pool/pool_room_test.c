@@ -21,7 +21,8 @@ fits(uint64_t meta, uint64_t data)
 	if (sw_devs.meta == NULL && MIB(SW_TGTS * of_tgt[1] + of_svc[1]) > sw_devs.ram_bytes)
 		return false;
 	for (int i = 0; i < 3; i++) {
-		uint64_t taken = 0;
+		uint64_t taken =
+			sw_devs.meta != NULL && devs[i] != sw_devs.meta ? BIO_CLUSTER_BYTES : 0; /* the mark of new shards */
 
 		for (int k = 0; k < 3; k++) /* the device may have other roles, too */
 			if (devs[k] == devs[i] && (k == 2 || sw_devs.meta != NULL))
