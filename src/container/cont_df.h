@@ -16,6 +16,7 @@
  *            and has the values
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
  *              timeline  struct cont_timeline, if the container has had a history or a rollback
+ *              accepted  the epoch of the last snapshot that was stored after all engines had accepted it (cont_svc_snap.c)
  *              reopen  one byte, if the last eviction was that of a rollback (cont_svc_rollback.c)
  *              losses  struct cont_loss for the first losses of the pool (cont_svc_losses.c)
  *              weakest struct weakness_df, if it has had an object with less redundancy than rd_fac (cont_svc_losses.c)
@@ -67,6 +68,7 @@ cont_hdl_generation(uint64_t flags)
 #define CONT_SUB_SESSIONS "sessions"
 #define CONT_KEY_SEAL   "seal"
 #define CONT_KEY_TIMELINE "timeline"
+#define CONT_KEY_ACCEPTED "accepted"
 #define CONT_KEY_LOSSES   "losses"
 #define CONT_KEY_WEAKEST  "weakest"
 #define CONT_KEY_DOOMED   "doomed"

@@ -7,7 +7,8 @@
  * list that an engine gets. So after any failure, no snapshot is listed whose data an engine may reclaim.
  *
  * A client whose answer was lost asks again, perhaps another leader. The record of its request (pool/README.md) says which epoch
- * it got. The engines are told again, because the leader of an earlier release stores a snapshot before it tells them.
+ * it got. A copy of the request may also come after the client has that answer, so no copy ever removes the snapshot.
+ * The leader of an earlier release stores a snapshot before it tells the engines. They are told again of such a one.
  * No two snapshots of a container have the same name.
  * With each snapshot the number of the call that took it is kept, too, for pools that keep no records.
  */
@@ -203,6 +204,31 @@ begin_pending(struct pool_op *op, uint64_t epoch, struct cont_snaps *ret_snaps)
 	return rc != 0 ? pool_op_end(op, rc) : pool_tx_end(op->svc, op->tx, true, 0);
 }
 
+static int
+accepted_put(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	d_iov_t         key, value;
+
+	d_iov_set(&key, CONT_KEY_ACCEPTED, strlen(CONT_KEY_ACCEPTED));
+	d_iov_set(&value, &epoch, sizeof(epoch));
+	return rdb_tx_update(tx, &path, &key, &value);
+}
+
+/** Leaves *@ret_epoch as it is if only earlier releases have taken snapshots. */
+MAY_YIELD static int
+accepted_get(struct rdb_tx *tx, const uuid_t cont, uint64_t *ret_epoch)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	d_iov_t         key, value;
+	int             rc;
+
+	d_iov_set(&key, CONT_KEY_ACCEPTED, strlen(CONT_KEY_ACCEPTED));
+	d_iov_set(&value, ret_epoch, sizeof(*ret_epoch));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
 /** Stores the pending snapshot, or records why the engines have not accepted it. */
 MAY_YIELD static int
 store_pending_tx(struct pool_op *op, void *told_rc)
@@ -216,6 +242,8 @@ store_pending_tx(struct pool_op *op, void *told_rc)
 		rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_WRITE_DATA, &df);
 	if (rc == 0)
 		rc = cont_snap_put(op->tx, in->cont.b, cs->pending.epoch, in->lo, in->name);
+	if (rc == 0)
+		rc = accepted_put(op->tx, in->cont.b, cs->pending.epoch);
 	if (rc != 0)
 		return rc;
 	pool_op_reply(op, &cs->pending.epoch, sizeof(cs->pending.epoch));
@@ -254,27 +282,6 @@ take_new(struct pool_op *op, uint64_t epoch)
 	return rc;
 }
 
-/** Not all engines could be told again of a stored one. */
-MAY_YIELD static int
-take_back(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t epoch, int why)
-{
-	const struct cont_snap_op_in *in = rpc->cr_input;
-	struct cont_snaps             snaps;
-	struct pool_op                op;
-	int                           rc = pool_op_begin(svc, rpc, &op);
-
-	D_ASSERT(why != 0);
-	if (rc != 0)
-		return rc;
-	rc = cont_snap_del(op.tx, in->cont.b, epoch);
-	if (rc == 0)
-		rc = cont_snaps_get(op.tx, in->cont.b, rpc, &snaps);
-	rc = rc != 0 ? pool_tx_end(svc, op.tx, true, rc) : pool_op_end_undone(&op, why);
-	if (rc == 0)
-		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
-	return rc != 0 ? rc : why;
-}
-
 MAY_YIELD static int
 create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 {
@@ -282,6 +289,7 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 	struct daos_pool_space  space;
 	struct cont_snaps       snaps;
 	struct pool_op          op;
+	uint64_t                accepted = 0;
 	int                     rc;
 
 	rc = cont_tgts_recall(svc, in->cont.b);
@@ -298,11 +306,8 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 		*epoch = snaps.version;
 		return take_new(&op, *epoch);
 	}
-	rc = pool_op_end(&op, rc);
-	if (rc != 0)
-		return rc;
-	rc = cont_tgts_snaps(svc, in->cont.b, snaps, false);
-	return rc != 0 ? take_back(svc, rpc, *epoch, rc) : 0;
+	rc = pool_op_end(&op, rc ?: accepted_get(op.tx, in->cont.b, &accepted));
+	return rc != 0 || *epoch <= accepted ? rc : cont_tgts_snaps(svc, in->cont.b, snaps, false);
 }
 
 /** Under the lock, no other list of snapshots is sent, which would lack the pending one. */

@@ -103,9 +103,6 @@ bool pool_op_replied(const struct pool_op *op, void *ret_reply, size_t bytes);
 MAY_YIELD int pool_op_end(struct pool_op *op, int rc) MUST_CHECK;
 /** A first step of several is done: its record says begun, the next transaction about this request goes on. */
 MAY_YIELD int pool_op_end_step(struct pool_op *op, int rc) MUST_CHECK;
-/** The effect of an earlier transaction was taken back in this one, because of @why: commit that. Asked again, the
- *  request is carried out anew, unless @why is for good. */
-MAY_YIELD int pool_op_end_undone(struct pool_op *op, int why) MUST_CHECK;
 /** A request of one transaction: @body does it, and may leave a pool_op_reply(). A copy gets the rc of the first. */
 typedef MAY_YIELD int (*pool_op_body_t)(struct pool_op *op, void *arg);
 MAY_YIELD int pool_op_run(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body, void *arg) MUST_CHECK;

@@ -211,19 +211,6 @@ pool_op_end_step(struct pool_op *op, int rc)
 }
 
 MAY_YIELD int
-pool_op_end_undone(struct pool_op *op, int why)
-{
-	int rc = 0;
-
-	D_ASSERT(why != 0 && op->map == NULL);
-	op->rec.begun = false;
-	op->rec.reply_bytes = 0;
-	if (op->recorded)
-		rc = is_for_good(why) ? put_record(op, why) : rsvc_ops_del(op->tx, &op->id);
-	return pool_tx_end(op->svc, op->tx, true, rc);
-}
-
-MAY_YIELD int
 pool_op_run(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body, void *arg)
 {
 	struct pool_op op;

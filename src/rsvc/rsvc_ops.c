@@ -295,25 +295,6 @@ rsvc_ops_put(struct rdb_tx *tx, const struct dtx_id *id, const struct rsvc_op_re
 	return rc != 0 ? rc : head_put(tx, &head);
 }
 
-MAY_YIELD int
-rsvc_ops_del(struct rdb_tx *tx, const struct dtx_id *id)
-{
-	struct rdb_path    path = done_path();
-	struct ops_head_df head;
-	struct op_key      key;
-	d_iov_t            iov, value = {0};
-	int                rc = head_get(tx, &head);
-
-	key_of(id, &key, &iov);
-	if (rc == 0)
-		rc = rdb_tx_lookup(tx, &path, &iov, &value);
-	if (rc != 0)
-		return rc == -DER_NONEXIST ? 0 : rc;
-	head.nr -= head.nr > 0;
-	rc = rdb_tx_delete(tx, &path, &iov);
-	return rc != 0 ? rc : head_put(tx, &head);
-}
-
 /* ---- under way ---- */
 
 int

@@ -46,8 +46,6 @@ MAY_YIELD int rsvc_ops_find(struct rdb_tx *tx, const struct dtx_id *id, uint32_t
 /** Write or replace a record; some that are over the limits are forgotten. */
 MAY_YIELD int rsvc_ops_put(struct rdb_tx *tx, const struct dtx_id *id, const struct rsvc_op_record *rec,
 			   const struct rsvc_ops_limits *lim) MUST_CHECK;
-/** What was done is undone in this transaction: the next copy is carried out. 0 also when there is none. */
-MAY_YIELD int rsvc_ops_del(struct rdb_tx *tx, const struct dtx_id *id) MUST_CHECK;
 /** Forget all; what was named before @now is not accepted any more. Makes the stores if there are none. */
 MAY_YIELD int rsvc_ops_reset(struct rdb_tx *tx, uint64_t now) MUST_CHECK;
 

@@ -342,6 +342,73 @@ test_only_engines_see_a_snapshot_under_way(void **state)
 	sw_run(3, 1, run_snapshot_under_way);
 }
 
+static uint32_t
+listed_nr(void)
+{
+	struct cont_snap_op_in         in = {OF_CONT};
+	const struct cont_snap_op_out *out = SW_CONT(SNAP_LIST, in);
+
+	assert_int_equal(out->rc, 0);
+	return out->epochs.nr;
+}
+
+/** A target that has closed the container, and has aggregated past a snapshot, takes it for a new one that comes too late. */
+static int
+serve_as_too_late(d_rank_t rank, crt_rpc_t *rpc)
+{
+	const struct cont_tgt_snaps_in *told = rpc->cr_input;
+
+	if (rpc->cr_opc == CONT_OPC(CONT_TGT_SNAPS) && told->snaps.version != 0) {
+		assert_int_equal(told->snaps.epochs.nr, 1);
+		((struct cont_tgt_snaps_out *)rpc->cr_output)->rc = told->none_new ? 0 : -DER_AGAIN;
+	}
+	return 0;
+}
+
+static void
+run_late_copy(void)
+{
+	const struct cont_snap_op_out *first, *again;
+
+	do_steps(0, 4);
+	first = ask_snapshot();
+	assert_int_equal(first->rc, 0);
+	sw.serve = serve_as_too_late;
+	again = sw_ask_again();
+	assert_int_equal(again->rc, 0);
+	assert_int_equal(again->epochs.v[0], first->epochs.v[0]);
+	assert_int_equal(listed_nr(), 1);
+}
+
+static void
+test_late_copy_of_a_request_keeps_its_snapshot(void **state)
+{
+	sw_run(3, 1, run_late_copy);
+}
+
+/** The leader of an earlier release may have died before it told the engines, or after it answered the caller. */
+static void
+run_stored_by_earlier_release(void)
+{
+	struct rdb_tx *tx;
+
+	do_steps(0, 4);
+	assert_int_equal(pool_tx_begin(sw.svc, true, &tx), 0);
+	assert_int_equal(pool_tx_end(sw.svc, tx, true, cont_snap_put(tx, CONT.b, 1000, 77, "monday")), 0);
+	sw.serve = serve_as_too_late;
+	assert_int_equal(sw_rc(ask_snapshot()), -DER_AGAIN);
+	assert_int_equal(listed_nr(), 1);
+	sw.serve = NULL;
+	assert_int_equal(sw_rc(ask_snapshot()), 0);
+	assert_int_equal(sw.ranks[2].snap_nr, 1);
+}
+
+static void
+test_snapshot_of_an_earlier_release_is_told_again(void **state)
+{
+	sw_run(3, 1, run_stored_by_earlier_release);
+}
+
 /** What failed for good stays so, for all copies of the request, and has changed nothing. Asked anew it succeeds. */
 static void
 run_no_memory(void)
@@ -385,6 +452,8 @@ main(void)
 		cmocka_unit_test(test_no_memory_at_each_call),
 		cmocka_unit_test(test_engines_know_each_listed_snapshot),
 		cmocka_unit_test(test_only_engines_see_a_snapshot_under_way),
+		cmocka_unit_test(test_late_copy_of_a_request_keeps_its_snapshot),
+		cmocka_unit_test(test_snapshot_of_an_earlier_release_is_told_again),
 	};
 
 	return cmocka_run_group_tests_name("container/faults", tests, NULL, NULL);

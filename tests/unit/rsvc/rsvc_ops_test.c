@@ -153,10 +153,7 @@ records_are_found(void *arg)
 
 	tx = tx_begin();
 	assert_int_equal(rsvc_ops_find(tx, &id, 8, &lim, &rec, &time), -DER_MISMATCH);
-	assert_int_equal(rsvc_ops_del(tx, &id), 0);
-	assert_int_equal(rsvc_ops_del(tx, &id), 0);
 	tx_end(tx);
-	assert_int_equal(find(id, &rec, &time), -DER_NONEXIST); /* undone: not before the floor */
 	return 0;
 }
 
