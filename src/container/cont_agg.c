@@ -32,6 +32,7 @@
 #include "container/cont_internal.h"
 #include "pool/pool_losses.h"
 #include "vos/vos_lifetime.h"
+#include "vos/vos_spared.h"
 #include "platform/platform.h"
 #include "ult/ult_wait.h"
 
@@ -168,6 +169,23 @@ collect(struct cont_tgt *tgt)
 			DP_UUID(tgt->pool->spc_pool->sp_uuid), tgt->pool->spc_tgt_idx, DP_RC(left));
 }
 
+/**
+ * A list says nothing of the epochs after its version: a target that is cut off misses new snapshots, and still has their data.
+ * Aggregation goes on without the record, because a full target needs it most.
+ */
+MAY_YIELD static int
+record_and_aggregate(struct cont_child *cc, daos_epoch_t epoch)
+{
+	uint64_t version;
+	int      rc;
+
+	do {
+		version = cc->cc_snaps_version;
+		rc = vos_spared_store(cc->cc_vos, MIN_OF(epoch, version));
+	} while (rc == 0 && version != cc->cc_snaps_version);
+	return vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+}
+
 /** Aggregation queues what it unlinks. When the heap has no space for a longer queue, the queue is emptied first. */
 MAY_YIELD static int
 aggregate_and_collect(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
@@ -175,12 +193,12 @@ aggregate_and_collect(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t 
 	int rc;
 
 	vos_cont_keep_epochs(cc->cc_vos, pool_losses_hide_before(tgt->pool->spc_pool->sp_losses));
-	rc = vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+	rc = record_and_aggregate(cc, epoch);
 	while (rc == -DER_NOSPACE && vos_gc(tgt->pool->spc_vos, 0) > 0) {
 		collect(tgt);
 		if (vos_gc(tgt->pool->spc_vos, 0) != 0 || should_stop(cc))
 			break;
-		rc = vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+		rc = record_and_aggregate(cc, epoch);
 	}
 	return rc;
 }

@@ -66,6 +66,8 @@ MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const
 			     struct cont_hdls *ret_hdls) MUST_CHECK;
 /** Those of which every engine's copy is right: all without CONT_HDL_REVISED. free(v), also after an error. */
 MAY_YIELD int cont_hdls_find_unrevised(struct rdb_tx *tx, struct cont_hdls *ret_hdls) MUST_CHECK;
+/** The UUIDs of all containers. free(v), also after an error. */
+MAY_YIELD int cont_uuids_get(struct rdb_tx *tx, struct cont_hdls *ret_conts) MUST_CHECK;
 /** Gives the handle a new notice (cont_notice.h), and marks it as revised. */
 void cont_hdl_notice_raise(struct cont_hdl_df *df);
 /** A recovered service must not hand out the object IDs that its lost leader may have handed out. */
@@ -82,6 +84,8 @@ MAY_YIELD int cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const u
 MAY_YIELD int cont_intact_since_put(struct rdb_tx *tx, const uuid_t cont, uint32_t map_version) MUST_CHECK;
 /** The snapshots, ascending, and the timeline, in memory of the request. */
 MAY_YIELD int cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps) MUST_CHECK;
+/** The same in a transaction of its own. */
+MAY_YIELD int cont_snaps_read(struct pool_svc *svc, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps) MUST_CHECK;
 /** Returns the timeline of cont_snaps_get() for a change, which may add one rollback. It creates an empty one if there is none. */
 struct cont_timeline *cont_timeline_edit(struct cont_snaps *snaps);
 int cont_timeline_put(struct rdb_tx *tx, const uuid_t cont, const struct cont_snaps *snaps) MUST_CHECK;
@@ -282,7 +286,13 @@ MAY_YIELD int cont_eviction_note(struct rdb_tx *tx, const uuid_t cont, uint64_t 
 /** Serves dc_cont_query_eviction(). The request has the client's last rollback. The reply's `moment' is a later one, or 0. */
 MAY_YIELD int cont_op_eviction_query(struct pool_svc *svc, crt_rpc_t *rpc);
 
+/* cont_svc_recover.c */
+/** ds_pool_cont_ops.recover_snaps */
+MAY_YIELD int cont_snaps_recover(struct pool_svc *svc, const d_rank_list_t *ranks) MUST_CHECK;
+
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
+/** Returns a request that is never sent. It holds the lists of work that no client has asked for, until crt_req_decref(). */
+int cont_memory_create(crt_rpc_t **ret_rpc) MUST_CHECK;
 /** Brings this engine's clock past theirs. Errors: NOTSUPPORTED one of them would ignore a timeline */
 MAY_YIELD int cont_tgts_probe(struct pool_svc *svc) MUST_CHECK;
 /** Returns how many of the first @ranges all targets in service have purged, or 0 if one does not say. */

@@ -928,6 +928,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.time_confirm = cont_calendar_confirm,
 	.weakest = cont_weakest_of_all,
 	.recover = cont_recover,
+	.recover_snaps = cont_snaps_recover,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,

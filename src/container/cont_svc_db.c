@@ -239,6 +239,15 @@ uuid_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 }
 
 MAY_YIELD int
+cont_uuids_get(struct rdb_tx *tx, struct cont_hdls *ret_conts)
+{
+	struct rdb_path path = pool_path(CONT_KVS_CONTS);
+
+	*ret_conts = (struct cont_hdls){0};
+	return rdb_tx_iterate(tx, &path, uuid_cb, ret_conts);
+}
+
+MAY_YIELD int
 cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest)
 {
 	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
@@ -285,9 +294,8 @@ cont_weakest_of_all(struct rdb_tx *tx, uint32_t *ret_weakest)
 MAY_YIELD int
 cont_skip_oids(struct rdb_tx *tx)
 {
-	struct rdb_path  path = pool_path(CONT_KVS_CONTS);
-	struct cont_hdls conts = {0};
-	int              rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
+	struct cont_hdls conts;
+	int              rc = cont_uuids_get(tx, &conts);
 
 	for (uint32_t i = 0; i < conts.nr && rc == 0; i++) {
 		struct cont_df df;
@@ -427,4 +435,13 @@ cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont
 	ret_snaps->version = hlc_get(dss_hlc(dss_engine()));
 	ret_snaps->epochs = (struct crt_u64_array){.nr = snaps.nr, .v = snaps.v};
 	return 0;
+}
+
+MAY_YIELD int
+cont_snaps_read(struct pool_svc *svc, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps)
+{
+	struct rdb_tx *tx;
+	int            rc = pool_tx_begin(svc, false, &tx);
+
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, cont_snaps_get(tx, cont, rpc, ret_snaps));
 }

@@ -256,9 +256,8 @@ tell_stored(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	const struct cont_snap_op_in *in = rpc->cr_input;
 	struct cont_snaps             snaps;
-	struct rdb_tx                *tx;
 
-	if (pool_tx_begin(svc, false, &tx) == 0 && pool_tx_end(svc, tx, false, cont_snaps_get(tx, in->cont.b, rpc, &snaps)) == 0)
+	if (cont_snaps_read(svc, in->cont.b, rpc, &snaps) == 0)
 		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
 }
 

@@ -61,6 +61,16 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 	return rc;
 }
 
+int
+cont_memory_create(crt_rpc_t **ret_rpc)
+{
+	crt_endpoint_t ep = {.ep_tag = DSS_TAG_SYS};
+
+	if (dss_self()->dx_ctx == NULL) /* The engine has closed its network. */
+		return -DER_CANCELED;
+	return crt_req_create(dss_self()->dx_ctx, &ep, CONT_OPC(CONT_TGT_SNAPS), ret_rpc);
+}
+
 MAY_YIELD int
 cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits)
 {

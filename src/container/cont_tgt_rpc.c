@@ -7,6 +7,7 @@
 #include "container/cont_internal.h"
 #include "platform/platform.h"
 #include "vos/vos_purge.h"
+#include "vos/vos_spared.h"
 
 /** Run on each target of the pool; nothing where the pool isn't. */
 struct each {
@@ -183,6 +184,59 @@ snaps_one(struct cont_tgt *tgt, const void *vin)
 	return rc;
 }
 
+struct survey {
+	const struct cont_tgt_snaps_in *in;
+	_Atomic uint64_t               *removed;
+};
+
+static void
+raise_to(_Atomic uint64_t *word, uint64_t value)
+{
+	uint64_t old = *word;
+
+	while (old < value && !atomic_compare_exchange_weak(word, &old, value))
+		continue;
+}
+
+MAY_YIELD static int
+survey_one(struct cont_tgt *tgt, const void *arg)
+{
+	const struct survey            *survey = arg;
+	const struct cont_tgt_snaps_in *in = survey->in;
+	struct vos_moments              intact;
+	struct vos_cont                *vos;
+	bool                            lacks;
+	int                             rc = vos_cont_open(tgt->pool->spc_vos, in->cont.b, &vos);
+
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	rc = vos_spared_moments(vos, &cont_timeline_of(in->timeline.v, in->timeline.nr)->history.kept, &intact);
+	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++)
+		raise_to(&survey->removed[tier], intact.from[tier]);
+	for (uint32_t i = 0; i < in->snaps.epochs.nr && rc == 0; i++) {
+		rc = vos_spared_lacks(vos, in->snaps.epochs.v[i], &lacks);
+		raise_to(&survey->removed[VOS_TIER_NR + i], lacks);
+	}
+	vos_cont_close(vos);
+	return rc;
+}
+
+/** The targets have taken the list, so they reclaim nothing more of it after they have answered. */
+MAY_YIELD static int
+survey_all(crt_rpc_t *rpc)
+{
+	const struct cont_tgt_snaps_in *in = rpc->cr_input;
+	struct cont_tgt_snaps_out      *out = rpc->cr_output;
+	uint32_t                        nr = VOS_TIER_NR + in->snaps.epochs.nr;
+	uint64_t                       *removed = crt_req_alloc(rpc, nr * sizeof(*removed));
+
+	if (removed == NULL || !cont_timeline_is_valid(in->timeline.v, in->timeline.nr))
+		return removed == NULL ? -DER_NOMEM : -DER_PROTO;
+	memset(removed, 0, nr * sizeof(*removed));
+	out->removed = (struct crt_u64_array){.nr = nr, .v = removed};
+	return on_each(in->pool.b, NULL, survey_one, &(struct survey){in, (_Atomic uint64_t *)removed});
+}
+
 MAY_YIELD void
 cont_tgt_snaps_handler(crt_rpc_t *rpc)
 {
@@ -190,6 +244,8 @@ cont_tgt_snaps_handler(crt_rpc_t *rpc)
 	struct cont_tgt_snaps_out *out = rpc->cr_output;
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, snaps_in_iv, snaps_one, in);
+	if (in->doubted && !from_client(rpc))
+		out->rc = survey_all(rpc) ?: out->rc;
 	out->knows_timeline = true;
 	crt_reply_send(rpc);
 }

@@ -157,3 +157,20 @@ cont_history_finish(struct cont_history *history, daos_epoch_t now)
 	history->kept = history->readable = history->offered;
 	history->final = history->floor;
 }
+
+bool
+cont_history_shorten(struct cont_history *history, const struct vos_moments *intact)
+{
+	struct vos_moments *bounds[] = {&history->offered, &history->readable, &history->kept};
+	bool                is_shorter = false;
+
+	for (size_t i = 0; i < ARRAY_NR(bounds); i++) {
+		for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++) {
+			if (bounds[i]->from[tier] == 0 || bounds[i]->from[tier] >= intact->from[tier])
+				continue;
+			bounds[i]->from[tier] = vos_tier_ceil(tier, intact->from[tier]);
+			is_shorter = true;
+		}
+	}
+	return is_shorter;
+}

@@ -55,3 +55,5 @@ bool cont_history_is_due(const struct cont_history *history, daos_epoch_t now, c
 void cont_history_begin(struct cont_history *history, daos_epoch_t now, const struct calendar *cal, daos_epoch_t cut);
 /** The second step. @now is later than the clocks of the targets when they received the first. */
 void cont_history_finish(struct cont_history *history, daos_epoch_t now);
+/** Gives up the moments before @intact at once, even locked ones, because they are reclaimed. Returns whether there were any. */
+bool cont_history_shorten(struct cont_history *history, const struct vos_moments *intact);

@@ -16,7 +16,7 @@ container_lib = static_library('daos_container', 'cont_agg.c', 'cont_drpc.c', 'c
   'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_losses.c', 'cont_tgt_losses.c', 'cont_svc_holders.c',
   'cont_svc_label.c', 'cont_svc_limit.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_seal.c', 'cont_svc_snap.c',
   'cont_svc_access.c', 'cont_svc_creation.c', 'cont_svc_pin.c', 'cont_svc_history.c', 'cont_svc_prune.c', 'cont_svc_rollback.c', 'cont_tgt_history.c', 'cont_timeline.c',
-  'cont_svc_calendar.c', 'cont_svc_tgts.c', 'cont_target.c', 'cont_tgt_limit.c', 'cont_tgt_rpc.c',
+  'cont_svc_calendar.c', 'cont_svc_recover.c', 'cont_svc_tgts.c', 'cont_target.c', 'cont_tgt_limit.c', 'cont_tgt_rpc.c',
   'session/svc_exemptions.c',
   'session/svc_locks.c', 'session/svc_open_files.c', 'session/svc_releases.c', 'session/svc_roster.c', 'session/svc_session.c',
   include_directories: inc, pic: true, dependencies: [cont_rpc_dep, pool_dep])

@@ -165,6 +165,8 @@ int pool_svc_ranks_in(struct pool_svc *svc, d_rank_list_t **ret_ranks) MUST_CHEC
 uint32_t pool_svc_failed_nr(const struct pool_svc *svc);
 /** All of the map. */
 int pool_svc_ranks_all(struct pool_svc *svc, d_rank_list_t **ret_ranks) MUST_CHECK;
+/** Either of these lists for another map than the service has. */
+int pool_ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_ranks) MUST_CHECK;
 /** Space of all targets in service; ps_ntargets says how many answered.
  *  Their pool_scrub_counts() are added to @scrub, unless NULL. */
 MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub) MUST_CHECK;
@@ -240,6 +242,8 @@ struct ds_pool_cont_ops {
 	MAY_YIELD int (*limits_changed)(struct pool_svc *svc, const unsigned char *cont);
 	/** The service was recovered from a replica that may have missed allocations of object ids, and ends of creations. */
 	MAY_YIELD int (*recover)(struct rdb_tx *tx);
+	/** Before that, and before step_up: it may also have missed removals of snapshots and moments, of which @ranks know. */
+	MAY_YIELD int (*recover_snaps)(struct pool_svc *svc, const d_rank_list_t *ranks);
 	/** Containers there are. */
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
 	/** The lowest and the highest redundancy factor of the containers. Without containers they are UINT32_MAX and 0. */

@@ -285,6 +285,24 @@ was_mirror(struct pool_svc *svc, uint32_t epoch)
 	return was;
 }
 
+/** A mirror has missed nothing. The next leader repeats this until the recovery is stored. */
+MAY_YIELD static int
+recover_snaps(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+	d_rank_list_t                 *ranks;
+	int                            rc;
+
+	if (ops == NULL || was_mirror(svc, epoch))
+		return 0;
+	rc = pool_ranks_of_map(map, true, &ranks);
+	if (rc != 0)
+		return rc;
+	rc = ops->recover_snaps(svc, ranks);
+	d_rank_list_free(ranks);
+	return rc;
+}
+
 MAY_YIELD static int
 store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 {
@@ -326,7 +344,7 @@ pool_svc_finish_recovery(struct pool_svc *svc)
 	rc = recovered_map(svc, &map);
 	if (rc != 0)
 		return rc;
-	rc = store_recovery(svc, map, epoch);
+	rc = recover_snaps(svc, map, epoch) ?: store_recovery(svc, map, epoch);
 	if (rc != 0) {
 		pool_map_decref(map);
 		return rc;

@@ -33,8 +33,8 @@ pool_svc_rank_is_in(struct pool_svc *svc, d_rank_t rank)
 	return false;
 }
 
-static int
-ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_ranks)
+int
+pool_ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_ranks)
 {
 	d_rank_list_t *ranks = d_rank_list_alloc(pool_map_rank_nr(map));
 	uint32_t       nr = 0;
@@ -55,13 +55,13 @@ ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_ranks)
 int
 pool_svc_ranks_in(struct pool_svc *svc, d_rank_list_t **ret_ranks)
 {
-	return ranks_of_map(svc->ps_map, false, ret_ranks);
+	return pool_ranks_of_map(svc->ps_map, false, ret_ranks);
 }
 
 int
 pool_svc_ranks_all(struct pool_svc *svc, d_rank_list_t **ret_ranks)
 {
-	return ranks_of_map(svc->ps_map, true, ret_ranks);
+	return pool_ranks_of_map(svc->ps_map, true, ret_ranks);
 }
 
 /* ---- telling ---- */

@@ -5,7 +5,7 @@ vos_sources = files('vos_agg.c', 'vos_btree.c', 'vos_check.c', 'vos_cond.c', 'vo
   'vos_evtree_fetch.c', 'vos_evtree_insert.c', 'vos_evtree_reclaim.c', 'vos_fetch.c', 'vos_gc.c', 'vos_inc.c', 'vos_io.c', 'vos_iter.c', 'vos_iter_all.c',
   'vos_key.c', 'vos_look.c', 'vos_map.c', 'vos_obj_io.c', 'vos_pool.c', 'vos_prepare.c', 'vos_punch.c', 'vos_query.c',
   'vos_snap_change.c', 'vos_space.c', 'vos_store.c', 'vos_ts.c', 'vos_tx.c',
-  'vos_evtree_rollback.c', 'vos_history_space.c', 'vos_lifetime.c', 'vos_purge.c', 'vos_readers.c', 'vos_timeline.c',
+  'vos_evtree_rollback.c', 'vos_history_space.c', 'vos_lifetime.c', 'vos_purge.c', 'vos_readers.c', 'vos_spared.c', 'vos_timeline.c',
   'vos_anchor.c', 'vos_grow.c', 'vos_draft.c', 'vos_draft_keys.c', 'vos_draft_query.c', 'vos_draft_values.c',
   'vos_change_index.c', 'vos_change_trim.c', 'vos_changes.c',
   'vos_gather.c', 'vos_headroom.c', 'vos_heat.c', 'vos_lend.c', 'vos_move.c', 'vos_pack.c', 'vos_peers.c', 'vos_return.c', 'vos_shelf.c',

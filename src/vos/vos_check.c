@@ -634,6 +634,8 @@ pool_walk(struct vos_pool *pool, struct vos_repair *repair)
 	if (rc == 0)
 		rc = vos_damage_check(pool);
 	if (rc == 0)
+		rc = vos_spared_check(pool);
+	if (rc == 0)
 		rc = vos_change_index_check(pool);
 	if (rc == 0)
 		rc = account_check(&w, &pool->df->obj_nr, w.obj_nr, "objects are counted wrong");

@@ -128,6 +128,8 @@ vos_cont_destroy(struct vos_pool *pool, const uuid_t uuid)
 		if (rc != 0)
 			break;
 	}
+	if (rc == 0) /* A record that stays only takes space. */
+		(void)!vos_spared_drop(pool, uuid);
 	return rc;
 }
 

@@ -309,6 +309,22 @@ struct vos_root_df {
 };
 _Static_assert(sizeof(struct vos_root_df) == 256, "durable layout");
 
+/**
+ * Under this key, the tree of peers has the offset of a vos_btree_df, whose entries are vos_spared_df. The root has no space for
+ * it, and a larger root would take a chunk of its own.
+ */
+#define VOS_PEER_SPARED (UINT64_MAX - 2)
+
+/** See vos_spared.h. A container has one entry with the epoch 0, and one for each snapshot, in which the other fields are 0. */
+struct vos_spared_df {
+	unsigned char cont[16];
+	uint64_t      epoch;
+	uint64_t      until;   /**< Before this epoch, only those snapshots and the moments of @from exist. */
+	uint64_t      from[3]; /**< By enum vos_tier. */
+	uint64_t      ended;   /**< A bit for each tier that had no moments at the epoch in @from. */
+};
+_Static_assert(sizeof(struct vos_spared_df) == 64, "durable layout");
+
 struct vos_lost_ent_df {
 	unsigned char   cont[16];
 	daos_unit_oid_t oid;

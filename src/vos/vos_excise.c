@@ -662,6 +662,19 @@ index_visit(struct walk *walk, const void *entry)
 	return rc ?: tree_check(walk->ex, vos_change_tree(walk->ex->pool, &index), change_visit);
 }
 
+/** Without one of its entries, the others would say that a snapshot is gone. So the tree of spared epochs goes as a whole. */
+MAY_YIELD static int
+peer_visit(struct walk *walk, const void *entry)
+{
+	const struct vos_peer_df *ent = entry;
+	struct vos_btree_df       df;
+
+	if (ent->peer != VOS_PEER_SPARED)
+		return 0;
+	return umem_loss_read(&walk->ex->loss, ent->epoch, sizeof(df), &df)
+		       ?: tree_check(walk->ex, (struct vos_btree){walk->ex->pool->umem, &vos_spared_class, &df}, NULL);
+}
+
 MAY_YIELD static int
 ranges_visit(struct walk *walk, const void *entry)
 {
@@ -696,7 +709,7 @@ root_walk(struct excision *ex)
 	rc = require(ex, rc, "a container's record, its index of objects, or its transactions");
 	rc = rc ?: garbage_walk(ex);
 	rc = rc ?: table_walk(ex, &root->pool.packs, NULL);
-	rc = rc ?: table_walk(ex, &root->pool.peers, NULL);
+	rc = rc ?: table_walk(ex, &root->pool.peers, peer_visit);
 	rc = rc ?: table_walk(ex, &root->damaged_blocks, NULL);
 	rc = rc ?: table_walk(ex, &root->change_indexes, index_visit);
 	/* A disk often fails in several places, so the scrubber begins a new pass. */

@@ -406,6 +406,17 @@ void vos_damage_left(struct vos_pool *pool, uint64_t addr, uint64_t bytes);
 /** Forget those that were freed. */
 MAY_YIELD void vos_damage_prune(struct vos_pool *pool);
 int vos_damage_check(struct vos_pool *pool) MUST_CHECK;
+
+/* vos_peers.c */
+struct vos_btree vos_peer_tree(const struct vos_pool *pool);
+
+/* vos_spared.c */
+extern const struct vos_btree_class vos_spared_class;
+/** Its `df` is NULL until the first record is stored. */
+struct vos_btree vos_spared_tree(const struct vos_pool *pool);
+/** Removes the record of a container that was destroyed. */
+MAY_YIELD int vos_spared_drop(struct vos_pool *pool, const uuid_t cont) MUST_CHECK;
+int           vos_spared_check(struct vos_pool *pool) MUST_CHECK;
 uint32_t vos_csum_get(const struct vos_pool *pool, uint64_t blk);
 /** Reads one block for a registered reader, and notes it if it is damaged (vos_csum.c). Errors: CSUM | IO it is unreadable */
 MAY_YIELD int vos_block_read(struct vos_pool *pool, uint64_t blk, char *buf) MUST_CHECK;

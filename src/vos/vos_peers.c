@@ -9,8 +9,8 @@
 
 static const struct vos_btree_class peer_class = {sizeof(struct vos_peer_df), 8, 30, vos_btree_cmp_u64, true};
 
-static struct vos_btree
-peer_tree(const struct vos_pool *pool)
+struct vos_btree
+vos_peer_tree(const struct vos_pool *pool)
 {
 	return (struct vos_btree){pool->umem, &peer_class, &pool->df->peers};
 }
@@ -24,7 +24,7 @@ static void
 peer_look(void *arg)
 {
 	const struct peer_key *key = arg;
-	struct vos_btree       tree = peer_tree(key->pool);
+	struct vos_btree       tree = vos_peer_tree(key->pool);
 
 	(void)vos_btree_find(&tree, &key->peer);
 }
@@ -32,7 +32,7 @@ peer_look(void *arg)
 MAY_YIELD int
 vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch)
 {
-	struct vos_btree          tree = peer_tree(pool);
+	struct vos_btree          tree = vos_peer_tree(pool);
 	const struct vos_peer_df *ent;
 	int                       rc = vos_warm(pool, peer_look, &(struct peer_key){pool, peer});
 
@@ -46,7 +46,7 @@ vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch)
 MAY_YIELD int
 vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch)
 {
-	struct vos_btree    tree = peer_tree(pool);
+	struct vos_btree    tree = vos_peer_tree(pool);
 	struct vos_peer_df *ent;
 	uint64_t            seq = 0;
 	int                 rc = vos_warm(pool, peer_look, &(struct peer_key){pool, peer});
@@ -83,7 +83,7 @@ peer_less(const struct umem *u, const void *a, const void *b)
 int
 vos_peers_check(struct vos_pool *pool)
 {
-	struct vos_btree tree = peer_tree(pool);
+	struct vos_btree tree = vos_peer_tree(pool);
 
 	return vos_btree_check(&tree, peer_less, NULL, NULL);
 }

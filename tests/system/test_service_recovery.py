@@ -93,6 +93,8 @@ def test_three_hosts_recover_from_one_and_the_old_majority_is_replaced():
         assert 'the loss of any 1 host, or of 2 with `dmg pool recover-service`' in text, text
         c.cont()
         c.put('before')
+        c.daos('cont', 'create-snap', 'tank', 'home', '--snap', 'monday', check=True)
+        c.put('later')
         r = c.recover('--force')
         assert r.rc == 1 and 'has a quorum' in r.err, r
 
@@ -101,6 +103,7 @@ def test_three_hosts_recover_from_one_and_the_old_majority_is_replaced():
         c.dmg('system', 'exclude', '--ranks=0,1', check=True)
         assert 'dmg pool recover-service' in c.dmg('pool', 'query', 'tank').err
         assert 'on rank 2' in c.recover().out
+        assert 'monday' in c.daos('cont', 'list-snaps', 'tank', 'home', check=True).out  # The lost hosts prove no removal.
         assert c.has('before')
         c.put('after')
         c.cont('tank', 'second')

@@ -15,6 +15,7 @@
 #include "platform/platform.h"
 #include "vos/vos_changes.h"
 #include "vos/vos_lifetime.h"
+#include "vos/vos_spared.h"
 
 #define DELETED_MAX 32u
 
@@ -22,7 +23,7 @@ struct vos_cont {
 	uuid_t       uuid;
 	bool         exists;
 	uint32_t     open_nr;
-	daos_epoch_t hae, floor;
+	daos_epoch_t hae, floor, spared_until;
 	uint32_t     snap_nr;
 };
 /** The store. */
@@ -185,6 +186,13 @@ bool
 vos_cont_epoch_whole(const struct vos_cont *cont, daos_epoch_t epoch)
 {
 	return epoch > cont->hae;
+}
+
+MAY_YIELD int
+vos_spared_store(struct vos_cont *cont, daos_epoch_t until)
+{
+	cont->spared_until = until;
+	return 0;
 }
 
 MAY_YIELD int
@@ -583,6 +591,7 @@ run_snapshots(void)
 	assert_int_equal(vos.conts[0].snap_nr, 1);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_true(vos.conts[0].hae > first);
+	assert_int_equal(vos.conts[0].spared_until, 20); /* The target may have missed the snapshots after its list. */
 	assert_int_equal(tell_snap(21, first), 0); /* it is known */
 	assert_int_equal(tell_snap(22, first + 1), -DER_AGAIN);
 	first++; /* Another list brings it first, as that of a handle does. It is late all the same. */

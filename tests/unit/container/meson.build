@@ -10,7 +10,7 @@ if is_variable('testcluster_dep')
   test('container/targets',
     executable('cont_targets_test', 'cont_targets_test.c', include_directories: inc, dependencies: [testcluster_dep]),
     suite: 'container', protocol: 'exitcode', timeout: 60)
-  foreach name : ['creation', 'full', 'rollbacks']
+  foreach name : ['creation', 'full', 'recovery', 'rollbacks']
     test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep]), suite: 'container', protocol: 'exitcode', timeout: 120)
   endforeach

@@ -6,6 +6,7 @@
 #include "../umem/parity_erase.h"
 #include "vos/vos_lost_int.h"
 #include "vos/vos_probe.h"
+#include "vos/vos_spared.h"
 #include "vos_test_util.h"
 
 #define KEY_NR  240U
@@ -206,6 +207,43 @@ a_lost_page_costs_its_own_keys(void **state)
 	/* The heap's header, its chunk table, the root, the container and its index of objects. */
 	assert_true(refused_nr <= 5 && small_nr > page_nr * 2 / 3);
 	assert_int_equal(unlisted_nr, 1);
+}
+
+/** The record of spared snapshots must not survive in part, because a missing entry says that its snapshot is gone. */
+static void
+a_lost_page_costs_no_snapshot(void **state)
+{
+	daos_epoch_t snaps[200];
+	struct rig   rig;
+	uint8_t     *at, *end;
+	bool         lacks;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	assert_int_equal(d_log_setmasks("FATAL"), 0);
+	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	for (size_t i = 0; i < ARRAY_NR(snaps); i++)
+		snaps[i] = 0x736e6170000000 + 2 * i;
+	assert_int_equal(vos_cont_set_snapshots(rig.cont, snaps, ARRAY_NR(snaps)), 0);
+	assert_int_equal(vos_spared_store(rig.cont, snaps[199]), 0);
+	assert_true(vos_spared_lacks(rig.cont, snaps[0] + 1, &lacks) == 0 && lacks);
+	assert_int_equal(umem_checkpoint(rig.pool->umem), 0);
+	vos_cont_close(rig.cont);
+	vos_pool_close(rig.pool);
+	parity_erase(rig.ram, NULL);
+	end = bio_ram_data(rig.ram) + bio_ram_bytes(rig.ram);
+	at = bio_ram_data(rig.ram) + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES;
+	at = memmem(at, end - at, &snaps[150], sizeof(snaps[0]));
+	assert_non_null(at);
+	*at ^= 1;
+	assert_int_equal(vos_pool_excise(&rig.store, rig.pool_uuid, LATER), 0);
+	assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+	for (size_t i = 0; i < ARRAY_NR(snaps); i++)
+		assert_true(vos_spared_lacks(rig.cont, snaps[i], &lacks) == 0 && !lacks);
+	assert_int_equal(vos_spared_store(rig.cont, snaps[199]), 0);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+	assert_int_equal(d_log_setmasks("ERR"), 0);
 }
 
 static const uint8_t *unreadable;
@@ -526,6 +564,7 @@ static int
 group(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys),
+					   cmocka_unit_test(a_lost_page_costs_no_snapshot),
 					   cmocka_unit_test(a_passing_read_error_costs_no_key),
 					   cmocka_unit_test(unreadable_parity_costs_no_key),
 					   cmocka_unit_test(a_lost_version_costs_no_other),
