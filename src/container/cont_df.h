@@ -8,6 +8,7 @@
  *   gone     container UUID -> HLC of its destruction, while targets may have some of it; made with its first entry
  *   creating container UUID -> its creator and its label, while it is hidden (cont_svc_creation.c); made with its first entry
  *   calendar a value: struct calendar (cont_svc_calendar.c)
+ *   pending  a value: the UUID of a container, while engines may have a snapshot of it that is not stored (cont_svc_snap.c)
  *   cont     parent of a store for each container, named by its UUID, which is the parent of
  *              props   property number -> value
  *              attrs   attribute -> value
@@ -66,6 +67,7 @@ cont_hdl_generation(uint64_t flags)
 #define CONT_SUB_ATTRS  "attrs"
 #define CONT_SUB_SNAPS  "snaps"
 #define CONT_SUB_SESSIONS "sessions"
+#define CONT_KEY_PENDING  "pending"
 #define CONT_KEY_SEAL   "seal"
 #define CONT_KEY_TIMELINE "timeline"
 #define CONT_KEY_ACCEPTED "accepted"

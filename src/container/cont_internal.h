@@ -204,6 +204,8 @@ extern const struct ds_pool_cont_ops cont_pool_ops;
 MAY_YIELD int cont_op_snap_create(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_destroy(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
+/** Makes the engines drop a snapshot that a leader has begun and not stored. Errors: BUSY | UNREACH */
+MAY_YIELD int cont_snaps_sweep(struct pool_svc *svc) MUST_CHECK;
 /** Completes a list of cont_snaps_get() for an engine. Errors: NOMEM */
 int cont_snaps_add_pending(const struct cont_svc *cs, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *snaps) MUST_CHECK;
 /** A snapshot as it is stored. */
@@ -310,6 +312,8 @@ MAY_YIELD int cont_gone_sweep(struct pool_svc *svc, uuid_t at) MUST_CHECK;
 MAY_YIELD int cont_tgts_recall(struct pool_svc *svc, const uuid_t cont);
 /** @none_new: as in CONT_TGT_SNAPS */
 MAY_YIELD int cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;
+/** The same without a new snapshot, for ranks that are in service alone, with little patience. */
+MAY_YIELD int cont_tgts_snaps_again(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps) MUST_CHECK;
 
 /* cont_drpc.c */
 extern const struct ds_mgmt_drpc_method cont_drpc_methods[], cont_drpc_tgt_methods[];

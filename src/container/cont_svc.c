@@ -866,7 +866,7 @@ cont_sweep(struct pool_svc *svc, uuid_t at)
 {
 	int rc = cont_gone_sweep(svc, at);
 
-	return rc != 0 ? rc : cont_holders_resolve(svc, DS_POOL_TIDY);
+	return rc ?: cont_holders_resolve(svc, DS_POOL_TIDY) ?: cont_snaps_sweep(svc);
 }
 
 MAY_YIELD static int

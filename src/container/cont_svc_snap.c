@@ -5,6 +5,7 @@
  *
  * A snapshot is stored only after all engines have accepted it. Until then it is pending: it is in the leader's memory, and in each
  * list that an engine gets. So after any failure, no snapshot is listed whose data an engine may reclaim.
+ * The database names its container meanwhile, so that the next leader can tell the engines to drop it.
  *
  * A client whose answer was lost asks again, perhaps another leader. The record of its request (pool/README.md) says which epoch
  * it got. A copy of the request may also come after the client has that answer, so no copy ever removes the snapshot.
@@ -187,6 +188,68 @@ cont_snaps_add_pending(const struct cont_svc *cs, const uuid_t cont, crt_rpc_t *
 	return 0;
 }
 
+/** @cont NULL: no engine has a snapshot that is not stored. */
+static int
+pending_put(struct rdb_tx *tx, const unsigned char *cont)
+{
+	struct rdb_path root = {.nr = 0};
+	d_iov_t         key, value;
+
+	d_iov_set(&key, CONT_KEY_PENDING, strlen(CONT_KEY_PENDING));
+	d_iov_set(&value, (void *)cont, sizeof(uuid_t));
+	return cont == NULL ? rdb_tx_delete(tx, &root, &key) : rdb_tx_update(tx, &root, &key, &value);
+}
+
+/** Errors: NONEXIST */
+MAY_YIELD static int
+pending_read(struct pool_svc *svc, uuid_t ret_cont)
+{
+	struct rdb_path root = {.nr = 0};
+	struct rdb_tx  *tx;
+	d_iov_t         key, value;
+	int             rc = pool_tx_begin(svc, false, &tx);
+
+	d_iov_set(&key, CONT_KEY_PENDING, strlen(CONT_KEY_PENDING));
+	d_iov_set(&value, ret_cont, sizeof(uuid_t));
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, rdb_tx_lookup(tx, &root, &key, &value));
+}
+
+/** Makes the engines drop a snapshot that was pending, and has not been stored. The caller holds snap_lock. */
+MAY_YIELD static int
+pending_drop(struct pool_svc *svc)
+{
+	struct cont_snaps snaps;
+	struct rdb_tx    *tx;
+	crt_rpc_t        *memory;
+	uuid_t            cont;
+	int               rc = pending_read(svc, cont) ?: cont_memory_create(&memory);
+
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	rc = cont_snaps_read(svc, cont, memory, &snaps) ?: cont_tgts_snaps_again(svc, cont, snaps);
+	crt_req_decref(memory);
+	if (rc == 0 || rc == -DER_NONEXIST) /* The container may have been destroyed. */
+		rc = pool_tx_begin(svc, true, &tx) ?: pool_tx_end(svc, tx, true, pending_put(tx, NULL));
+	return rc;
+}
+
+/** It does not wait for the lock, whose holder may be waiting for an engine that the caller has to exclude. */
+MAY_YIELD int
+cont_snaps_sweep(struct pool_svc *svc)
+{
+	struct cont_svc *cs = svc->ps_cont;
+	uuid_t           cont;
+	int              rc = pending_read(svc, cont);
+
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	if (!ult_mutex_trylock(&cs->snap_lock))
+		return -DER_BUSY;
+	rc = pending_drop(svc);
+	ult_mutex_unlock(&cs->snap_lock);
+	return rc;
+}
+
 /** Ends the transaction of @op. Its commit shows that no later leader has read a list before @ret_snaps. */
 MAY_YIELD static int
 begin_pending(struct pool_op *op, uint64_t epoch, struct cont_snaps *ret_snaps)
@@ -197,6 +260,8 @@ begin_pending(struct pool_op *op, uint64_t epoch, struct cont_snaps *ret_snaps)
 
 	uuid_copy(cs->pending.cont, in->cont.b);
 	cs->pending.epoch = epoch;
+	if (rc == 0)
+		rc = pending_put(op->tx, in->cont.b);
 	if (rc == 0)
 		rc = cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
 	if (rc == 0)
@@ -243,22 +308,11 @@ store_pending_tx(struct pool_op *op, void *told_rc)
 	if (rc == 0)
 		rc = cont_snap_put(op->tx, in->cont.b, cs->pending.epoch, in->lo, in->name);
 	if (rc == 0)
-		rc = accepted_put(op->tx, in->cont.b, cs->pending.epoch);
+		rc = accepted_put(op->tx, in->cont.b, cs->pending.epoch) ?: pending_put(op->tx, NULL);
 	if (rc != 0)
 		return rc;
 	pool_op_reply(op, &cs->pending.epoch, sizeof(cs->pending.epoch));
 	return cont_mtime_update(op->svc, op->tx, in->cont.b);
-}
-
-/** An engine that misses this keeps more than it needs, until it gets its next list. */
-MAY_YIELD static void
-tell_stored(struct pool_svc *svc, crt_rpc_t *rpc)
-{
-	const struct cont_snap_op_in *in = rpc->cr_input;
-	struct cont_snaps             snaps;
-
-	if (cont_snaps_read(svc, in->cont.b, rpc, &snaps) == 0)
-		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
 }
 
 /** Ends the transaction of @op. */
@@ -276,8 +330,8 @@ take_new(struct pool_op *op, uint64_t epoch)
 		rc = pool_op_run(op->svc, op->rpc, store_pending_tx, &told_rc);
 	}
 	cs->pending.epoch = 0;
-	if (rc != 0)
-		tell_stored(op->svc, op->rpc);
+	if (rc != 0 && pending_drop(op->svc) != 0)
+		pool_svc_sweep_anew(op->svc);
 	return rc;
 }
 
@@ -291,7 +345,7 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 	uint64_t                accepted = 0;
 	int                     rc;
 
-	rc = cont_tgts_recall(svc, in->cont.b);
+	rc = cont_tgts_recall(svc, in->cont.b) ?: pending_drop(svc); /* The database names only one container. */
 	if (rc != 0)
 		return rc;
 	/* Any question to all engines does: their answers carry their clocks, which are above all that they have stored. */

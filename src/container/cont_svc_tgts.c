@@ -105,15 +105,27 @@ cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont)
 	return cast_destroy(svc, cont, true);
 }
 
-MAY_YIELD int
-cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new)
+MAY_YIELD static int
+cast_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new, bool again)
 {
-	struct cast              cast = {.svc = svc, .what = "telling snapshots"};
+	struct cast              cast = {.svc = svc, .what = "telling snapshots", .again = again};
 	struct cont_tgt_snaps_in in = {.snaps = snaps, .none_new = none_new, .timeline = snaps.timeline};
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
 	return cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
+}
+
+MAY_YIELD int
+cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new)
+{
+	return cast_snaps(svc, cont, snaps, none_new, false);
+}
+
+MAY_YIELD int
+cont_tgts_snaps_again(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps)
+{
+	return cast_snaps(svc, cont, snaps, true, true);
 }
 
 /** A list of snapshots without a version means that; to releases without leases it is an old one. */

@@ -409,6 +409,44 @@ test_snapshot_of_an_earlier_release_is_told_again(void **state)
 	sw_run(3, 1, run_stored_by_earlier_release);
 }
 
+/** The leader dies when the engines have accepted the snapshot. */
+static int
+serve_until_accepted(d_rank_t rank, crt_rpc_t *rpc)
+{
+	const struct cont_tgt_snaps_in *told = rpc->cr_input;
+
+	if (rpc->cr_opc != CONT_OPC(CONT_TGT_SNAPS) || told->snaps.version == 0)
+		return 0;
+	if (told->none_new)
+		return -DER_UNREACH;
+	sw.ranks[rank].snap_nr = told->snaps.epochs.nr;
+	sw.fault_rc = -DER_NOTLEADER;
+	sw.fault_at = sw.calls + 1;
+	return 0;
+}
+
+static void
+run_abandoned(void)
+{
+	do_steps(0, 4);
+	sw.serve = serve_until_accepted;
+	assert_int_equal(sw_rc(ask_snapshot()), -DER_NOTLEADER);
+	sw.serve = NULL;
+	assert_int_equal(sw.ranks[1].snap_nr, 1);
+	sw_step_over();
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(listed_nr(), 0);
+	for (uint32_t i = 0; i < sw.rank_nr; i++)
+		assert_int_equal(sw.ranks[i].snap_nr, 0);
+	assert_int_equal(sw_row_nr(), rows_after[3]);
+}
+
+static void
+test_next_leader_ends_an_abandoned_snapshot(void **state)
+{
+	sw_run(3, 1, run_abandoned);
+}
+
 /** What failed for good stays so, for all copies of the request, and has changed nothing. Asked anew it succeeds. */
 static void
 run_no_memory(void)
@@ -454,6 +492,7 @@ main(void)
 		cmocka_unit_test(test_only_engines_see_a_snapshot_under_way),
 		cmocka_unit_test(test_late_copy_of_a_request_keeps_its_snapshot),
 		cmocka_unit_test(test_snapshot_of_an_earlier_release_is_told_again),
+		cmocka_unit_test(test_next_leader_ends_an_abandoned_snapshot),
 	};
 
 	return cmocka_run_group_tests_name("container/faults", tests, NULL, NULL);
