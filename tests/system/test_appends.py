@@ -119,8 +119,8 @@ def aligned(data):
 
 
 @contextlib.contextmanager
-def direct(path, flags=0):
-    fd = os.open(path, os.O_CREAT | os.O_WRONLY | os.O_DIRECT | flags)
+def direct(path, flags=0, direct_flag=os.O_DIRECT):
+    fd = os.open(path, os.O_CREAT | os.O_WRONLY | direct_flag | flags)
     try:
         yield fd
     finally:
@@ -135,6 +135,17 @@ def test_a_failed_asynchronous_write_keeps_the_bytes_of_another_host(limited, su
         assert theirs.read_bytes() == b'theirs'
         os.ftruncate(fd, 3)
         assert theirs.read_bytes() == b'the'
+
+
+def test_a_failed_asynchronous_append_keeps_the_bytes_of_another_host(limited, submit):
+    """Newer kernels undo it even without O_DIRECT."""
+    ours, theirs = (mnt / 'small' / 'log' for mnt in limited)
+    ours.parent.mkdir()
+    system().daos('fs', 'set-quota', '--path', ours.parent, '--bytes', '4096', check=True)
+    with direct(ours, os.O_APPEND, direct_flag=0) as fd:
+        write_synced(theirs, b'theirs')
+        assert submit(fd, bytes(8192)) == -errno.EDQUOT
+        assert theirs.read_bytes() == b'theirs'
 
 
 @pytest.mark.known_defect('bad-buffer-truncates-a-file')

@@ -117,7 +117,7 @@ dfuse_direct_failed(struct dfuse_inode *inode, uint64_t fh, int flags, pid_t pid
 {
 	uint64_t seen;
 
-	if (!(flags & O_DIRECT) || dfuse_thread_sleeps(pid))
+	if (!((flags & O_DIRECT) || (fh & DFUSE_FH_PAST)) || dfuse_thread_sleeps(pid))
 		return;
 	seen = inode->direct.failed_fh;
 	while (seen < fh && !atomic_compare_exchange_weak(&inode->direct.failed_fh, &seen, fh))

@@ -297,10 +297,10 @@ names_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_n
 		inode_lose_name(d, restart_inode_find(d, intent->from.dir_node), intent->from.oid);
 		return SAVED_DONE;
 	case FUSE_LINK:
+		if (is_same_oid(to_now, intent->to.oid) && !daos_obj_id_is_nil(to_now)) /* the name was taken, and still is */
+			return SAVED_NOT_DONE;
 		if (!is_same_oid(to_now, intent->from.oid))
 			return moved_link_resolve(d, intent);
-		if (is_same_oid(to_now, intent->to.oid))
-			return SAVED_NOT_DONE;
 		inode_follow_name(d, restart_inode_find(d, intent->to.dir_node), &intent->to, to_now);
 		return SAVED_DONE;
 	case FUSE_RENAME:
