@@ -100,7 +100,7 @@ daos_array_get_size(daos_handle_t oh, daos_handle_t th, daos_size_t *size, daos_
 int
 daos_array_stat(daos_handle_t oh, daos_handle_t th, daos_array_stbuf_t *stbuf, daos_event_t *ev);
 
-/** Cut the array, or extend it with a hole. */
+/** Cut the array, or extend it with a hole. A cut that fails leaves a prefix of the array with at least @size cells. */
 int
 daos_array_set_size(daos_handle_t oh, daos_handle_t th, daos_size_t size, daos_event_t *ev);
 

@@ -8,8 +8,8 @@
  * A record that crosses the border of a chunk is stored by one transaction, so a client that pauses or dies leaves all of it or
  * nothing. The caller divides what is too large for that.
  *
- * A truncation punches chunks one after the other. An append that begins a chunk in between would stay behind a hole. So such an
- * append is a transaction that reads the chunk before, and a truncation looks at the end again after its punches.
+ * An append that begins a chunk during a truncation could stay behind a hole. So such an append is a transaction that reads the
+ * chunk before. A truncation may have listed its chunks before that append, so it looks at the end again after its punches.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
 #include <endian.h>
@@ -198,6 +198,18 @@ client_array_append_fit(daos_handle_t oh, size_t bytes)
 	return bytes;
 }
 
+/**
+ * A leader that has lost keys of the last chunk refuses its query, but the transaction counts that as a read all the same. The
+ * commit thus fails if the chunk changes after this query, which another replica or the record of the loss can answer.
+ */
+static int
+lost_end_confirm(const struct append *a)
+{
+	uint64_t size = 0;
+
+	return daos_array_get_size(a->oh, DAOS_TX_NONE, &size, NULL) ?: size == a->off ? 0 : -DER_EXIST;
+}
+
 /** Reads the end of the last chunk in @th, and follows it if it has grown. EXIST: the array may end in another chunk by now */
 static int
 end_confirm(struct append *a, daos_handle_t th)
@@ -213,7 +225,7 @@ end_confirm(struct append *a, daos_handle_t th)
 	if (rc == 0)
 		rc = daos_obj_query_key(oh, th, DAOS_GET_MAX | DAOS_GET_RECX, &dkey, &akey, &recx, NULL);
 	if (rc != 0 && rc != -DER_NONEXIST)
-		return rc;
+		return rc == -DER_IO ? lost_end_confirm(a) : rc;
 	end = recx.rx_idx + recx.rx_nr;
 	if (begins_at_border(a, 0))
 		return end == chunk_cells ? 0 : -DER_EXIST;

@@ -2,7 +2,7 @@
 """One target of a pool is full, and the others are not."""
 import errno, itertools, os, pathlib, time
 import pytest
-from cluster import Cluster, expect_right, wait_until
+from cluster import Cluster, wait_until
 from defects import outcome
 
 MIB = 1 << 20
@@ -111,7 +111,6 @@ def test_a_returning_rank_gets_space_from_a_later_file():
         assert [path.stat().st_size for path in (*older, youngest)] == [MIB] * len(older) + [1]
 
 
-@pytest.mark.known_defect('failed-truncation-changes-a-file')
 def test_a_truncation_that_fails_leaves_no_zeros():
     with Cluster(engines=2, targets=1, disk='256MiB') as c:
         c.up().pool('tank', '200MB', '--properties=rd_fac:0')
@@ -124,4 +123,4 @@ def test_a_truncation_that_fails_leaves_no_zeros():
             c.stop(f'server{host}')
             assert outcome(file.truncate, 0) == 'EIO'
             c.start_server(host)
-        expect_right(0 not in (c.mount(name='again') / 'file').read_bytes(), 'the file has zeros')
+        assert (c.mount(name='again') / 'file').read_bytes() in (b'', b'x' * 16 * MIB)

@@ -99,8 +99,6 @@ NOT_HERE(dc_cont_create_end)
 NOT_HERE(dc_tx_open_snap)
 NOT_HERE(dc_tx_close)
 NOT_HERE(dc_tx_close_task)
-NOT_HERE(dc_tx_open_task)
-NOT_HERE(dc_tx_commit_task)
 NOT_HERE(dc_tx_abort_task)
 NOT_HERE(dc_tx_restart_task)
 NOT_HERE(dc_obj_punch_akeys_task)
@@ -136,7 +134,6 @@ NOT_SHARED(dc_obj_list_open, struct client *cl, daos_handle_t coh, daos_handle_t
 NOT_SHARED(dc_obj_shards, struct client *cl, daos_handle_t oh, uint32_t *nr, d_rank_t *ranks, uint32_t *tgt_idxs)
 NOT_SHARED(dc_obj_id, struct client *cl, daos_handle_t oh, daos_obj_id_t *ret_oid)
 NOT_SHARED(dc_obj_view_open, struct client *cl, daos_handle_t oh, daos_epoch_t epoch, daos_handle_t *ret_th)
-NOT_SHARED(dc_obj_grps, struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 NOT_SHARED(dc_obj_anchor_key, struct client *cl, daos_handle_t oh, const daos_key_t *dkey, const daos_key_t *akey,
 	   daos_anchor_t *anchor)
 NOT_SHARED(dc_obj_list_damage, struct client *cl, daos_handle_t oh, uint64_t wait_ns, daos_change_cb_t cb, void *arg)
@@ -661,6 +658,26 @@ dc_obj_punch_dkeys_task(tse_task_t *task)
 	return op_end(task, found == 0 && (args->flags & DAOS_COND_PUNCH) ? -DER_NONEXIST : 0);
 }
 
+/** Changes take effect at once. The handle stays DAOS_TX_NONE. */
+int
+dc_tx_open_task(tse_task_t *task)
+{
+	return op_end(task, op_fails() ? fake.fail_rc : 0);
+}
+
+int
+dc_tx_commit_task(tse_task_t *task)
+{
+	return op_end(task, op_fails() ? fake.fail_rc : 0);
+}
+
+int
+dc_obj_grps(struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
+{
+	*ret_nr = 1;
+	return 0;
+}
+
 /** dkeys in the order of their first value; the anchor holds how many were listed. */
 int
 dc_obj_list_dkey_task(tse_task_t *task)
@@ -687,8 +704,7 @@ dc_obj_list_dkey_task(tse_task_t *task)
 		args->kds[nr++].kd_key_len = dkey.iov_len;
 		assert_int_equal(d_sgl_copy_in(args->sgl, &pos, dkey.iov_buf, dkey.iov_len), 0);
 	}
-	/* dkeys punched between two batches move the others forward: list from the start then */
-	skip = 0;
+	skip += nr;
 	memcpy(args->anchor->da_buf, &skip, sizeof(skip));
 	if (nr < *args->nr)
 		args->anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
@@ -743,7 +759,13 @@ dc_obj_update_at_end_task(tse_task_t *task)
 int
 dc_obj_update_beyond_task(tse_task_t *task)
 {
-	return dc_obj_update_task(task); /* With one client, the condition holds. */
+	daos_obj_rw_t *args = dc_task_get_args(task);
+
+	for (int i = 0; i < value_nr; i++)
+		if (value_is(&values[i], oid_of(args->oh).lo, args->dkey, &args->iods->iod_name) &&
+		    values[i].idx >= args->iods->iod_recxs->rx_idx)
+			return op_end(task, -DER_EXIST);
+	return dc_obj_update_task(task);
 }
 
 int

@@ -12,6 +12,7 @@
 #include "dfs/dfs_ext.h"
 #include "object/obj_rpc.h"
 #include "platform/platform.h"
+#include "vos/vos.h"
 
 #define CHUNK    4096u
 #define RECORD   "record"
@@ -43,6 +44,20 @@ __wrap_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc
 	if (CRT_OPC_MOD(opc) == CRT_MOD_OBJ && ++actor->request_nr == actor->pause_at)
 		actor->pause();
 	return __real_dc_req_create(task, rank, tag, opc, ret_rpc);
+}
+
+static _Atomic bool chunks_are_lost;
+
+typeof(vos_obj_query_key) __wrap_vos_obj_query_key, __real_vos_obj_query_key;
+
+/** A shard that has lost the last chunk still knows where the array ends, but refuses a query of that chunk. */
+MAY_YIELD int
+__wrap_vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, daos_epoch_t epoch, daos_key_t *dkey,
+			 daos_key_t *akey, daos_recx_t *recx, daos_size_t *ret_cell_size, daos_epoch_t *ret_max_write)
+{
+	if (chunks_are_lost && flags == (DAOS_GET_MAX | DAOS_GET_RECX))
+		return -DER_IO;
+	return __real_vos_obj_query_key(cont, oid, flags, epoch, dkey, akey, recx, ret_cell_size, ret_max_write);
 }
 
 static int
@@ -214,6 +229,14 @@ a_plain_log_gets_no_zeros(void **state)
 }
 
 static void
+a_lost_chunk_does_not_stop_an_append_behind_it(void **state)
+{
+	chunks_are_lost = true;
+	races_run(OC_SX);
+	chunks_are_lost = false;
+}
+
+static void
 write_far(void *arg)
 {
 	client_set_current(appender.client);
@@ -241,6 +264,78 @@ a_steady_writer_does_not_starve_a_truncation(void **state)
 	log_close();
 }
 
+static void
+append_chunk(void *arg)
+{
+	static char text[CHUNK];
+
+	client_set_current(appender.client);
+	memset(text, 'x', CHUNK);
+	appender.rc = appender.rc ?: dfs_append(appender.fs, appender.file, text, CHUNK, &(daos_off_t){0}, &(size_t){0});
+}
+
+static void
+append_before_each_request(void)
+{
+	OK(plat_thread_create("writer", append_chunk, NULL, &append_thread));
+	plat_thread_join(append_thread);
+	cutter.pause_at++;
+}
+
+static void
+a_fast_log_is_emptied_without_zeros(void **state)
+{
+	char        first;
+	daos_size_t bytes;
+	d_iov_t     iov;
+
+	log_open(0, CHUNK);
+	cutter.pause = append_before_each_request;
+	cutter.pause_at = 1;
+	OK(dfs_punch(cutter.fs, cutter.file, 0, DFS_MAX_FSIZE));
+	cutter.pause_at = 0;
+	OK(appender.rc);
+	d_iov_set(&iov, &first, 1);
+	OK(dfs_read(cutter.fs, cutter.file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, &bytes, NULL));
+	assert_true(bytes == 0 || first == 'x');
+	log_close();
+}
+
+static void
+write_last(void *arg)
+{
+	client_set_current(appender.client);
+	appender.rc = bytes_write(&appender, 4, 1);
+}
+
+static void
+write_last_now(void)
+{
+	OK(plat_thread_create("writer", write_last, NULL, &append_thread));
+	plat_thread_join(append_thread);
+}
+
+/** The truncation writes a zero there if it finds a hole. */
+static void
+a_new_last_byte_stays(void **state)
+{
+	for (unsigned at = 1;; at++) {
+		log_open(0, 4);
+		OK(bytes_write(&cutter, 9, 1));
+		cutter.request_nr = 0;
+		cutter.pause = write_last_now;
+		cutter.pause_at = at;
+		OK(dfs_punch(cutter.fs, cutter.file, 5, DFS_MAX_FSIZE));
+		cutter.pause_at = 0;
+		if (cutter.request_nr < at)
+			break;
+		OK(appender.rc);
+		assert_true(log_is_right(5));
+		log_close();
+	}
+	log_close();
+}
+
 int
 main(void)
 {
@@ -248,6 +343,9 @@ main(void)
 		cmocka_unit_test(a_progressive_log_gets_no_zeros),
 		cmocka_unit_test(a_plain_log_gets_no_zeros),
 		cmocka_unit_test(a_steady_writer_does_not_starve_a_truncation),
+		cmocka_unit_test(a_fast_log_is_emptied_without_zeros),
+		cmocka_unit_test(a_new_last_byte_stays),
+		cmocka_unit_test(a_lost_chunk_does_not_stop_an_append_behind_it),
 	};
 
 	return cmocka_run_group_tests_name("dfs/rotation", tests, start, stop);

@@ -37,10 +37,10 @@ if is_variable('testcluster_dep')
         dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dc_req_create,--wrap=obj_split_admit'),
       suite: 'dfs', protocol: 'exitcode', timeout: 300)
   endforeach
-  foreach name : ['read_leases', 'rotation']
+  foreach name, more : {'read_leases': '', 'rotation': ',--wrap=vos_obj_query_key', 'truncation': ',--wrap=dc_obj_grps'}
     test('dfs/' + name,
       executable(f'dfs_@name@_test', f'dfs_@name@_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
-        link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
+        link_args: '-Wl,--wrap=dc_req_create' + more), suite: 'dfs', protocol: 'exitcode', timeout: 300)
   endforeach
   test('dfs/ds3',
     executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
