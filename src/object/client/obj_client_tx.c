@@ -32,6 +32,7 @@
 #include "base/release.h"
 #include "object/obj_check.h"
 #include "object/client/obj_client_tx.h"
+#include "object/client/obj_place.h"
 
 static void
 tx_check(const struct obj_tx *tx)
@@ -662,11 +663,27 @@ prepare_commit(struct obj_op *op)
 	return rc == 0 && (op->req_flags & OBJ_RF_CSUM) ? obj_csum_commit(op, op->buf, op->part1.nr) : rc;
 }
 
+/** The decider would wait for a group that is out of service, and the other groups would wait with it. RF | DATA_LOSS */
+static int
+groups_check(const struct obj_tx *tx)
+{
+	const struct tx_op *own;
+	struct obj_where    where;
+
+	d_list_for_each(own, &tx->ops, link) {
+		int rc = obj_grp_where(own->obj, own->op.oid.id_shard, OBJ_LEADER, &where);
+
+		if (rc == -DER_RF || rc == -DER_DATA_LOSS)
+			return rc;
+	}
+	return 0;
+}
+
 static int
 fill_commit(struct obj_op *op, struct obj_part *part, void *in_)
 {
 	struct obj_tx_in *in = in_;
-	int               rc = 0;
+	int               rc = groups_check(op->tx->dt_data);
 
 	in->ops = (struct obj_tx_ops){.nr = part->nr, .v = op->buf};
 	in->decided_at = op->obj->decided_at;

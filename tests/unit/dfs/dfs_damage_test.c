@@ -275,6 +275,24 @@ test_list_agrees_with_reads(void **state)
 	assert_true(all_row_nr > DIR_NR * FILE_NR);
 }
 
+/** The decider of a transaction would wait for the missing group. One of the ranks does not hold that decider. */
+static void
+test_a_truncation_fails_at_once(void **state)
+{
+	dfs_obj_t  *file = world.files[0][FILE_NR - 1];
+	daos_size_t size;
+
+	for (d_rank_t rank = 0; rank < 2; rank++) {
+		map_change(POOL_MAP_EXCLUDE, rank);
+		assert_int_equal(dfs_get_size(world.fs, file, &size), EIO); /* The client learns of the exclusion. */
+		assert_int_equal(dfs_punch(world.fs, file, 0, DFS_MAX_FSIZE), EIO);
+		map_change(POOL_MAP_REINTEGRATE, rank);
+		wait_for_resync();
+		assert_int_equal(dfs_get_size(world.fs, file, &size), 0);
+		assert_int_equal(size, size_of_file(FILE_NR - 1));
+	}
+}
+
 static bool
 file_is_readable(dfs_t *fs, dfs_obj_t *file, uint32_t nr)
 {
@@ -573,6 +591,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_list_agrees_with_reads),
 		cmocka_unit_test(test_progressive_files_are_listed),
+		cmocka_unit_test(test_a_truncation_fails_at_once),
 		cmocka_unit_test(test_errors_end_the_list),
 	};
 	const struct CMUnitTest split_tests[] = {cmocka_unit_test(test_a_split_directory_is_listed)};
