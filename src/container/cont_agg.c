@@ -179,10 +179,12 @@ record_and_aggregate(struct cont_child *cc, daos_epoch_t epoch)
 	uint64_t version;
 	int      rc;
 
+	ult_mutex_lock(&cc->cc_tgt->spared_lock);
 	do {
 		version = cc->cc_snaps_version;
 		rc = vos_spared_store(cc->cc_vos, MIN_OF(epoch, version));
 	} while (rc == 0 && version != cc->cc_snaps_version);
+	ult_mutex_unlock(&cc->cc_tgt->spared_lock);
 	return vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
 }
 
@@ -400,6 +402,7 @@ cont_agg_start(struct cont_tgt *tgt)
 	tgt->lag_ns = AGG_LAG_NS;
 	ult_eventual_init(&tgt->wake);
 	ult_eventual_init(&tgt->hurry);
+	ult_mutex_init(&tgt->spared_lock);
 	ult_mutex_init(&tgt->reclaim.lock);
 	ult_mutex_init(&tgt->reclaim.trim_lock);
 	ult_cond_init(&tgt->reclaim.moved);

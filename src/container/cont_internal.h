@@ -393,6 +393,7 @@ struct cont_tgt {
 	uint64_t              delay_ns;  /**< between passes, at least */
 	uint64_t              lag_ns;    /**< what is younger isn't aggregated */
 	uint32_t              late_nr;   /**< the change_nr of all handles that have left `hdls` */
+	struct ult_mutex      spared_lock; /**< A recovered service must not see a record of vos_spared.h that is half stored. */
 	struct cont_reclaim   reclaim;
 	struct pl_groups     *lost_groups[8]; /**< caches, by the index of a loss */
 };

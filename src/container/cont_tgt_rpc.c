@@ -210,6 +210,7 @@ survey_one(struct cont_tgt *tgt, const void *arg)
 
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc;
+	ult_mutex_lock(&tgt->spared_lock);
 	rc = vos_spared_moments(vos, &cont_timeline_of(in->timeline.v, in->timeline.nr)->history.kept, &intact);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++)
 		raise_to(&survey->removed[tier], intact.from[tier]);
@@ -217,6 +218,7 @@ survey_one(struct cont_tgt *tgt, const void *arg)
 		rc = vos_spared_lacks(vos, in->snaps.epochs.v[i], &lacks);
 		raise_to(&survey->removed[VOS_TIER_NR + i], lacks);
 	}
+	ult_mutex_unlock(&tgt->spared_lock);
 	vos_cont_close(vos);
 	return rc;
 }

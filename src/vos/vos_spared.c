@@ -156,10 +156,11 @@ head_advance(struct vos_spared_df head, const struct vos_moments *kept, daos_epo
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++) {
 		daos_epoch_t from = kept->from[tier] ?: until;
 
-		if (from <= head.from[tier])
-			continue;
-		head.from[tier] = from;
-		head.ended = (head.ended & ~(1U << tier)) | (kept->from[tier] == 0) << tier;
+		if (kept->from[tier] != 0) /* A recovery can turn a tier on again with its old bound. */
+			head.ended &= ~(1U << tier);
+		else if (from > head.from[tier])
+			head.ended |= 1U << tier;
+		head.from[tier] = MAX_OF(head.from[tier], from);
 	}
 	return head;
 }

@@ -5,6 +5,7 @@
  */
 #include "vos_test_util.h"
 #include "vos/vos_lifetime.h"
+#include "vos/vos_spared.h"
 #include "vos/vos_timeline.h"
 
 #define KEY_NR    8U /**< The bits of a key's number choose its object, its dkey and its akey. Odd keys are single values. */
@@ -342,6 +343,23 @@ a_history_keeps_one_version_for_each_second(void **state)
 	rig_fini(&w.rig);
 }
 
+/** A recovered service can turn a history on again. A second recovery must not take its new moments for reclaimed ones. */
+static void
+a_history_that_returns_has_not_ended(void **state)
+{
+	struct vos_timeline off = {0}, on = {.kept.from[VOS_SECONDS] = 100 * SECOND};
+	struct vos_moments  intact;
+	struct rig          rig;
+
+	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	assert_int_equal(vos_cont_set_timeline(rig.cont, &off) ?: vos_spared_store(rig.cont, 200 * SECOND), 0);
+	assert_int_equal(vos_cont_set_timeline(rig.cont, &on) ?: vos_spared_store(rig.cont, 200 * SECOND), 0);
+	assert_int_equal(vos_aggregate(rig.cont, 900 * SECOND, NULL, NULL), 0);
+	assert_int_equal(vos_spared_moments(rig.cont, &on.kept, &intact), 0);
+	assert_int_equal(intact.from[VOS_SECONDS], 200 * SECOND);
+	rig_fini(&rig);
+}
+
 static int
 group_run(void)
 {
@@ -350,6 +368,7 @@ group_run(void)
 		cmocka_unit_test(a_rollback_restores_the_record_size),
 		cmocka_unit_test(a_later_rollback_ends_the_epochs_that_replicas_share),
 		cmocka_unit_test(a_history_keeps_one_version_for_each_second),
+		cmocka_unit_test(a_history_that_returns_has_not_ended),
 	};
 
 	return cmocka_run_group_tests_name("vos/timeline", tests, NULL, NULL);
