@@ -370,6 +370,21 @@ reads_check_rollback(const struct obj_call *call, const struct obj_tx_in *in)
 	return 0;
 }
 
+/** Only a client that still waits continues a long attempt. Otherwise a punch could follow writes made after its failure. */
+static MAY_YIELD int
+run_until_free(struct obj_call *call, struct obj_body *body)
+{
+	uint64_t begun_ns = plat_now_ns();
+	int      rc;
+
+	while ((rc = obj_change_run(call, body)) == -DER_TX_BUSY) {
+		if (!call->member && plat_now_ns() - begun_ns > PART_NS_MAX)
+			return -DER_AGAIN;
+		ult_sleep_ns(PAUSE_NS / 4 + plat_random() % PAUSE_NS);
+	}
+	return rc;
+}
+
 static MAY_YIELD int
 do_tx(struct obj_call *call, const void *vin)
 {
@@ -403,8 +418,7 @@ do_tx(struct obj_call *call, const void *vin)
 	call->member_in = &mine;
 	if (note.id.hlc != 0)
 		d_iov_set(&call->note, &note, sizeof(note));
-	while ((rc = obj_change_run(call, &body)) == -DER_TX_BUSY)
-		ult_sleep_ns(PAUSE_NS / 4 + plat_random() % PAUSE_NS);
+	rc = run_until_free(call, &body);
 	call->member_in = NULL;
 	return rc;
 }
@@ -518,8 +532,10 @@ serve_part(struct obj_call *call, int rc)
 	}
 	call->out->rc = rc == -DER_ALREADY ? 0 : rc; /* an earlier copy of the request */
 	(void)!crt_reply_send(call->rpc);
-	if (promised)
+	if (promised) {
 		dtx_part_end(&lead, &note);
+		ds_cont_changed(call->hdl, call->epoch);
+	}
 	if (promised && call->ec.cell_bytes != 0)
 		obj_ec_aggregate_soon(call);
 	obj_lease_change_end(call);

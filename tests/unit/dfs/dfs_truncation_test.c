@@ -229,6 +229,8 @@ a_full_pool_allows_a_truncation(void **state)
 	OK(dfs_punch(full, file, 5, DFS_MAX_FSIZE));
 	OK(dfs_get_size(full, file, &size));
 	assert_int_equal(size, 5);
+	OK(dfs_write(full, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0,
+		     NULL)); /* Each target knows that it can reclaim. */
 	OK(dfs_release(file));
 	OK(dfs_umount(full));
 	OK(daos_cont_close(cont, NULL));
