@@ -11,7 +11,6 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
-#include "bio/bio_fault.h"
 #include "pool/pool_internal.h"
 
 MAY_YIELD int
@@ -101,16 +100,11 @@ mark_create(void *arg)
 	return bio_blob_create(mark->dev, &mark->id, BIO_CLUSTER_BYTES);
 }
 
-/** A faulty device keeps its mark, and the start at which it returns decides again. */
 static int
 mark_destroy(void *arg)
 {
 	struct mark *mark = arg;
 
-	if (bio_dev_is_faulty(mark->dev)) {
-		bio_blob_forget(mark->dev, &mark->id);
-		return 0;
-	}
 	return bio_blob_destroy(mark->dev, &mark->id);
 }
 

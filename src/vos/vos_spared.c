@@ -149,14 +149,17 @@ head_covers(const struct vos_spared_df *head, daos_epoch_t epoch)
 	return epoch < head->until && !vos_moments_have(&moments, epoch);
 }
 
+/** A recovery can turn a tier on again with its old bound. Aggregation has meanwhile reclaimed its moments up to @floor. */
 static struct vos_spared_df
-head_advance(struct vos_spared_df head, const struct vos_moments *kept, daos_epoch_t until)
+head_advance(struct vos_spared_df head, const struct vos_moments *kept, daos_epoch_t until, daos_epoch_t floor)
 {
 	head.until = MAX_OF(head.until, until);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++) {
 		daos_epoch_t from = kept->from[tier] ?: until;
 
-		if (kept->from[tier] != 0) /* A recovery can turn a tier on again with its old bound. */
+		if (kept->from[tier] != 0 && from < head.from[tier] && (head.ended & (1U << tier)))
+			from = floor + 1;
+		if (kept->from[tier] != 0)
 			head.ended &= ~(1U << tier);
 		else if (from > head.from[tier])
 			head.ended |= 1U << tier;
@@ -183,7 +186,8 @@ snaps_remove(struct place *place, const daos_epoch_t *snaps, uint32_t nr)
 }
 
 MAY_YIELD static int
-record_store(struct place *place, const daos_epoch_t *snaps, uint32_t nr, struct vos_moments kept, daos_epoch_t until)
+record_store(struct place *place, const daos_epoch_t *snaps, uint32_t nr, struct vos_moments kept, daos_epoch_t until,
+	     daos_epoch_t floor)
 {
 	int                  rc = snaps_remove(place, snaps, nr) ?: place_find(place, 0);
 	struct vos_spared_df head = place->found;
@@ -193,7 +197,7 @@ record_store(struct place *place, const daos_epoch_t *snaps, uint32_t nr, struct
 			continue;
 		rc = place_find(place, snaps[i]) ?: place_put(place, &place->key);
 	}
-	head = head_advance(head, &kept, until);
+	head = head_advance(head, &kept, until, floor);
 	return rc ?: place_find(place, 0) ?: place_put(place, &head);
 }
 
@@ -208,7 +212,7 @@ vos_spared_store(struct vos_cont *cont, daos_epoch_t until)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < cont->snap_nr; i++)
 		snaps[i] = cont->snaps[i];
-	rc = record_store(&place, snaps, cont->snap_nr, cont->timeline.kept, until);
+	rc = record_store(&place, snaps, cont->snap_nr, cont->timeline.kept, until, cont->df->floor);
 	free(snaps);
 	return rc;
 }

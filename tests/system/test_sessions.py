@@ -122,7 +122,7 @@ def test_a_silent_mount_loses_only_the_lock_that_another_one_wants(c, mount, fil
         fcntl.flock(rival, fcntl.LOCK_EX)
         store(rival, b'newer')
     assert outcome(os.pread, wanted, 9, 0) == 'EIO'  # or a reader would mix two versions
-    assert outcome(os.copy_file_range, wanted, unwanted, 5, 0, 0) == 'EIO'
+    assert outcome(os.copy_file_range, wanted, unwanted, 5, 0, 0) == 'EIO' and os.pread(idle_rival, 5, 0) == b''
     assert_write_is_refused(wanted)
     store(unwanted, b'still mine')
     assert os.pread(unwanted, 10, 0) == b'still mine'

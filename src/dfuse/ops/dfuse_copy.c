@@ -154,7 +154,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
 		dfuse_priv_kill(d, c.to, fuse_req_ctx(req));
 	dfuse_inode_accessed(d, c.from, O_RDONLY);
-	rc = range_copy(&c) ?: dfuse_locks_confirm(d, run, c.from);
+	rc = dfuse_locks_confirm(d, run, c.from) ?: range_copy(&c) ?: dfuse_locks_confirm(d, run, c.from);
 	if (rc == 0 && c.bytes > 0)
 		dfuse_file_reached(c.to, to_at + c.bytes);
 	if (rc != 0)

@@ -287,19 +287,16 @@ needs_owner(int to_set)
 	return !(to_set & FUSE_SET_ATTR_SIZE) && (to_set & now) != now;
 }
 
-/**
- * For a truncation that may be the kernel's own, which must remove no bytes. The kernel ignores the result of that one. A program
- * has to learn that the file has kept another size.
- */
+/** The kernel ignores the result of its own truncation. A program has to learn that the file has kept another size. */
 static MAY_YIELD int
-truncate_unless_shorter(struct dfuse_inode *inode, struct stat *st)
+truncation_refuse(struct dfuse_inode *inode, struct stat *st)
 {
 	daos_size_t size;
 	int         rc = dfs_get_size(inode->cont->dfs, inode->obj, &size);
 
-	if (rc != 0 || size > (daos_size_t)st->st_size)
-		return rc ?: EIO;
-	return size == (daos_size_t)st->st_size ? dfuse_inode_stat(inode, st) : set_attr(inode, st, DFS_SET_ATTR_SIZE, 0);
+	if (rc != 0)
+		return rc;
+	return size == (daos_size_t)st->st_size ? dfuse_inode_stat(inode, st) : EIO;
 }
 
 MAY_YIELD void
@@ -323,7 +320,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
 	else if (flags == DFS_SET_ATTR_SIZE && fi != NULL && dfuse_direct_take_failure(inode, fi->fh))
-		rc = truncate_unless_shorter(inode, &st);
+		rc = truncation_refuse(inode, &st);
 	else if ((rc = (flags & DFS_SET_ATTR_SIZE) && fi == NULL ? dfuse_name_confirm(inode) : 0) == 0) /* truncate(2) */
 		rc = set_attr(inode, &st, flags, needs_owner(to_set) ? fuse_req_ctx(req)->uid : 0);
 	if (rc != 0)

@@ -685,8 +685,6 @@ fill_commit(struct obj_op *op, struct obj_part *part, void *in_)
 	struct obj_tx_in *in = in_;
 	int               rc = groups_check(op->tx->dt_data);
 
-	if (rc != 0 && part->unheard) /* An earlier copy may have committed before the group failed. */
-		return -DER_TX_UNCERTAIN;
 	in->ops = (struct obj_tx_ops){.nr = part->nr, .v = op->buf};
 	in->decided_at = op->obj->decided_at;
 	in->cell_bytes = (uint32_t)op->obj->cont->dc_props.ec_cell_bytes;

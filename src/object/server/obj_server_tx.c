@@ -370,7 +370,7 @@ reads_check_rollback(const struct obj_call *call, const struct obj_tx_in *in)
 	return 0;
 }
 
-/** Only a client that still waits continues a long attempt. Otherwise a punch could follow writes made after its failure. */
+/** Only a client that still waits continues a long attempt. Otherwise a punch could come long after its failure. */
 static MAY_YIELD int
 run_until_free(struct obj_call *call, struct obj_body *body)
 {

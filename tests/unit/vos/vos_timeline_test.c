@@ -353,11 +353,12 @@ a_history_that_returns_has_not_ended(void **state)
 
 	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
 	assert_int_equal(vos_cont_set_timeline(rig.cont, &off) ?: vos_spared_store(rig.cont, 200 * SECOND), 0);
+	assert_int_equal(vos_aggregate(rig.cont, 300 * SECOND, NULL, NULL), 0);
 	assert_int_equal(vos_cont_set_timeline(rig.cont, &on) ?: vos_spared_store(rig.cont, 200 * SECOND), 0);
 	assert_int_equal(vos_aggregate(rig.cont, 900 * SECOND, NULL, NULL), 0);
 	assert_int_equal(vos_spared_moments(rig.cont, &on.kept, &intact), 0);
-	assert_int_equal(intact.from[VOS_SECONDS], 200 * SECOND);
 	rig_fini(&rig);
+	assert_int_equal(intact.from[VOS_SECONDS], 300 * SECOND + 1);
 }
 
 static int
