@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that test_intercept.py runs with libioil loaded: intercepted.py NAME DIRECTORY [ARGUMENT]."""
-import ctypes, errno, fcntl, mmap, os, random, resource, signal, struct, subprocess, sys, tempfile, threading
+import contextlib, ctypes, errno, fcntl, mmap, os, random, resource, signal, struct, subprocess, sys, tempfile, threading
 from collections.abc import Callable
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -125,6 +125,19 @@ def family() -> None:
     write(b'e')
     data = content('family')
     assert sorted(data[i:i + size] for i in range(0, len(data), size)) == [bytes([b]) * size for b in b'\0abcde' for _ in range(8)]
+
+
+def lost_write() -> None:
+    """The quota refuses the bytes only when dfuse stores them. The library leaves a call with a flag to the kernel."""
+    writer = os.open('file', os.O_RDWR)
+    assert os.pwritev(writer, [b'lost'], 5 << 30, os.RWF_HIPRI) == 4
+    os.fstat(writer)
+    latecomer = os.open('file', os.O_RDWR)
+    for fd in (latecomer, writer):
+        with contextlib.suppress(OSError):
+            os.pwrite(fd, b'S', 0)
+        fails(errno.EDQUOT, os.fsync, fd)
+    assert os.pread(writer, 100, 1) == b'tored'
 
 
 def growing() -> None:

@@ -96,6 +96,20 @@ def test_threads_fork_and_exec() -> None:
         assert counts(r)[1] >= 16 and 'and 8 writes' in r.err and 'through the mount' not in r.err, r
 
 
+def test_fsync_learns_of_a_lost_write() -> None:
+    c = system()
+    c.cont('tank', 'limited')
+    c.daos('fs', 'set-quota', 'tank', 'limited', '--bytes', '2GiB', check=True)  # dfuse buffers nothing within 1 GiB of it
+    mount = c.mount('tank', 'limited', '--disable-caching', name='limited')
+    (mount / 'file').write_bytes(b'stored')
+    c.umount(mount)
+    c.mount('tank', 'limited', name='limited')
+    try:
+        assert counts(program('lost_write', 'limited'))[0] == 1
+    finally:
+        c.umount(mount)
+
+
 def test_sizes_are_known_at_once() -> None:
     for mount in MOUNTS:
         assert counts(program('growing', mount))[1] >= 59

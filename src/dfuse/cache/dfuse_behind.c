@@ -773,13 +773,33 @@ dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh)
 	return rc;
 }
 
+static bool
+failure_is_for_sync(const struct behind_failure *failure, uint64_t fh)
+{
+	return failure_is_news(failure, fh) && (was_open_at(failure, fh) || failure->told_nr == 0);
+}
+
+MAY_YIELD bool
+dfuse_behind_has_sync_error(struct dfuse_inode *inode, uint64_t fh)
+{
+	struct dfuse_behind *file = inode->behind;
+	bool                 has_error;
+
+	if (file == NULL)
+		return false;
+	ult_mutex_lock(&file->lock);
+	has_error = failure_is_for_sync(&file->failure, fh);
+	ult_mutex_unlock(&file->lock);
+	return has_error;
+}
+
 /** Without memory to remember @fh, it gets the error again. */
 static int
 failure_tell(struct behind_failure *failure, uint64_t fh)
 {
 	uint64_t *told;
 
-	if (!failure_is_news(failure, fh) || (!was_open_at(failure, fh) && failure->told_nr > 0))
+	if (!failure_is_for_sync(failure, fh))
 		return 0;
 	told = realloc(failure->told, (failure->told_nr + 1) * sizeof(*told));
 	if (told != NULL) {

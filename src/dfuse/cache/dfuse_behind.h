@@ -24,6 +24,8 @@ MAY_YIELD int dfuse_behind_flush_all(struct dfuse *d) MUST_CHECK;
 MAY_YIELD int dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** The same for close. */
 MAY_YIELD int dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
+/** Would dfuse_behind_sync_error() return an error? This does not use it up. */
+MAY_YIELD bool dfuse_behind_has_sync_error(struct dfuse_inode *inode, uint64_t fh);
 /** A program is going to read the file without the mount, so its writes are not buffered any more. ENOMEM */
 MAY_YIELD int dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 bool          dfuse_behind_is_bypassed(const struct dfuse_inode *inode);
