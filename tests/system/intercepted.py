@@ -140,6 +140,18 @@ def lost_write() -> None:
     assert os.pread(writer, 100, 1) == b'tored'
 
 
+def two_hosts() -> None:
+    """The writes keep the file from having a read lease. The library leaves a call with a flag to the kernel."""
+    fd, page = create('two-hosts'), bytearray(4096)
+    os.write(fd, bytes(2 * MIB))
+    os.pwritev(fd, [b'own'], MIB, os.RWF_HIPRI)  # after this, dfuse shows no new time within a read
+    other = os.open(f'{sys.argv[3]}/two-hosts', os.O_WRONLY)
+    for n in range(1, 100):
+        os.pwritev(other, [bytes([n])], 0, os.RWF_HIPRI)
+        os.pwrite(fd, b'own', MIB)
+        assert os.preadv(fd, [page], 0, os.RWF_HIPRI) == 4096 and page[0] == n, (n, page[0])
+
+
 def growing() -> None:
     """The size is right after each write, while another thread's writes make the kernel drop pages."""
     def overwrite() -> None:

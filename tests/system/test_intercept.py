@@ -110,6 +110,15 @@ def test_fsync_learns_of_a_lost_write() -> None:
         c.umount(mount)
 
 
+def test_a_write_hides_none_of_another_host() -> None:
+    c = system()
+    other = c.mount('tank', 'cached', '--disable-caching', name='other')
+    try:
+        assert counts(program('two_hosts', 'cached', other))[1] == 100
+    finally:
+        c.umount(other)
+
+
 def test_sizes_are_known_at_once() -> None:
     for mount in MOUNTS:
         assert counts(program('growing', mount))[1] >= 59

@@ -235,6 +235,8 @@ bypass_learn(struct dfuse *d, struct dfuse_inode *inode, const struct dfuse_bypa
 
 	ult_rwlock_wrlock(&inode->lock);
 	inode->st_until_ns = inode->asked_ns = 0; /* only the engines know its time and its blocks */
+	if (inode->cont->readlease != NULL && !inode->gone_set) /* It may hide an earlier write of another client. */
+		inode->pages_doubted = true;
 	if (is_plausible(inode, range->epoch))
 		inode->pages_at = MAX_OF(inode->pages_at, range->epoch);
 	ult_rwlock_unlock(&inode->lock);
