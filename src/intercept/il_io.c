@@ -116,13 +116,10 @@ pages_send(const struct call *c)
 	return sync_file_range(c->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
 }
 
+/** Selects the part, if the client may move it. Otherwise the kernel must, unless the call has failed. */
 static bool
-part_by_client(struct call *c, size_t end)
+part_admit(struct call *c, size_t end)
 {
-	off_t  offset = c->offset + (off_t)c->done;
-	size_t bytes = 0;
-	int    rc;
-
 	/* What the kernel holds back comes first. It tells of a failure only once, so this call must, whatever it has done. */
 	if (pages_send(c) != 0) {
 		c->done = 0;
@@ -131,9 +128,23 @@ part_by_client(struct call *c, size_t end)
 	part_select(c, end);
 	for (int i = 0; i < c->part_nr; i++)
 		if (!il_memory_prepare(c->part[i].iov_base, c->part[i].iov_len, !c->write))
-			return part_by_kernel(c, end);
-	if (c->write && ioctl(c->fd, DFUSE_IOCTL_BYPASS_MAY_WRITE) != 0 && errno != ENOTTY)
-		return errno == EXDEV ? part_by_kernel(c, end) : part_failed(c);
+			return false;
+	if (!c->write || ioctl(c->fd, DFUSE_IOCTL_BYPASS_MAY_WRITE) == 0 || errno == ENOTTY)
+		return true;
+	return errno == EXDEV ? false : part_failed(c);
+}
+
+static bool
+part_by_client(struct call *c, size_t end)
+{
+	off_t  offset = c->offset + (off_t)c->done;
+	size_t bytes = 0;
+	int    rc;
+
+	if (c->write && c->done == 0) /* call_run() has admitted it, and no part has made a page dirty since */
+		part_select(c, end);
+	else if (!part_admit(c, end))
+		return c->error == 0 && part_by_kernel(c, end);
 	if (c->write && c->file->write_back)
 		mtime_keep_up(c);
 	rc = il_client_store()->transfer(c->file->object, c->write, c->part, c->part_nr, offset, &bytes);
@@ -169,19 +180,32 @@ parts_run(struct call *c)
 		(void)part_by_kernel(c, c->bytes);
 }
 
-/** The position is moved first, in one step: threads and processes that share it get ranges of their own. */
+/** If another writer has taken the next range, a later write would overwrite its bytes. A reader must skip no bytes. */
+static void
+position_give_back(const struct call *c)
+{
+	if (!c->write || lseek(c->fd, 0, SEEK_CUR) == c->offset + (off_t)c->bytes)
+		(void)lseek(c->fd, -(off_t)(c->bytes - c->done), SEEK_CUR);
+}
+
+/**
+ * The position is moved before the transfer, in one step: threads and processes that share it get ranges of their own. A range
+ * cannot always be given back, so a write that the client may not make takes none.
+ */
 static bool
 call_run(struct call *c)
 {
 	bool at_position = c->offset == IL_AT_POSITION;
 
+	if (c->write && !part_admit(c, c->bytes))
+		return c->error != 0;
 	if (at_position)
 		c->offset = lseek(c->fd, (off_t)c->bytes, SEEK_CUR) - (off_t)c->bytes;
 	if (c->offset < 0 || c->offset > INT64_MAX - (off_t)c->bytes)
 		return false;
 	parts_run(c);
 	if (at_position && c->done < c->bytes)
-		(void)lseek(c->fd, -(off_t)(c->bytes - c->done), SEEK_CUR);
+		position_give_back(c);
 	return true;
 }
 

@@ -127,6 +127,24 @@ def family() -> None:
     assert sorted(data[i:i + size] for i in range(0, len(data), size)) == [bytes([b]) * size for b in b'\0abcde' for _ in range(8)]
 
 
+def failing_neighbour() -> None:
+    """Writes that fail move no record of a thread that shares their position."""
+    def fail() -> None:
+        while not done.is_set():
+            libc.write(fd, None, 4096)
+
+    fd, done, records = create('neighbour'), threading.Event(), [bytes([n]) * 4096 for n in range(1, 101)]
+    other = threading.Thread(target=fail)
+    other.start()
+    try:
+        for record in records:
+            assert os.write(fd, record) == len(record)
+    finally:
+        done.set()
+        other.join()
+    assert content('neighbour') == b''.join(records)
+
+
 def lost_write() -> None:
     """The quota refuses the bytes only when dfuse stores them. The library leaves a call with a flag to the kernel."""
     writer = os.open('file', os.O_RDWR)

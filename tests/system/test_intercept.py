@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """libioil: programs get the same results with it as without, and their data does not pass the mount."""
 import contextlib, fcntl, os, pathlib, re, signal, struct, subprocess, sys
+from collections.abc import Callable, Iterator
 import pytest
 import cluster
 from configurations import System
@@ -96,6 +97,10 @@ def test_threads_fork_and_exec() -> None:
         assert counts(r)[1] >= 16 and 'and 8 writes' in r.err and 'through the mount' not in r.err, r
 
 
+def test_a_failed_write_spares_the_records_of_others() -> None:
+    assert counts(program('failing_neighbour'))[1] == 100
+
+
 def test_fsync_learns_of_a_lost_write() -> None:
     c = system()
     c.cont('tank', 'limited')
@@ -127,6 +132,35 @@ def test_sizes_are_known_at_once() -> None:
 def test_a_killed_program_loses_nothing() -> None:
     assert program('killed', check=False).rc == -signal.SIGKILL
     assert (system().dir / 'cached/killed').read_bytes() == b'k' * MIB
+
+
+@contextlib.contextmanager
+def waiting_writer(c: cluster.Cluster, fd: int, size: int, before: Callable[[], object] = lambda: None) -> Iterator[subprocess.Popen]:
+    """A child that shares @fd writes 4 MiB. After @before, its write of @size bytes waits for the engines until the block ends."""
+    code = f'import os\nprint(os.write({fd}, b"w" * {4 * MIB}), flush=True)\ninput()\nos.write({fd}, b"w" * {size})'
+    env = {**c.env, 'LD_PRELOAD': str(LIBRARY)}
+    with subprocess.Popen([sys.executable, '-c', code], env=env, pass_fds=[fd], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
+        assert int(p.stdout.readline()) == 4 * MIB
+        before()
+        with c.engines_stopped():
+            p.stdin.write(b'\n')
+            cluster.wait_until('it has taken its range', lambda: os.lseek(fd, 0, os.SEEK_CUR) == 4 * MIB + size)
+            cluster.wait_until('it waits', lambda: 'poll' in pathlib.Path(f'/proc/{p.pid}/wchan').read_text())
+            yield p
+
+
+def test_a_failed_write_gives_back_no_range_of_another() -> None:
+    c = system()
+    c.cont('tank', 'evicted')
+    mount = c.mount('tank', 'evicted', '--disable-caching', name='evicted')
+    try:
+        with contextlib.suppress(OSError), open(mount / 'file', 'wb', 0) as f:
+            with waiting_writer(c, f.fileno(), MIB, lambda: c.daos('cont', 'evict', 'tank', 'evicted', '--all', check=True)) as p:
+                end = f.seek(MIB, os.SEEK_CUR)  # as another intercepted write
+            position = f.tell()
+        assert p.returncode == 1 and position == end
+    finally:
+        c.umount(mount)
 
 
 def test_descriptors_and_signals_stay_the_programs() -> None:
