@@ -187,6 +187,8 @@ const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
 
 /** Does the entry of @obj still exist? ENOENT: it was removed or replaced, or renamed and not followed */
 int dfs_obj_confirm(dfs_obj_t *obj) MUST_CHECK;
+/** Does an engine still accept the container handle of @obj, which may have been removed? No cache answers. EINVAL: evicted */
+int dfs_handle_confirm(dfs_obj_t *obj) MUST_CHECK;
 /** Does @dir still exist, under whatever name? Sends no request for the root, or if a lease says so. ENOENT */
 int dfs_dir_confirm(dfs_obj_t *dir) MUST_CHECK;
 /** Counts the reads of @file that returned zeros for a hole. If a read leaves it unchanged, all its bytes were stored ones. */

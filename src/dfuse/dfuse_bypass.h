@@ -73,3 +73,8 @@ struct dfuse_bypass_dir {
  * EXDEV: write through the mount, which keeps the accounts of quotas however the program ends
  */
 #define DFUSE_IOCTL_BYPASS_MAY_WRITE _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 34)
+/**
+ * After the library has connected: do the engines still accept the mount's handle? If so, a later eviction of all handles, as for
+ * a rollback, ends the library's too. ENOTTY: an older mount | any other error: use the mount
+ */
+#define DFUSE_IOCTL_BYPASS_CONFIRM _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 36)

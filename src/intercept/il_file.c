@@ -10,6 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include "base/invariants.h"
 #include "base/util.h"
@@ -87,6 +88,19 @@ min_bytes_of(bool paged)
 	return paged && !il_options.eager ? IL_LARGE_BYTES : 1;
 }
 
+/** The client's handle may be newer than a rollback or an eviction that has ended @fd, and that the mount has not noticed. */
+static bool
+object_open(int fd, struct dfuse_bypass_file *where, struct il_object **ret_object)
+{
+	if (!il_client_open(where, ret_object))
+		return false;
+	if (ioctl(fd, DFUSE_IOCTL_BYPASS_CONFIRM) == 0 || errno == ENOTTY)
+		return true;
+	il_report_fault("the mount cannot reach the file", strerror(errno));
+	il_client_store()->close(*ret_object);
+	return false;
+}
+
 /** With a reference for the caller and one for the slot. */
 static struct il_file *
 file_open(int fd, size_t bytes, const struct statx *stx)
@@ -95,7 +109,7 @@ file_open(int fd, size_t bytes, const struct statx *stx)
 	struct il_file           *file = calloc(1, sizeof(*file));
 
 	if (where == NULL || file == NULL || ioctl(fd, DFUSE_IOCTL_BYPASS_FILE, where) != 0 || where->magic != DFUSE_BYPASS_MAGIC ||
-	    bytes < min_bytes_of(where->paged) || !il_client_open(where, &file->object)) {
+	    bytes < min_bytes_of(where->paged) || !object_open(fd, where, &file->object)) {
 		free(where);
 		free(file);
 		return NULL;

@@ -227,6 +227,21 @@ def test_an_eviction_without_a_rollback_lasts(c):
     c.daos('cont', 'destroy', 'tank', c.label, check=True)
 
 
+@pytest.mark.parametrize('option', ['--export', '--disable-caching'])
+def test_an_interception_library_does_not_revive_an_old_descriptor(c, option):
+    """The first write, which has a flag, goes through the mount. So the library connects only after the rollback."""
+    code = f'''import os, subprocess
+fd = os.open("{mount(c, 'old', option)}/changed", os.O_WRONLY)
+os.pwritev(fd, [b"bad"], 0, os.RWF_HIPRI)
+os.fsync(fd)
+subprocess.run("daos cont rollback tank {c.label} --snap good --evict".split(), env=os.environ | dict(LD_PRELOAD=""), check=True)
+print("rolled back")
+os.write(fd, b"late")'''
+    r = c.run(sys.executable, '-c', code, env={'LD_PRELOAD': str(cluster.build.resolve() / 'src/intercept/libioil.so'), 'D_IL_EAGER': '1'})
+    assert files(mount(c, 'fresh')) == GOOD
+    assert 'rolled back' in r.out and 'OSError' in r.err, r
+
+
 @pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 @pytest.mark.parametrize('has_noticed', [False, True])
 def test_the_next_daemon_does_not_finish_old_changes(c, has_noticed):

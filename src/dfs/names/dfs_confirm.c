@@ -27,6 +27,14 @@ dfs_obj_confirm(dfs_obj_t *obj)
 	return dfs_with_entry(obj->dfs, obj, DFS_USE_READ, entry_matches, NULL);
 }
 
+int
+dfs_handle_confirm(dfs_obj_t *obj)
+{
+	int rc = dfs_with_entry(obj->dfs, obj, DFS_USE_READ, entry_matches, NULL);
+
+	return rc == ENOENT ? 0 : rc;
+}
+
 uint64_t
 dfs_file_hole_read_nr(dfs_obj_t *file)
 {

@@ -196,6 +196,20 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 }
 
 static MAY_YIELD void
+reply_bypass_confirm(fuse_req_t req, struct dfuse_inode *inode)
+{
+	int rc;
+
+	ult_rwlock_rdlock(&inode->lock);
+	rc = dfs_handle_confirm(inode->obj);
+	ult_rwlock_unlock(&inode->lock);
+	if (rc == 0)
+		fuse_reply_ioctl(req, 0, NULL, 0);
+	else
+		dfuse_reply_err(req, rc);
+}
+
+static MAY_YIELD void
 reply_bypass_dir(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 {
 	struct dfuse_bypass_dir *dir = calloc(1, sizeof(*dir));
@@ -318,6 +332,8 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		fuse_reply_ioctl(req, 0, &user, sizeof(user));
 	else if (cmd == DFUSE_IOCTL_BYPASS_FILE && is_file && out_bytes >= sizeof(struct dfuse_bypass_file))
 		reply_bypass_file(req, inode, fi->fh);
+	else if (cmd == DFUSE_IOCTL_BYPASS_CONFIRM && is_file)
+		reply_bypass_confirm(req, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_WROTE && is_file && in_bytes >= sizeof(struct dfuse_bypass_range))
 		reply_bypass_wrote(req, inode, fi->fh, in_buf);
 	else if (cmd == DFUSE_IOCTL_BYPASS_DIR && inode->cont != NULL && !is_file && d->marks != NULL &&
