@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 import pytest
 import cluster
 from configurations import System
+from defects import attempts
 
 MIB = 1 << 20
 LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
@@ -161,6 +162,22 @@ def test_a_failed_write_gives_back_no_range_of_another() -> None:
         assert p.returncode == 1 and position == end
     finally:
         c.umount(mount)
+
+
+@pytest.mark.known_defect('intercepted-write-leaves-zeros')
+@pytest.mark.parametrize('cause', ['chunks', 'position'])
+def test_a_killed_writer_leaves_no_zeros(cause: str) -> None:
+    """The bytes of the second chunk travel in their request. Those of the first die with the writer."""
+    path = system().dir / f'uncached/zeros-{cause}'
+    for _ in attempts():
+        with open(path, 'wb', 0) as f:
+            chunk = path.stat().st_blksize
+            with waiting_writer(system(), f.fileno(), chunk - 4 * MIB % chunk + (100 if cause == 'chunks' else 0)) as p:
+                p.kill()
+                p.wait()
+            if cause == 'position':
+                f.write(b'next')
+        cluster.expect_right(0 not in path.read_bytes(), 'the file has zeros that no program wrote')
 
 
 def test_descriptors_and_signals_stay_the_programs() -> None:

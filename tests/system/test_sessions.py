@@ -179,6 +179,31 @@ def test_an_intercepted_read_fails_after_the_loss_of_its_lock(c, mount, file, re
         cluster.expect_right(old.communicate(b'\n')[0] == b'', 'it has read the bytes of the next holder')
 
 
+@pytest.mark.known_defect('intercepted-call-takes-a-mapping-error')
+def test_fsync_reports_a_lost_page_after_an_intercepted_read(c, mount, file, request):
+    mnt, rival = mount(), file(c.one)
+    store(rival, b'older')
+    script = """import contextlib, fcntl, mmap, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR)
+fcntl.flock(fd, fcntl.LOCK_EX)
+mapping = mmap.mmap(fd, 5)
+os.pread(fd, 5, 0)
+mapping[:] = b'lost!'
+print(flush=True)
+input()
+with contextlib.suppress(OSError):
+    os.pread(fd, 5, 0)
+os.fsync(fd)
+print('stored')"""
+    env = {**c.env, 'LD_PRELOAD': str(cluster.build / 'src/intercept/libioil.so'), 'D_IL_EAGER': '1'}
+    with subprocess.Popen([sys.executable, '-c', script, mnt / request.node.name], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env) as old:
+        assert old.stdout.readline()
+        c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
+        assert gets(rival)
+        said = old.communicate(b'\n')[0]
+    cluster.expect_right(said == b'' or os.pread(rival, 5, 0) == b'lost!', 'fsync has succeeded, and the page is lost')
+
+
 CONVERTER = """import fcntl, mmap, sys
 file = open(sys.argv[1], 'r+b')
 fcntl.flock(file, fcntl.LOCK_SH)
