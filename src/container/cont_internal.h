@@ -75,9 +75,7 @@ MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 /** Nor may it accept the writes of a session that only the lost leader has known. */
 MAY_YIELD int cont_hdls_fence_all(struct rdb_tx *tx) MUST_CHECK;
 /** ds_pool_cont_ops.redun_facs */
-MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
-/** ds_pool_cont_ops.weakest */
-MAY_YIELD int cont_weakest_of_all(struct rdb_tx *tx, uint32_t *ret_weakest) MUST_CHECK;
+MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, struct pool_cont_facs *ret_facs) MUST_CHECK;
 /** Records that the container's metadata has changed now (ci_md_mtime). */
 MAY_YIELD int cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont) MUST_CHECK;
 /** Stores that the losses which were accepted up to @map_version have left no unreadable file in the container. */
@@ -183,7 +181,8 @@ void cont_budgets_drop(struct cont_svc *cs, const unsigned char *cont);
 
 /* cont_svc_losses.c */
 MAY_YIELD int cont_op_losses(struct pool_svc *svc, crt_rpc_t *rpc);
-MAY_YIELD int cont_weakest_get(struct rdb_tx *tx, const uuid_t cont, uint32_t *ret_weakest) MUST_CHECK;
+/** All objects of the container survive @ret_weakest failures, which is at most its rd_fac. */
+MAY_YIELD int cont_redundancy_get(struct rdb_tx *tx, const uuid_t cont, uint32_t *ret_rd_fac, uint32_t *ret_weakest) MUST_CHECK;
 /** Before object numbers are allocated, or a rollback: stores the records as they are for a reader at the epoch @state. */
 MAY_YIELD int cont_losses_store(struct pool_op *op, const uuid_t cont, daos_epoch_t state) MUST_CHECK;
 

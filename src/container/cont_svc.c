@@ -725,7 +725,7 @@ hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	out->flags = df.flags;
 	out->capas = df.capas;
 	uuid_copy(out->pool_hdl.b, df.pool_hdl);
-	rc = cont_limits_get(tx, in->cont.b, &out->limits) ?: cont_weakest_get(tx, in->cont.b, &out->weakest);
+	rc = cont_limits_get(tx, in->cont.b, &out->limits) ?: cont_redundancy_get(tx, in->cont.b, &(uint32_t){0}, &out->weakest);
 	if (rc == 0)
 		rc = cont_limits_get(tx, NULL, &out->pool_limits);
 	if (rc == 0 && in->wants_props)
@@ -926,7 +926,6 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.redun_facs = cont_redun_facs,
 	.date_delay_s = cont_calendar_delay_s,
 	.time_confirm = cont_calendar_confirm,
-	.weakest = cont_weakest_of_all,
 	.recover = cont_recover,
 	.recover_snaps = cont_snaps_recover,
 	.child_open = cont_child_open,

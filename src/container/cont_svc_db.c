@@ -248,41 +248,18 @@ cont_uuids_get(struct rdb_tx *tx, struct cont_hdls *ret_conts)
 }
 
 MAY_YIELD int
-cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest)
-{
-	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
-	struct rdb_path       path = pool_path(CONT_KVS_CONTS);
-	struct cont_hdls      conts = {0};
-	int                   rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
-
-	*ret_lowest = UINT32_MAX;
-	*ret_highest = 0;
-	for (uint32_t i = 0; i < conts.nr && rc == 0; i++) {
-		daos_prop_t *prop;
-
-		path = cont_props_path(conts.v[i]);
-		rc = pool_props_get(tx, &path, true, &type, 1, &prop);
-		if (rc != 0)
-			break;
-		*ret_lowest = MIN_OF(*ret_lowest, (uint32_t)prop->dpp_entries[0].dpe_val);
-		*ret_highest = MAX_OF(*ret_highest, (uint32_t)prop->dpp_entries[0].dpe_val);
-		daos_prop_free(prop);
-	}
-	free(conts.v);
-	return rc;
-}
-
-MAY_YIELD int
-cont_weakest_of_all(struct rdb_tx *tx, uint32_t *ret_weakest)
+cont_redun_facs(struct rdb_tx *tx, struct pool_cont_facs *ret_facs)
 {
 	struct rdb_path  path = pool_path(CONT_KVS_CONTS);
 	struct cont_hdls conts = {0};
 	int              rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
 
-	*ret_weakest = UINT32_MAX;
-	for (uint32_t i = 0, weakest = 0; i < conts.nr && rc == 0; i++) {
-		rc = cont_weakest_get(tx, conts.v[i], &weakest);
-		*ret_weakest = MIN_OF(*ret_weakest, weakest);
+	*ret_facs = POOL_CONT_FACS_NONE;
+	for (uint32_t i = 0, rd_fac = 0, weakest = 0; i < conts.nr && rc == 0; i++) {
+		rc = cont_redundancy_get(tx, conts.v[i], &rd_fac, &weakest);
+		ret_facs->lowest = MIN_OF(ret_facs->lowest, rd_fac);
+		ret_facs->highest = MAX_OF(ret_facs->highest, rd_fac);
+		ret_facs->weakest = MIN_OF(ret_facs->weakest, weakest);
 	}
 	free(conts.v);
 	return rc;

@@ -34,7 +34,7 @@ struct weakness_df {
 };
 
 MAY_YIELD static int
-weakness_get(struct rdb_tx *tx, const uuid_t cont, struct weakness_df *ret_df)
+weakness_get(struct rdb_tx *tx, const uuid_t cont, uint32_t *ret_rd_fac, struct weakness_df *ret_df)
 {
 	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
 	struct rdb_path       path = cont_props_path(cont);
@@ -44,7 +44,8 @@ weakness_get(struct rdb_tx *tx, const uuid_t cont, struct weakness_df *ret_df)
 
 	if (rc != 0)
 		return rc;
-	*ret_df = (struct weakness_df){.weakest = redun->dpp_entries[0].dpe_val};
+	*ret_rd_fac = (uint32_t)redun->dpp_entries[0].dpe_val;
+	*ret_df = (struct weakness_df){.weakest = *ret_rd_fac};
 	daos_prop_free(redun);
 	if (stored.iov_len != sizeof(*ret_df))
 		return stored.iov_len == 0 ? 0 : -DER_DF_INVAL;
@@ -53,10 +54,10 @@ weakness_get(struct rdb_tx *tx, const uuid_t cont, struct weakness_df *ret_df)
 }
 
 MAY_YIELD int
-cont_weakest_get(struct rdb_tx *tx, const uuid_t cont, uint32_t *ret_weakest)
+cont_redundancy_get(struct rdb_tx *tx, const uuid_t cont, uint32_t *ret_rd_fac, uint32_t *ret_weakest)
 {
 	struct weakness_df df = {0};
-	int                rc = weakness_get(tx, cont, &df);
+	int                rc = weakness_get(tx, cont, ret_rd_fac, &df);
 
 	*ret_weakest = (uint32_t)df.weakest;
 	return rc;
@@ -156,11 +157,12 @@ reply_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	struct cont_hdl_df           hdl;
 	struct cont_df               df;
 	struct weakness_df           weak;
+	uint32_t                     rd_fac;
 	int rc = rpc->cr_ep.ep_rank == CRT_NO_RANK ? cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &hdl)
 						   : cont_get(tx, in->cont.b, &df);
 
 	if (rc == 0)
-		rc = weakness_get(tx, in->cont.b, &weak) ?: losses_get(tx, rpc, in->cont.b, &losses);
+		rc = weakness_get(tx, in->cont.b, &rd_fac, &weak) ?: losses_get(tx, rpc, in->cont.b, &losses);
 	if (rc != 0)
 		return rc;
 	if (in->action == CONT_LOSSES_WEAKEN && in->weakest < weak.weakest) {
@@ -188,5 +190,9 @@ cont_op_losses(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = pool_op_run(svc, rpc, accept_tx, NULL);
 	if (rc == 0)
 		rc = pool_tx_begin(svc, weakens, &tx);
-	return rc != 0 ? rc : pool_tx_end(svc, tx, weakens, reply_tx(svc, tx, rpc));
+	if (rc == 0)
+		rc = pool_tx_end(svc, tx, weakens, reply_tx(svc, tx, rpc));
+	if (rc == 0 && weakens)
+		pool_svc_conts_changed(svc);
+	return rc;
 }

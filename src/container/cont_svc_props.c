@@ -207,15 +207,12 @@ cont_check_finished(struct rdb_tx *tx, const uuid_t cont)
 MAY_YIELD static int
 cont_verdict(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, enum pool_verdict *ret_verdict)
 {
-	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
-	struct rdb_path       path = cont_props_path(cont);
-	daos_prop_t          *redun;
-	int                   rc = pool_props_get(tx, &path, true, &type, 1, &redun);
+	uint32_t rd_fac, weakest;
+	int      rc = cont_redundancy_get(tx, cont, &rd_fac, &weakest);
 
 	if (rc != 0)
 		return rc;
-	*ret_verdict = pool_map_verdict(svc->ps_map, (uint32_t)redun->dpp_entries[0].dpe_val);
-	daos_prop_free(redun);
+	*ret_verdict = pool_map_verdict(svc->ps_map, pool_judged_fac(rd_fac, weakest));
 	return 0;
 }
 

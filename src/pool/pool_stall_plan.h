@@ -28,7 +28,7 @@ struct pool_stall_facts {
 	uint32_t                path_nr;
 	d_rank_t                leader;                  /**< Of the pool service. */
 	bool                    may_resign;              /**< Another replica could lead. */
-	uint32_t                lowest_fac, highest_fac; /**< The rd_fac of the containers. */
+	uint32_t                lowest_fac, highest_fac; /**< Of the weakest object, and of the best container. */
 };
 
 struct pool_stall_action {

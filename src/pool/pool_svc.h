@@ -20,12 +20,29 @@ struct pool_copied {
 	uint64_t todo; /**< objects, those that were copied among them; 0: they are not counted yet */
 };
 
+/** The redundancy of a pool's containers. */
+struct pool_cont_facs {
+	uint32_t lowest, highest; /**< rd_fac */
+	uint32_t weakest;         /**< All objects survive so many failures. */
+};
+#define POOL_CONT_FACS_NONE ((struct pool_cont_facs){.lowest = UINT32_MAX, .weakest = UINT32_MAX}) /**< Without containers. */
+
+/**
+ * The factor by which failures are judged. Redundant objects move in a rebuild, so they count even if they are weaker than @rd_fac.
+ * Unreplicated ones stay on their targets.
+ */
+static inline uint32_t
+pool_judged_fac(uint32_t rd_fac, uint32_t weakest)
+{
+	return weakest >= rd_fac ? rd_fac : MAX_OF(weakest, 1u);
+}
+
 /** The state of pool_svc_status.c. */
 struct pool_svc_verdict {
-	enum pool_verdict current;
-	enum pool_verdict announced;               /**< by the last event of this term */
-	uint32_t          lowest_fac, highest_fac; /**< as ds_pool_cont_ops.redun_facs returns them */
-	bool              has_facs;                /**< these two are up to date */
+	enum pool_verdict     current;
+	enum pool_verdict     announced; /**< by the last event of this term */
+	struct pool_cont_facs facs;
+	bool                  has_facs; /**< they are up to date */
 };
 
 struct pool_svc {
@@ -246,14 +263,12 @@ struct ds_pool_cont_ops {
 	MAY_YIELD int (*recover_snaps)(struct pool_svc *svc, const d_rank_list_t *ranks);
 	/** Containers there are. */
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
-	/** The lowest and the highest redundancy factor of the containers. Without containers they are UINT32_MAX and 0. */
-	MAY_YIELD int (*redun_facs)(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest);
+	/** Reads the records of all containers. */
+	MAY_YIELD int (*redun_facs)(struct rdb_tx *tx, struct pool_cont_facs *ret_facs);
 	/** By how much dates apply late, because a step of the time is in doubt. */
 	uint64_t (*date_delay_s)(struct pool_svc *svc);
 	/** An administrator ends that doubt. */
 	MAY_YIELD int (*time_confirm)(struct pool_svc *svc);
-	/** The failures that all objects of all containers survive, or UINT32_MAX. */
-	MAY_YIELD int (*weakest)(struct rdb_tx *tx, uint32_t *ret_weakest);
 	/** On the target xstream: a shard was opened; is being closed: drop what holds references. */
 	MAY_YIELD int  (*child_open)(struct ds_pool_child *child);
 	MAY_YIELD void (*child_close)(struct ds_pool_child *child);
@@ -266,7 +281,7 @@ struct ds_pool_cont_ops {
 	/** On xstream 0: the pool is no longer listed on this engine, and its shards are closed. */
 	void (*pool_stopped)(struct ds_pool *pool);
 };
-/** A container was created or destroyed, which can change the verdict on the pool's data. Outside a transaction. */
+/** A container was created, destroyed or weakened, which can change the verdict on the pool's data. Outside a transaction. */
 MAY_YIELD void pool_svc_conts_changed(struct pool_svc *svc);
 /** The pool service's way to the rebuild module. On xstream 0. */
 struct ds_pool_rebuild_ops {

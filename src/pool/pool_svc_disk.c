@@ -105,22 +105,13 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 MAY_YIELD static int
 check_erasure(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
-	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
-	struct pool_factors            factors;
-	struct rdb_tx                 *tx;
-	uint32_t                       failed, weakest = UINT32_MAX;
-	int                            rc = pool_tx_begin(svc, false, &tx);
+	struct pool_factors factors;
+	uint32_t            failed;
+	int                 rc = pool_factors_read(svc, &factors);
 
 	if (rc != 0)
 		return rc;
-	rc = pool_factors_get(svc, tx, &factors);
-	if (rc == 0 && ops != NULL)
-		rc = ops->weakest(tx, &weakest);
-	rc = pool_tx_end(svc, tx, false, rc);
-	if (rc != 0)
-		return rc;
-	weakest = MIN_OF(weakest, factors.lowest);
-	return weakest > 0 && pool_exclusion_fits(svc->ps_map, in->ranks, weakest, &failed) ? 0 : -DER_RF;
+	return factors.weakest > 0 && pool_exclusion_fits(svc->ps_map, in->ranks, factors.weakest, &failed) ? 0 : -DER_RF;
 }
 
 MAY_YIELD int

@@ -98,7 +98,7 @@ pool_svc_has_weaker(struct pool_svc *svc)
 {
 	struct pool_factors facs;
 
-	return pool_factors_read(svc, &facs) != 0 || facs.lowest < MAX_OF(facs.pool, facs.highest);
+	return pool_factors_read(svc, &facs) != 0 || facs.lowest_rd_fac < MAX_OF(facs.pool, facs.highest);
 }
 
 /* ---- a change ---- */

@@ -218,8 +218,8 @@ query_shortfall(struct pool_svc *svc, struct pool_query_out *out)
 	struct pool_factors factors;
 	int                 rc = pool_factors_read(svc, &factors);
 
-	out->redun_shortfall = factors.pool - MIN_OF(factors.lowest, factors.pool);
-	out->redun_surplus = factors.lowest - MIN_OF(factors.lowest, factors.pool);
+	out->redun_shortfall = factors.pool - MIN_OF(factors.lowest_rd_fac, factors.pool);
+	out->redun_surplus = factors.lowest_rd_fac - MIN_OF(factors.lowest_rd_fac, factors.pool);
 	return rc;
 }
 

@@ -23,16 +23,19 @@ MAY_YIELD int
 pool_factors_get(struct pool_svc *svc, struct rdb_tx *tx, struct pool_factors *ret_factors)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
-	struct pool_factors            factors = {.lowest = UINT32_MAX};
+	struct pool_cont_facs          facs = POOL_CONT_FACS_NONE;
 	uint64_t                       of_pool = 0;
 	int                            rc = pool_num_prop(tx, DAOS_PROP_PO_REDUN_FAC, &of_pool);
 
-	factors.pool = (uint32_t)of_pool;
 	if (rc == 0 && ops != NULL)
-		rc = ops->redun_facs(tx, &factors.lowest, &factors.highest);
-	if (factors.lowest == UINT32_MAX)
-		factors.lowest = factors.highest = factors.pool;
-	*ret_factors = factors;
+		rc = ops->redun_facs(tx, &facs);
+	if (facs.lowest == UINT32_MAX)
+		facs.lowest = facs.highest = facs.weakest = (uint32_t)of_pool;
+	*ret_factors = (struct pool_factors){.pool = (uint32_t)of_pool,
+					     .lowest = pool_judged_fac(facs.lowest, facs.weakest),
+					     .highest = facs.highest,
+					     .lowest_rd_fac = facs.lowest,
+					     .weakest = facs.weakest};
 	return rc;
 }
 
@@ -367,13 +370,11 @@ some_target_loses(const struct pool_map *before, const struct pool_map *after)
 /** Without a history, lost groups continue although nobody has accepted that. It concerns objects with less redundancy than their
  *  container, and unreplicated ones on a rank that is excluded by force. */
 MAY_YIELD static int
-history_drop(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, uint32_t lowest_rd_fac)
+history_drop(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, const struct pool_factors *factors)
 {
-	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
-	uint32_t                       weakest = UINT32_MAX;
-	int                            rc = ops == NULL ? 0 : ops->weakest(tx, &weakest);
+	int rc = 0;
 
-	if (rc == 0 && weakest < MAX_OF(lowest_rd_fac, 1u) && pool_map_verdict(map, weakest) == POOL_DATA_LOST)
+	if (factors->weakest < MAX_OF(factors->lowest_rd_fac, 1u) && pool_map_verdict(map, factors->weakest) == POOL_DATA_LOST)
 		rc = pool_losses_add(svc, tx, map, false);
 	pool_map_drop_history(map);
 	return rc;
@@ -395,9 +396,9 @@ pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, 
 			pool_map_needs_history(svc->ps_map, map, factors.lowest, svc->ps_data_nr);
 	rc = change_record(svc, map, change);
 	if (rc == 0 && kind == POOL_STEP_COPIED && pool_map_may_forget(map, factors.lowest))
-		rc = history_drop(svc, tx, map, factors.lowest);
+		rc = history_drop(svc, tx, map, &factors);
 	else if (rc == 0 && kind == POOL_STEP_PLAIN && !pool_map_has_history(map) && some_target_loses(svc->ps_map, map))
-		rc = pool_svc_map_trace(svc, map) ?: history_drop(svc, tx, map, factors.lowest);
+		rc = pool_svc_map_trace(svc, map) ?: history_drop(svc, tx, map, &factors);
 	return rc != 0 ? rc : pool_map_put(tx, map);
 }
 

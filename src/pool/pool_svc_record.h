@@ -10,7 +10,10 @@
 /** How many fault domains may be out of service, by the redundancy factors of the pool and its containers. */
 struct pool_factors {
 	uint32_t pool;
-	uint32_t lowest, highest; /**< Of the containers. Without containers, both are the pool's. */
+	/* The others are those of the containers. Without containers, they are the pool's. */
+	uint32_t lowest; /**< The pool_judged_fac() of the last two. */
+	uint32_t highest;
+	uint32_t lowest_rd_fac, weakest; /**< As in struct pool_cont_facs. */
 };
 MAY_YIELD int pool_factors_get(struct pool_svc *svc, struct rdb_tx *tx, struct pool_factors *ret_factors) MUST_CHECK;
 MAY_YIELD int pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_factors) MUST_CHECK;

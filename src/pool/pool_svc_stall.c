@@ -307,11 +307,12 @@ causes_change(struct pool_svc *svc, const struct cause_df *removed, const struct
 static bool
 rank_is_needed(const struct pool_svc *svc, const struct cause_df *cause)
 {
-	uint32_t limit = pool_stall_limit(svc->ps_verdict.lowest_fac, svc->ps_verdict.highest_fac,
-					  (cause->path.state & CAUSE_ISOLATED) != 0);
+	const struct pool_cont_facs *facs = &svc->ps_verdict.facs;
+	uint32_t limit = pool_stall_limit(facs->weakest, facs->highest, (cause->path.state & CAUSE_ISOLATED) != 0);
 
+	/* The verdict leaves out the unreplicated objects of redundant containers. */
 	if (svc->ps_verdict.current == POOL_DATA_SERVED)
-		return false;
+		return svc->ps_verdict.has_facs && facs->weakest == 0 && pool_map_verdict(svc->ps_map, limit) != POOL_DATA_SERVED;
 	return pool_map_has_history(svc->ps_map) || pool_map_verdict(svc->ps_map, limit) != POOL_DATA_SERVED;
 }
 
@@ -484,7 +485,7 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 	if (!paths_gather(svc, &facts) || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
 		return;
 	if ((policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0) {
-		facts.lowest_fac = factors.lowest;
+		facts.lowest_fac = factors.weakest;
 		facts.highest_fac = factors.highest;
 	}
 	facts.may_resign = rdb_status(svc->ps_rsvc.rs_rdb).voter_nr > 1;

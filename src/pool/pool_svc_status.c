@@ -38,16 +38,15 @@ MAY_YIELD static int
 facs_load(struct pool_svc *svc)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
-	uint32_t                       lowest = UINT32_MAX, highest = 0;
+	struct pool_cont_facs          facs = POOL_CONT_FACS_NONE;
 	struct rdb_tx                 *tx;
 	int                            rc = pool_tx_begin(svc, false, &tx);
 
 	if (rc != 0)
 		return rc;
-	rc = ops == NULL ? 0 : ops->redun_facs(tx, &lowest, &highest);
+	rc = ops == NULL ? 0 : ops->redun_facs(tx, &facs);
 	if (rc == 0) {
-		svc->ps_verdict.lowest_fac = lowest;
-		svc->ps_verdict.highest_fac = highest;
+		svc->ps_verdict.facs = facs;
 		svc->ps_verdict.has_facs = true;
 	}
 	return pool_tx_end(svc, tx, false, rc);
@@ -57,21 +56,21 @@ facs_load(struct pool_svc *svc)
 MAY_YIELD static int
 verdict_find(struct pool_svc *svc, enum pool_verdict *ret_verdict)
 {
-	const struct pool_svc_verdict *cache = &svc->ps_verdict;
+	const struct pool_cont_facs   *facs = &svc->ps_verdict.facs;
 	uint64_t                       of_pool = 0;
 	int                            rc = 0;
 
 	*ret_verdict = POOL_DATA_SERVED;
 	if (serves_any_container(svc->ps_map))
 		return 0;
-	if (!cache->has_facs)
+	if (!svc->ps_verdict.has_facs)
 		rc = facs_load(svc);
-	if (rc == 0 && cache->lowest_fac > cache->highest_fac)
+	if (rc == 0 && facs->lowest > facs->highest)
 		rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &of_pool);
 	if (rc != 0)
 		return rc;
-	if (cache->lowest_fac <= cache->highest_fac)
-		*ret_verdict = worst_verdict(svc->ps_map, cache->lowest_fac, cache->highest_fac);
+	if (facs->lowest <= facs->highest)
+		*ret_verdict = worst_verdict(svc->ps_map, pool_judged_fac(facs->lowest, facs->weakest), facs->highest);
 	else if (pool_map_verdict(svc->ps_map, (uint32_t)of_pool) == POOL_DATA_LOST)
 		*ret_verdict = POOL_DATA_LOST;
 	return 0;

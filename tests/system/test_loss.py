@@ -25,11 +25,11 @@ def write_all(c, version):
 
 
 @contextlib.contextmanager
-def five_hosts():
+def five_hosts(rd_fac=1):
     """The superblock and the two top directories have three replicas. Files and the directories in /tree have two."""
     with Cluster(engines=5, targets=1, disk='512MiB') as c:
         c.up()
-        c.pool('tank', '1500MB', '--properties=rd_fac:1')
+        c.pool('tank', '1500MB', f'--properties=rd_fac:{rd_fac}')
         c.cont('tank', 'home', '--oclass=RP_3G1', '--dir-oclass=RP_3G1', '--file-oclass=RP_2G1')
         m = c.mount()
         (m / 'tree').mkdir()
@@ -198,6 +198,33 @@ def test_ranks_that_never_return_are_given_up():
         c.daos('fs', 'check', 'tank', 'home', '--flags=relink', check=True)
         write_all(c, 1)
         assert set(read_all(c).values()) == {1} and status(c) == 'HEALTHY'
+
+
+def test_files_with_fewer_replicas_than_the_container_wait_for_their_hosts():
+    """Two hosts are away during a rebuild. They return once, and are given up the second time."""
+    def rebuild_without_two_hosts():
+        power_off(c, 3, 4)
+        wait_until('both are excluded', lambda: (r := c.dmg('-j', 'pool', 'query', 'tank', '--health-only')).rc == 0 and
+                   r.json['response']['disabled_ranks'] == [3, 4])
+        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
+
+    with five_hosts(rd_fac=2) as c:
+        c.cont('tank', 'safe')
+        rebuild_without_two_hosts()
+        meanwhile = c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['data_state'], status(c), status(c, 'safe')
+        rows = damaged(c)
+        for i in 3, 4:
+            c.start_server(i)
+        wait_for_pool(c, 'available', [])
+        assert set(read_all(c).values()) == {1} and status(c) == 'HEALTHY'
+        assert meanwhile == ('waiting', 'UNCLEAN', 'HEALTHY') and {row['state'] for row in rows} == {'waiting'}, rows
+
+        rebuild_without_two_hosts()
+        c.dmg('pool', 'accept-loss', 'tank', '--ranks=3,4', '--force', check=True)
+        wait_for_pool(c, 'available', [3, 4])
+        found, lost = read_all(c), affected_files(rows)
+        assert lost and all(found[name] in ('EIO', 'ENOENT') if name in lost else found[name] == 1 for name in FILES), found
+        assert (status(c), status(c, 'safe')) == ('UNCLEAN', 'HEALTHY')
 
 
 def check_shared_handle(c, lost):

@@ -147,9 +147,10 @@ def test_a_link_of_a_client_loses_packets(direction):
         c.use_files()
 
 
-def test_a_container_without_redundancy_does_not_hold_up_the_others():
+@pytest.mark.parametrize('option', ['--properties=rd_fac:0', '--file-oclass=SX'], ids=['container', 'files'])
+def test_a_container_without_redundancy_does_not_hold_up_the_others(option):
     c, (_, a, b) = system(), system().others()
-    c.cont('tank', 'scratch', '--properties', 'rd_fac:0')
+    c.cont('tank', 'scratch', option)
     data = os.urandom(8 << 20)
     (c.dir / 'weak').write_bytes(data)
     c.daos('fs', 'copy', '--src', c.dir / 'weak', '--dst', 'daos://tank/scratch', check=True)
