@@ -7,6 +7,8 @@
  *     cannot spare that end, nobody leaves, because the stall would go on without the other one.
  *  3. With equal blame, the end leaves that costs less: in failed nodes, then in an election, and then in targets.
  *
+ * Nobody leaves if both ends lose packets to third ranks and no link works, as behind a bad switch. The rest would stall too.
+ *
  * A leader whose own rank has left hands the service over, because the ranks in service have to reach it.
  */
 #include "pool/pool_stall_plan.h"
@@ -109,6 +111,19 @@ blame_of(const struct pool_stall_facts *facts, struct pool_end end, d_rank_t opp
 	return (trouble_nr > 0 && !works ? BLAME_ISOLATED : trouble_nr * BLAME_PER_RANK) + (loses ? BLAME_LOSS : 0);
 }
 
+/** Of two nodes, the one that remains needs no link. */
+static bool
+all_links_fail(const struct pool_stall_facts *facts)
+{
+	for (const struct pool_path *path = facts->paths; path < facts->paths + facts->path_nr; path++)
+		if (path->state != CRT_PATH_UNKNOWN && pool_path_matters(facts->map, path, facts->leader) &&
+		    pool_map_node(facts->map, path->from.rank) != pool_map_node(facts->map, path->to.rank) &&
+		    !has_trouble(facts, facts->path_nr, path->from, path->to.rank) &&
+		    !has_trouble(facts, facts->path_nr, path->to, path->from.rank))
+			return false;
+	return pool_map_nodes_with(facts->map, PO_ST_SERVES) > 2;
+}
+
 /** A detour serves all containers. Only if there can be none, those without redundancy give way to the others. */
 uint32_t
 pool_stall_limit(uint32_t lowest, uint32_t highest, bool is_isolated)
@@ -164,6 +179,8 @@ pool_stall_next(const struct pool_stall_facts *facts)
 		wide = path_widen(facts, path);
 		from_blame = MAX_OF(blame_of(facts, wide.from, wide.to.rank), blame_of(facts, path->from, wide.to.rank));
 		to_blame = MAX_OF(blame_of(facts, wide.to, wide.from.rank), blame_of(facts, path->to, wide.from.rank));
+		if (MIN_OF(from_blame, to_blame) == BLAME_ISOLATED + BLAME_LOSS && all_links_fail(facts))
+			continue;
 		if (to_blame >= from_blame)
 			consider(facts, (struct pool_stall_action){POOL_STALL_EXCLUDE, wide.to, *path}, to_blame, &best);
 		if (from_blame >= to_blame)

@@ -47,6 +47,10 @@ static const struct row {
 	{"no redundancy is left", "1s!2s", "wait", "3a", 1},
 	{"the innocent end does not leave instead", "1a!2a 1s?2s 0s?2s 0s=1s", "wait", "1b", 1},
 	{"an excluded rank is no witness", "1s!2s 3s?1s", "2s", "3s", 2},
+	{"all links lose packets", "1s%2s 0s~1s 0s~2s 3s~1s 3s~2s", "wait", "", 1},
+	{"a path within a node proves no link", "1s%2s 0s~1s 0s~2s 4s=5s", "wait", "", 1},
+	{"nor does one direction", "1s%2s 0s~1s 0s~2s 1s-0s", "wait", "", 1},
+	{"two bad links among good ones", "1s%2s 0s~1s 0s~2s 3s~1s 3s~2s 0s=3s", "2s", "", 1},
 	{"unknown ends", "1s!9s 1s!2z", "wait", "", 1},
 };
 
@@ -153,12 +157,31 @@ a_pause_costs_no_leader(void **state)
 	pool_map_decref(map);
 }
 
+/** Each end has trouble with both ranks of the other node. The node that remains needs no link. */
+static void
+one_of_two_nodes_leaves(void **state)
+{
+	d_rank_t                ranks[] = {0, 1, 2, 3};
+	uint32_t                nodes[] = {0, 0, 1, 1};
+	struct pool_path        paths[] = {{end_of("0s"), end_of("2s"), CRT_PATH_SILENT},
+					   {end_of("0s"), end_of("3s"), CRT_PATH_LATE},
+					   {end_of("1s"), end_of("2s"), CRT_PATH_LATE}};
+	struct pool_stall_facts facts = {NULL, paths, ARRAY_NR(paths), .lowest_fac = 1, .highest_fac = 1};
+	struct pool_map        *map;
+
+	assert_int_equal(pool_map_create(&(d_rank_list_t){.rl_ranks = ranks, .rl_nr = ARRAY_NR(ranks)}, nodes, TGT_NR, 1, &map), 0);
+	facts.map = map;
+	assert_int_equal(pool_stall_next(&facts).verb, POOL_STALL_EXCLUDE);
+	assert_int_equal(pool_stall_next(&facts).victim.rank, 2);
+	pool_map_decref(map);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(decisions), cmocka_unit_test(redundant_containers_stay_available),
 					   cmocka_unit_test(a_pause_makes_no_data_unavailable),
-					   cmocka_unit_test(a_pause_costs_no_leader)};
+					   cmocka_unit_test(a_pause_costs_no_leader), cmocka_unit_test(one_of_two_nodes_leaves)};
 
 	return cmocka_run_group_tests_name("pool stalls", tests, NULL, NULL);
 }
