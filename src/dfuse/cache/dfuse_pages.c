@@ -191,6 +191,13 @@ enum renew_cause {
 	RENEW_IN_GETATTR, /* if needed, and the reply is going to carry the size */
 };
 
+/** After an own write, st_size may be too large. After that of an interception library, it may be too small. */
+static bool
+may_have_wrong_size(const struct dfuse_inode *inode)
+{
+	return __atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) || (inode->st_until_ns == 0 && dfuse_behind_is_bypassed(inode));
+}
+
 /**
  * Drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold.
  *
@@ -214,7 +221,7 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode, enum renew_cause cause)
 	dfuse_behind_flush(inode); /* otherwise the buffers would hide that another client has made the file shorter */
 	ult_rwlock_wrlock(&inode->lock);
 	believed = dfuse_file_size(inode);
-	if (__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) && !inode->gone_set) /* st_size may be too large */
+	if (may_have_wrong_size(inode) && !inode->gone_set)
 		rc = dfuse_inode_ask(inode);
 	seen = inode->seen_at;
 	size = inode->st.st_size;
