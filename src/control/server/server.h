@@ -122,6 +122,7 @@ struct server {
 	struct plat_thread     *drpc_thread;
 	struct MHD_Daemon      *http, *metrics; /**< NULL: none */
 	struct ctl_admission    *http_admission, *metrics_admission;
+	_Atomic uint32_t         claim_nr; /**< of pool services on other hosts, whose replies are not sent yet */
 	struct server_console   *console; /**< NULL: none */
 };
 

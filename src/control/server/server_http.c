@@ -36,6 +36,7 @@ struct request {
 	char    *data;
 	size_t   len, len_max;
 	bool     too_large;
+	bool     is_claim; /**< counted in server.claim_nr */
 	char     key_id[CTL_KEY_ID_BYTES];
 };
 
@@ -150,7 +151,7 @@ admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, 
 }
 
 static enum MHD_Result
-run_request(struct server *srv, struct MHD_Connection *conn, const char *name, const struct request *r)
+run_request(struct server *srv, struct MHD_Connection *conn, const char *name, struct request *r)
 {
 	struct answer a = {0};
 	json_t       *req, *resp;
@@ -174,6 +175,8 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 		json_object_set_new(req, "caller_key", json_string(r->key_id));
 	servers_version = db_int(req, "servers_version");
 	json_object_del(req, "servers_version");
+	r->is_claim = strcmp(name, "pool/claim") == 0;
+	srv->claim_nr += r->is_claim;
 	ctl_admission_work_begin(conn);
 	rc = server_method_run(srv, name, r->callers, req, &a);
 	ctl_admission_work_end(conn);
@@ -225,9 +228,11 @@ handle(void *cls, struct MHD_Connection *conn, const char *url, const char *meth
 static void
 completed(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_RequestTerminationCode toe)
 {
+	struct server  *srv = cls;
 	struct request *r = *con_cls;
 
 	if (r != NULL) {
+		srv->claim_nr -= r->is_claim;
 		free(r->data);
 		free(r);
 		*con_cls = NULL;

@@ -162,6 +162,7 @@ rank_is_here(struct server *srv, uint32_t rank)
 	return strcmp(ms_db_addr_of(srv->db->now, rank), srv->addr) == 0;
 }
 
+/** A leader that misses the reply to its release cannot ask again once this host has stopped. */
 static bool
 mirrors_are_released(struct server *srv, const char *unused)
 {
@@ -171,7 +172,7 @@ mirrors_are_released(struct server *srv, const char *unused)
 		if (mirror != MGMT_NO_MIRROR && rank_is_here(srv, mirror) && !rank_is_here(srv, leader) && rank_serves(srv, leader))
 			return false;
 	}
-	return true;
+	return srv->claim_nr == 0;
 }
 
 void
