@@ -173,7 +173,7 @@ struct size_set {
 	uint64_t	     last_dkey;	  /* of cell size - 1; 0 when size is 0 */
 	bool                 last_exists; /* that chunk may have records */
 
-	/* What is left to do. */
+	/* The remaining steps. */
 	bool      needs_cell, needs_object_punch, needs_cut;
 	uint64_t *far; /* dkeys, ascending once they are all listed */
 	size_t    far_nr, far_room;

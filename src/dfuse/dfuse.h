@@ -542,7 +542,7 @@ MAY_YIELD void dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh);
 /** Before data changes. EIO: programs believe that they have it locked, and others may have by now */
 MAY_YIELD int dfuse_locks_check(struct dfuse_inode *inode) MUST_CHECK;
 struct dfuse_running_req;
-/** After the request @run has read data, as dfs_lock_confirm(). */
+/** As dfs_lock_confirm(), for the request @run. EIO: what it reads may be the next holder's */
 MAY_YIELD int  dfuse_locks_confirm(struct dfuse *d, const struct dfuse_running_req *run, struct dfuse_inode *inode) MUST_CHECK;
 MAY_YIELD void dfuse_op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl);
 MAY_YIELD void dfuse_op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl, int waits);

@@ -367,8 +367,8 @@ some_target_loses(const struct pool_map *before, const struct pool_map *after)
 	return false;
 }
 
-/** Without a history, lost groups continue although nobody has accepted that. It concerns objects with less redundancy than their
- *  container, and unreplicated ones on a rank that is excluded by force. */
+/** Without a history, lost groups continue although nobody has accepted that. It concerns unreplicated objects: those in a pool
+ *  whose containers are all redundant, and those on a rank that is excluded by force. */
 MAY_YIELD static int
 history_drop(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, const struct pool_factors *factors)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * A durable record of the snapshots and moments that aggregation has spared. Only a pool service that is recovered from an old
- * copy asks for it. VOS learns them anew after each open, and would believe whatever that service lists.
+ * copy asks for it. VOS gets the list again after each open, and would believe whatever that service lists.
  *
  * The record only ever proves a removal. It says nothing of later epochs, and a container without one has proved nothing.
  * An epoch that it has once declared removed stays so.

@@ -663,7 +663,7 @@ prepare_commit(struct obj_op *op)
 	return rc == 0 && (op->req_flags & OBJ_RF_CSUM) ? obj_csum_commit(op, op->buf, op->part1.nr) : rc;
 }
 
-/** The decider would wait for a group that is out of service, and the other groups would wait with it. RF | DATA_LOSS */
+/** The decider would wait for a group that is out of service, and the other groups would wait with it. Errors: RF | DATA_LOSS */
 static int
 groups_check(const struct obj_tx *tx)
 {
