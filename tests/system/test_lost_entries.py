@@ -152,10 +152,11 @@ def test_a_file_whose_size_is_lost_hides_no_others_and_can_be_removed():
 
 
 def test_hard_links_whose_entries_are_lost_stop_no_restore_and_are_relinked():
+    """Only the marked row is updated. A neighbour could lose just a part of its entry, which is `lost-root-costs-a-shard`."""
     with Installed(hosts=1, targets=1, disk='512MiB') as c:
         before = fill(c, 'dir')
         with mounted(c) as mnt:
-            for nr, name in enumerate(NAMES + NAMES[50:70]):  # The last links lie far from their entries.
+            for nr, name in enumerate([*NAMES, NAMES[60]]):  # The last link lies far from its entry.
                 os.link(mnt / 'dir' / name, mnt / str(nr))
             row = f'e{(mnt / "60").stat().st_ino:x}'
         lose_page(c, row.encode())
