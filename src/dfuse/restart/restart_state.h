@@ -55,7 +55,7 @@ struct restart_header {
 	uint64_t         marks_token;        /**< of dfuse_marks.c; 0: the last daemon had no marks */
 	int32_t          marks_id;
 	_Atomic uint64_t loans_end_ns;      /**< the kernel may cache names until then, by plat_boot_ns() */
-	_Atomic uint64_t stored_nr;         /**< grows while a daemon that resumes stores changes; the supervisor reads it */
+	_Atomic uint64_t stored_nr;         /**< grows while a daemon that resumes makes progress; the supervisor reads it */
 	_Atomic uint32_t has_unsynced_loss; /**< `sync -f` has yet to report a loss, of which no record may be left */
 };
 _Static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");

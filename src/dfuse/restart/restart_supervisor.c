@@ -255,7 +255,7 @@ events_take(struct supervisor *s)
 	}
 }
 
-/** A daemon that is still resuming gets time while it stores changes. Only one that serves can store the dirty pages. */
+/** A daemon that is still resuming gets time while it makes progress. Only one that serves can store the dirty pages. */
 static void
 stop_pass_on(struct supervisor *s)
 {
