@@ -28,7 +28,7 @@ def paused(*pids):
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
     try:
-        cluster.wait_until('the process has stopped', lambda: cluster.has_stopped(pids[0]))
+        cluster.wait_until('the processes have stopped', lambda: all(map(cluster.has_stopped, pids)))
         yield
     finally:
         for pid in pids:

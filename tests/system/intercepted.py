@@ -135,9 +135,10 @@ def failing_neighbour() -> None:
 
     fd, done, records = create('neighbour'), threading.Event(), [bytes([n]) * 4096 for n in range(1, 101)]
     other = threading.Thread(target=fail)
+    os.write(fd, records[0])  # While one thread starts the client, the calls of others go through the kernel.
     other.start()
     try:
-        for record in records:
+        for record in records[1:]:
             assert os.write(fd, record) == len(record)
     finally:
         done.set()
