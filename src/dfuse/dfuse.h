@@ -541,6 +541,8 @@ bool dfuse_is_locked(const struct dfuse_inode *inode);
 MAY_YIELD void dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh);
 /** Before data changes. EIO: programs believe that they have it locked, and others may have by now */
 MAY_YIELD int dfuse_locks_check(struct dfuse_inode *inode) MUST_CHECK;
+/** After a write. The engines hold back that of an evicted mount until it has joined again. ESTALE: the file was freed by then */
+MAY_YIELD int dfuse_pin_check(struct dfuse_inode *inode) MUST_CHECK;
 struct dfuse_running_req;
 /** As dfs_lock_confirm(), for the request @run. EIO: what it reads may be the next holder's */
 MAY_YIELD int  dfuse_locks_confirm(struct dfuse *d, const struct dfuse_running_req *run, struct dfuse_inode *inode) MUST_CHECK;

@@ -5,7 +5,8 @@ import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
 from configurations import System
-from defects import outcome
+from defects import outcome, paused
+from test_outage import begin_or_finish_call, ready
 
 
 @cluster.shared
@@ -258,6 +259,26 @@ def test_a_client_is_listed_and_evicted(c, mount, file):
     assert gets(rival)
     assert_write_is_refused(held)
     store(unlocked, b'goes on')
+
+
+@pytest.mark.parametrize('options', [(), ('--disable-caching',)], ids=['cached', 'uncached'])
+def test_a_waiting_write_fails_if_its_file_was_freed(c, mount, request, options):
+    """The engines accept the write when its mount has joined again. Only then can the mount know of its eviction."""
+    def objects():
+        return set(c.daos('cont', 'list-objects', 'tank', 'home', check=True).out.split())
+
+    hung, name = mount(*options), request.node.name
+    client, others = client_of(c, hung)['id'], objects()
+    prepare = f'fd = os.open("{name}", os.O_RDWR | os.O_CREAT); os.write(fd, b"older"); os.fsync(fd)'
+    with ready(hung, prepare, 'try: os.pwrite(fd, b"new", 0); os.fsync(fd)\nexcept OSError as e: sys.exit(e.errno)') as writer:
+        oid = c.daos('-j', 'filesystem', 'get-attr', 'tank', 'home', '--dfs-path', f'/{name}', check=True).json['response']['oid']
+        assert oid in objects() - others
+        with paused(daemon_of(hung)):
+            begin_or_finish_call(writer)
+            c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client, check=True)
+            os.unlink(c.one / name)
+            wait_until('the file is freed', lambda: oid not in objects())
+        assert writer.wait(60) == errno.ESTALE
 
 
 def test_an_evicted_client_stays_listed_while_it_can_return(c, mount):

@@ -305,7 +305,7 @@ batch_store(struct dfuse_behind *file, struct extent_batch *batch)
 		int rc = dfuse_locks_check(file->inode);
 
 		if (rc == 0)
-			rc = batch_write(file->inode, batch);
+			rc = batch_write(file->inode, batch) ?: dfuse_pin_check(file->inode);
 		if (!is_outage(rc) || !dfuse_pause(TICK_NS))
 			return rc;
 		ult_mutex_lock(&file->lock);
@@ -846,7 +846,7 @@ dfuse_behind_replay(struct dfuse *d, struct dfuse_inode *inode, const void *buf,
 	int rc = dfuse_locks_check(inode);
 
 	if (rc == 0)
-		rc = write_at(inode, buf, bytes, off);
+		rc = write_at(inode, buf, bytes, off) ?: dfuse_pin_check(inode);
 	return rc == 0 || rc == ENOMEM || is_outage(rc) ? rc : dfuse_behind_fail(d, inode, rc, d->fh_nr);
 }
 

@@ -136,7 +136,7 @@ range_copy(struct copy *c)
 	if (rc == 0 && c->ends_in_hole)
 		rc = dfs_extend(c->to->cont->dfs, c->to->obj, (daos_size_t)(c->to_at + c->bytes));
 	dfuse_file_wrote(c->to, c->data_bytes);
-	return rc;
+	return rc ?: dfuse_pin_check(c->to);
 }
 
 MAY_YIELD void

@@ -374,6 +374,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		rc = append_cached(d, inode, buf, &bytes, off);
 	else
 		rc = write_cached(d, inode, fi, buf, bytes, off);
+	if (rc == 0)
+		rc = dfuse_pin_check(inode);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_syncfs_note(d, dfuse_inode_sync(inode));
 	if (rc == 0 && bytes < (size_t)given) /* the kernel fails an asynchronous write that is short */

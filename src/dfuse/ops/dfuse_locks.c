@@ -258,11 +258,15 @@ dfuse_is_locked(const struct dfuse_inode *inode)
 }
 
 MAY_YIELD int
+dfuse_pin_check(struct dfuse_inode *inode)
+{
+	return inode->gone_set ? 0 : dfs_session_confirm_pin(inode->obj);
+}
+
+MAY_YIELD int
 dfuse_locks_check(struct dfuse_inode *inode)
 {
-	if (dfs_lock_state(inode->cont->dfs, number_of(inode)) == DFS_LOCKS_LOST)
-		return EIO;
-	return inode->gone_set ? 0 : dfs_session_confirm_pin(inode->obj);
+	return dfs_lock_state(inode->cont->dfs, number_of(inode)) == DFS_LOCKS_LOST ? EIO : dfuse_pin_check(inode);
 }
 
 MAY_YIELD int

@@ -201,7 +201,7 @@ dfuse_op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t
 	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
 	rc = dfuse_locks_check(inode);
 	if (rc == 0)
-		rc = allocate(inode, mode, offset, length);
+		rc = allocate(inode, mode, offset, length) ?: dfuse_pin_check(inode);
 	if (rc == 0 && (mode & ~FALLOC_FL_ZERO_RANGE) == 0)
 		dfuse_file_reached(inode, offset + length);
 	dfuse_reply_err(req, rc);
