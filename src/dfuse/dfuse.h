@@ -228,6 +228,7 @@ struct dfuse_inode {
 	bool                   may_have_name;        /* a crash or a conflict may have left it one: its data must stay */
 
 	_Atomic(_Atomic uint16_t *)    mark;   /* what it is counted in; NULL: nothing */
+	_Atomic(_Atomic uint16_t *)    lock_mark; /* the same, once a lock may guard it */
 };
 
 /** What an open file's fh says. */
@@ -526,6 +527,9 @@ void dfuse_marks_fini(struct dfuse *d);
 /** Marks everything in the memory of a dead daemon, which programs may still read. */
 void dfuse_marks_retire(int id, uint64_t token);
 void dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode);
+/** Interception libraries must confirm their reads of this regular file, until its inode is freed. */
+void     dfuse_lock_mark_set(struct dfuse *d, struct dfuse_inode *inode);
+uint32_t dfuse_lock_mark_idx(const struct dfuse_inode *inode);
 /** It is freed. */
 void dfuse_mark_clear(struct dfuse_inode *inode);
 /** A dfs_lease_cb_t, with the container. */

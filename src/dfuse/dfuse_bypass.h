@@ -62,6 +62,13 @@ struct dfuse_bypass_dir {
 	int32_t                  marks_id;
 };
 
+/** Which count of the marks is not 0 once a lock may guard a file. It is another one than dfuse_bypass_mark_idx() gives. */
+struct dfuse_bypass_lock_mark {
+	uint64_t marks_token; /**< 0: the mount has no marks */
+	int32_t  marks_id;
+	uint32_t idx;
+};
+
 /** ENOTTY: no regular file | EXDEV: use the mount, until fsync of this open file has reported a lost write */
 #define DFUSE_IOCTL_BYPASS_FILE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 32, struct dfuse_bypass_file)
 /** The range was written past the mount; on return the kernel knows. EBADF: not open for writing | EINVAL */
@@ -78,3 +85,8 @@ struct dfuse_bypass_dir {
  * a rollback, ends the library's too. ENOTTY: an older mount | any other error: use the mount
  */
 #define DFUSE_IOCTL_BYPASS_CONFIRM _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 36)
+/**
+ * After a read past the mount, unless the count that the last reply has named is 0. EIO: the mount has lost a lock that guards the
+ * file | ENOTTY: an older mount
+ */
+#define DFUSE_IOCTL_BYPASS_READ _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 37, struct dfuse_bypass_lock_mark)

@@ -3,6 +3,7 @@
  * The kernel or a write-behind buffer can know more of a file than the engines do: data that is not sent yet, and times. Such
  * files are marked in memory that libpil4dfs reads (dfuse_bypass.h), from before the first change until the kernel forgets them.
  * So are directories under a lease, which a lookup at the engines would end.
+ * A file that a lock may guard has a second mark, which makes both libraries confirm each read with the mount.
  * The segment is removed at once, so that it ends with its last user; Linux lets others attach it all the same.
  */
 #include "dfuse/dfuse.h"
@@ -55,18 +56,43 @@ dfuse_marks_retire(int id, uint64_t token)
 	(void)shmdt(marks);
 }
 
+static uint32_t
+idx_of(const struct dfuse_inode *inode)
+{
+	return dfuse_bypass_mark_idx(dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid)));
+}
+
+static void
+mark_count(_Atomic(_Atomic uint16_t *) *mark, _Atomic uint16_t *count)
+{
+	_Atomic uint16_t *none = NULL;
+
+	++*count; /* first: who finds the inode marked goes on at once */
+	if (!atomic_compare_exchange_strong(mark, &none, count))
+		--*count;
+}
+
 void
 dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode)
 {
-	_Atomic uint16_t *count, *none = NULL;
-
 	if (d->marks == NULL || inode->mark != NULL || inode->cont == NULL || S_ISDIR(inode->st.st_mode) ||
 	    !inode->cont->writes_behind)
 		return;
-	count = &d->marks->counts[dfuse_bypass_mark_idx(dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid)))];
-	++*count; /* first: who finds the inode marked goes on at once */
-	if (!atomic_compare_exchange_strong(&inode->mark, &none, count))
-		--*count;
+	mark_count(&inode->mark, &d->marks->counts[idx_of(inode)]);
+}
+
+/** Released libraries accept only a segment of this size, so both kinds of marks share it. A collision only costs requests. */
+uint32_t
+dfuse_lock_mark_idx(const struct dfuse_inode *inode)
+{
+	return (idx_of(inode) + DFUSE_BYPASS_MARK_NR / 2) % DFUSE_BYPASS_MARK_NR;
+}
+
+void
+dfuse_lock_mark_set(struct dfuse *d, struct dfuse_inode *inode)
+{
+	if (d->marks != NULL && inode->lock_mark == NULL)
+		mark_count(&inode->lock_mark, &d->marks->counts[dfuse_lock_mark_idx(inode)]);
 }
 
 void
@@ -74,6 +100,8 @@ dfuse_mark_clear(struct dfuse_inode *inode)
 {
 	if (inode->mark != NULL)
 		--*inode->mark;
+	if (inode->lock_mark != NULL)
+		--*inode->lock_mark;
 }
 
 void

@@ -49,6 +49,14 @@ dfuse_wal_is_index(struct dfuse_inode *inode)
 	return role_of(inode, &(struct database){0}) == ROLE_INDEX;
 }
 
+MAY_YIELD bool
+dfuse_wal_is_log(struct dfuse_inode *inode)
+{
+	enum role role = role_of(inode, &(struct database){0});
+
+	return role == ROLE_LOG || role == ROLE_JOURNAL;
+}
+
 static uint64_t
 key_of(const struct database *db, enum role role)
 {

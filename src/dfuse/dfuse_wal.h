@@ -7,6 +7,8 @@
 #include "dfs/session/dfs_session.h"
 
 MAY_YIELD bool dfuse_wal_is_index(struct dfuse_inode *inode);
+/** Is it a log or a journal, which the locks of another file can guard? */
+MAY_YIELD bool dfuse_wal_is_log(struct dfuse_inode *inode);
 /** After a regular file was pinned. */
 MAY_YIELD void dfuse_wal_open(struct dfuse_inode *inode);
 /** Before a lock is taken. ENOLCK: another mount uses the database */

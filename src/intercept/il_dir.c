@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/shm.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "intercept/il_client.h"
+#include "intercept/il_marks.h"
 #include "intercept/il_report.h"
 
 #define VERDICT_NR 64
@@ -97,23 +97,6 @@ may_be_mounted_on(int fd)
 	return found;
 }
 
-static const struct dfuse_bypass_marks *
-marks_attach(const struct dfuse_bypass_dir *where)
-{
-	const struct dfuse_bypass_marks *marks;
-	struct shmid_ds                  segment;
-
-	if (shmctl(where->marks_id, IPC_STAT, &segment) != 0 || segment.shm_segsz != sizeof(*marks))
-		return NULL;
-	marks = shmat(where->marks_id, NULL, SHM_RDONLY);
-	if ((intptr_t)marks == -1)
-		return NULL;
-	if (marks->token == where->marks_token)
-		return marks;
-	(void)shmdt(marks);
-	return NULL;
-}
-
 /** Returns what keeps calls on names with the mount; NULL: nothing. */
 static const char *
 mount_join(struct mount *m, int fd, const struct dfuse_bypass_dir *where)
@@ -124,7 +107,7 @@ mount_join(struct mount *m, int fd, const struct dfuse_bypass_dir *where)
 		return "dfuse runs in another user namespace";
 	if (may_be_mounted_on(fd))
 		return "another file system is mounted inside the mount";
-	m->marks = marks_attach(where);
+	m->marks = il_marks_get(where->marks_id, where->marks_token);
 	return m->marks == NULL ? "dfuse runs in another IPC namespace" : NULL;
 }
 

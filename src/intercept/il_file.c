@@ -15,6 +15,7 @@
 #include "base/invariants.h"
 #include "base/util.h"
 #include "intercept/il_client.h"
+#include "intercept/il_marks.h"
 #include "intercept/il_options.h"
 #include "intercept/il_report.h"
 
@@ -167,4 +168,21 @@ il_file_get(int fd, size_t bytes, const struct statx *stx)
 	pthread_mutex_unlock(&lock);
 	il_file_put(old);
 	return file;
+}
+
+/** A new daemon sets all marks of the last one. So the next read asks, and learns of the new marks. */
+int
+il_file_confirm_read(struct il_file *file, int fd)
+{
+	const _Atomic uint16_t          *mark = file->lock_mark;
+	const struct dfuse_bypass_marks *marks;
+	struct dfuse_bypass_lock_mark    where;
+
+	if (mark != NULL && *mark == 0)
+		return 0;
+	if (ioctl(fd, DFUSE_IOCTL_BYPASS_READ, &where) != 0)
+		return errno == ENOTTY ? 0 : errno;
+	marks = where.marks_token == 0 ? NULL : il_marks_get(where.marks_id, where.marks_token);
+	file->lock_mark = marks == NULL ? NULL : &marks->counts[where.idx % DFUSE_BYPASS_MARK_NR];
+	return 0;
 }

@@ -155,6 +155,11 @@ part_by_client(struct call *c, size_t end)
 	}
 	if (c->write && !mount_tell(c, offset, bytes))
 		return part_failed(c);
+	if (!c->write) {
+		c->error = il_file_confirm_read(c->file, c->fd);
+		if (c->error != 0)
+			return false;
+	}
 	il_report_call(c->write, c->bytes);
 	c->done += bytes;
 	return part_by_kernel(c, end); /* after a short read, only the mount knows whether the file ends here or was removed */

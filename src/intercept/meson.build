@@ -9,7 +9,7 @@ shared_library('daos_il', 'il_store.c', name_suffix: 'so.2', include_directories
 
 # What is loaded into every program needs the C library alone.
 intercept_sources = files('il_client.c', 'il_descriptors.c', 'il_file.c', 'il_io.c', 'il_memory.c', 'il_options.c', 'il_report.c')
-intercept_sources += files('ioil_posix.c', 'ioil_stdio.c', '../base/invariants.c')
+intercept_sources += files('il_marks.c', 'ioil_posix.c', 'ioil_stdio.c', '../base/invariants.c')
 foreach name, more : {'ioil': [], 'pil4dfs': files('il_dir.c', 'il_names.c', 'pil4dfs_stat.c')}
   shared_library(name, intercept_sources, more, c_args: '-DIL_LIBRARY="lib@0@"'.format(name), soversion: '2', include_directories: inc,
     dependencies: [threads_dep, dl_dep], gnu_symbol_visibility: 'hidden', build_rpath: '$ORIGIN', install_rpath: '$ORIGIN', install: true)

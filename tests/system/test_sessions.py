@@ -74,6 +74,31 @@ def client_of(c, mnt):
     return next((client for client in clients if client['program'] == f'dfuse {mnt}'), None)
 
 
+def evict(c, mnt):
+    c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
+
+
+EVALUATOR = """import ctypes, errno, fcntl, mmap, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR)
+twin = os.dup(fd)
+for line in sys.stdin:
+    try:
+        print(eval(line), flush=True)
+    except OSError as e:
+        print(errno.errorcode[e.errno], flush=True)"""
+
+
+@contextlib.contextmanager
+def intercepted(c, path):
+    """A program with libioil has @path open as `fd` and `twin`. Yields a function that has it evaluate an expression."""
+    def call(expression):
+        print(expression, file=p.stdin, flush=True)
+        return p.stdout.readline().strip()
+    env = {**c.env, 'LD_PRELOAD': str(cluster.build.resolve() / 'src/intercept/libioil.so'), 'D_IL_EAGER': '1'}
+    with subprocess.Popen([sys.executable, '-c', EVALUATOR, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env, text=True) as p:
+        yield call
+
+
 def test_a_read_only_mount_takes_part(c, mount, file):
     writer, reader = file(c.one), file(mount('-o', 'ro'), flags=os.O_RDONLY)
     assert gets(reader) and not gets(writer)
@@ -166,18 +191,49 @@ def test_a_mount_that_has_lost_a_database_does_not_overwrite_its_log(c, mount):
         assert (c.two / 'db-wal').read_bytes() == log
 
 
-@pytest.mark.known_defect('intercepted-read-misses-a-lost-lock')
-def test_an_intercepted_read_fails_after_the_loss_of_its_lock(c, mount, file, request):
+@pytest.mark.parametrize('locks_late', [False, True])
+def test_an_intercepted_read_fails_after_the_loss_of_its_lock(c, mount, file, request, locks_late):
     mnt, rival = mount(), file(c.one)
     store(rival, b'older')
-    script = 'import fcntl, sys; f = open(sys.argv[1], "rb", 0); fcntl.flock(f, fcntl.LOCK_SH); print(flush=True); input(); print(f.read(5))'
-    env = {**c.env, 'LD_PRELOAD': str(cluster.build / 'src/intercept/libioil.so'), 'D_IL_EAGER': '1'}
-    with subprocess.Popen([sys.executable, '-c', script, mnt / request.node.name], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env) as old:
-        assert old.stdout.readline()
-        c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
+    with intercepted(c, mnt / request.node.name) as call:
+        if locks_late:
+            assert call('os.pread(fd, 5, 0)') == "b'older'"
+        assert call('fcntl.flock(fd, fcntl.LOCK_SH)') == 'None'
+        assert call('os.pread(fd, 5, 0)') == "b'older'"
+        evict(c, mnt)
         assert gets(rival)
         store(rival, b'newer')
-        cluster.expect_right(old.communicate(b'\n')[0] == b'', 'it has read the bytes of the next holder')
+        assert call('os.read(fd, 5)') == 'EIO' and call('os.lseek(fd, 0, os.SEEK_CUR)') == '0'
+        assert call('fcntl.flock(fd, fcntl.LOCK_UN)') == 'None'
+        assert call('os.read(fd, 5)') == "b'newer'"
+
+
+@pytest.mark.parametrize('locks_first', [False, True])
+def test_an_intercepted_read_notices_a_lost_lock_after_an_upgrade(c, mount, file, request, locks_first):
+    mnt, rival = mount(), file(c.one)
+    store(rival, b'older')
+    with intercepted(c, mnt / request.node.name) as call:
+        assert call('os.pread(fd, 5, 0)') == "b'older'"
+        if locks_first:
+            assert call('fcntl.flock(fd, fcntl.LOCK_SH)') == 'None'
+        c.run('dfuse', '--upgrade', mnt, check=True)
+        assert call('os.pread(fd, 5, 0)') == "b'older'"
+        if not locks_first:
+            assert call('fcntl.flock(fd, fcntl.LOCK_SH)') == 'None'
+        evict(c, mnt)
+        assert gets(rival)
+        assert call('os.pread(fd, 5, 0)') == 'EIO'
+
+
+def test_an_intercepted_read_of_a_log_fails_after_the_loss_of_its_database(c, mount, file, request):
+    mnt, log, rival = mount(), file(c.one, '-wal'), file(c.one, '-shm')
+    store(log, b'older')
+    with intercepted(c, mnt / f'{request.node.name}-wal') as call:
+        assert call('os.pread(fd, 5, 0)') == "b'older'"
+        assert call('fcntl.flock(os.open(sys.argv[1][:-3] + "shm", os.O_RDWR), fcntl.LOCK_SH)') == 'None'
+        evict(c, mnt)
+        assert gets(rival)
+        assert call('os.pread(fd, 5, 0)') == 'EIO'
 
 
 @pytest.mark.known_defect('intercepted-call-takes-a-mapping-error')

@@ -8,6 +8,7 @@
 #include "client/client_time.h"
 #include "dfuse/dfuse_bypass.h"
 #include "dfuse/dfuse_top.h"
+#include "dfuse/dfuse_wal.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
@@ -295,6 +296,23 @@ reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 		dfuse_reply_err(req, rc);
 }
 
+/** A lock that came from the last daemon has no mark yet. Each library asks here before it relies on this daemon's marks. */
+static MAY_YIELD void
+reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
+{
+	const struct dfuse_running_req *run = dfuse_request_self();
+	struct dfuse_bypass_lock_mark   mark = {d->marks == NULL ? 0 : d->marks->token, d->marks_id, dfuse_lock_mark_idx(inode)};
+	int                             rc;
+
+	if (dfuse_is_locked(inode) || dfuse_wal_is_log(inode))
+		dfuse_lock_mark_set(d, inode);
+	rc = dfuse_locks_confirm(d, run, inode);
+	if (rc == 0)
+		fuse_reply_ioctl(req, 0, &mark, sizeof(mark));
+	else
+		dfuse_reply_err(req, rc);
+}
+
 /** With the reply to these, a program works without the mount, and so without the limits of subdir and root_squash. */
 static bool
 is_withheld(fuse_req_t req, unsigned int cmd)
@@ -339,6 +357,8 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 	else if (cmd == DFUSE_IOCTL_BYPASS_DIR && inode->cont != NULL && !is_file && d->marks != NULL &&
 		 out_bytes >= sizeof(struct dfuse_bypass_dir))
 		reply_bypass_dir(req, d, inode);
+	else if (cmd == DFUSE_IOCTL_BYPASS_READ && is_file && out_bytes >= sizeof(struct dfuse_bypass_lock_mark))
+		reply_bypass_read(req, d, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
 		reply_bypass_may_write(req, inode, fi->fh);
 	else if (cmd == DFUSE_IOCTL_UPGRADE && out_bytes >= sizeof(struct restart_upgrade_result))

@@ -106,8 +106,10 @@ lock_take(struct lock_request *request, struct dfuse_inode *inode, const struct 
 
 	if (request->waits)
 		wait.limit_ns = UINT64_MAX;
-	if (S_ISREG(inode->st.st_mode))
+	if (S_ISREG(inode->st.st_mode)) {
+		dfuse_lock_mark_set(d, inode);
 		(void)!dfs_lock_prepare(inode->obj); /* an error is for fsync(2) to report */
+	}
 	if (rc == 0)
 		rc = dfuse_wal_admit(inode, want, &wait);
 	if (rc == 0)
