@@ -120,8 +120,9 @@ pages_send(const struct call *c)
 static bool
 part_admit(struct call *c, size_t end)
 {
-	/* What the kernel holds back comes first. It tells of a failure only once, so this call must, whatever it has done. */
+	/* What the kernel holds back comes first. A failure may be told only once, so this call must, whatever it has done. */
 	if (pages_send(c) != 0) {
+		il_file_forget(c->fd); /* Each further sync could fail too, until the program calls fsync. */
 		c->done = 0;
 		return part_failed(c);
 	}

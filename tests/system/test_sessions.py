@@ -78,7 +78,7 @@ def evict(c, mnt):
     c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
 
 
-EVALUATOR = """import ctypes, errno, fcntl, mmap, os, sys
+EVALUATOR = """import errno, fcntl, mmap, os, sys
 fd = os.open(sys.argv[1], os.O_RDWR)
 twin = os.dup(fd)
 for line in sys.stdin:
@@ -236,29 +236,42 @@ def test_an_intercepted_read_of_a_log_fails_after_the_loss_of_its_database(c, mo
         assert call('os.pread(fd, 5, 0)') == 'EIO'
 
 
-@pytest.mark.known_defect('intercepted-call-takes-a-mapping-error')
-def test_fsync_reports_a_lost_page_after_an_intercepted_read(c, mount, file, request):
-    mnt, rival = mount(), file(c.one)
+def lose_a_page(c, mnt, rival, call):
+    """The page gets dirty after the lock is lost, so no write-back can store it. A file named *-shm gives no SIGBUS then."""
+    assert call('fcntl.flock(fd, fcntl.LOCK_EX)') == 'None'
+    assert call('(mapping := mmap.mmap(fd, 5))[:]') == "b'older'"
+    evict(c, mnt)
+    assert gets(rival)
+    assert call('mapping.write(b"lost!")') == '5'
+
+
+@pytest.mark.parametrize('transfer', ['os.pread(fd, 5, 0)', 'os.pwrite(fd, b"x", 0)'], ids=['read', 'write'])
+@pytest.mark.parametrize('is_first', [False, True])
+def test_fsync_reports_a_lost_page_after_an_intercepted_call(c, mount, file, request, transfer, is_first):
+    mnt, rival = mount(), file(c.one, '-shm')
     store(rival, b'older')
-    script = """import contextlib, fcntl, mmap, os, sys
-fd = os.open(sys.argv[1], os.O_RDWR)
-fcntl.flock(fd, fcntl.LOCK_EX)
-mapping = mmap.mmap(fd, 5)
-os.pread(fd, 5, 0)
-mapping[:] = b'lost!'
-print(flush=True)
-input()
-with contextlib.suppress(OSError):
-    os.pread(fd, 5, 0)
-os.fsync(fd)
-print('stored')"""
-    env = {**c.env, 'LD_PRELOAD': str(cluster.build / 'src/intercept/libioil.so'), 'D_IL_EAGER': '1'}
-    with subprocess.Popen([sys.executable, '-c', script, mnt / request.node.name], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env) as old:
-        assert old.stdout.readline()
-        c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
-        assert gets(rival)
-        said = old.communicate(b'\n')[0]
-    cluster.expect_right(said == b'' or os.pread(rival, 5, 0) == b'lost!', 'fsync has succeeded, and the page is lost')
+    with intercepted(c, mnt / f'{request.node.name}-shm') as call:
+        if not is_first:
+            assert call('os.pread(fd, 5, 0), os.pread(twin, 5, 0)') == "(b'older', b'older')"
+        lose_a_page(c, mnt, rival, call)
+        if is_first:  # The kernel has the error before the library sees the descriptor.
+            assert call('os.fsync(os.open(sys.argv[1], os.O_RDONLY))') == 'EIO'
+        for each in transfer, transfer.replace('fd', 'twin'), transfer:
+            call(each)
+        assert call('os.fsync(fd)') == 'EIO'
+        assert call('fcntl.flock(fd, fcntl.LOCK_UN)') == 'None'
+        assert call('os.fsync(fd)') == 'None' and call('os.fdatasync(fd)') == 'None'
+
+
+@pytest.mark.known_defect('intercepted-call-takes-a-mapping-error')
+def test_fsync_reports_a_lost_page_after_an_intercepted_read_without_write_behind(c, mount, file, request):
+    mnt, rival = mount('--disable-wb-cache'), file(c.one, '-shm')
+    store(rival, b'older')
+    with intercepted(c, mnt / f'{request.node.name}-shm') as call:
+        assert call('os.pread(fd, 5, 0)') == "b'older'"
+        lose_a_page(c, mnt, rival, call)
+        call('os.pread(fd, 5, 0)')
+        cluster.expect_right(call('os.fsync(fd)') == 'EIO', 'fsync has succeeded, and the page is lost')
 
 
 CONVERTER = """import fcntl, mmap, sys

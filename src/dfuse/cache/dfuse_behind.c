@@ -18,6 +18,8 @@
  *   4. A request that depends on the stored data first flushes the file. No reply reads from the buffer.
  *   5. After a failed extent, the next write fails. So does the next fsync of each file that was open at the time, and each close
  *      of such a file until then. A close does not use the error up, because a forked child closes the file too.
+ *      A lost page of a bypassed file counts as such a failure. A data sync does not use that error up: interception libraries
+ *      make such syncs on the program's descriptor.
  *
  * tests/system/test_write_behind.py covers items 4 and 5.
  */
@@ -73,6 +75,7 @@ struct behind_failure {
 	uint64_t  fh_nr; /* the last file that was opened before; later ones get the error only if no fsync has got it */
 	uint64_t *told;  /* the handles whose fsync has got it */
 	size_t    told_nr;
+	bool      outlasts_data_sync; /* for the files that were open */
 
 	struct restart_record *record;
 };
@@ -795,12 +798,14 @@ dfuse_behind_has_sync_error(struct dfuse_inode *inode, uint64_t fh)
 
 /** Without memory to remember @fh, it gets the error again. */
 static int
-failure_tell(struct behind_failure *failure, uint64_t fh)
+failure_tell(struct behind_failure *failure, uint64_t fh, bool data_only)
 {
 	uint64_t *told;
 
 	if (!failure_is_for_sync(failure, fh))
 		return 0;
+	if (data_only && failure->outlasts_data_sync && was_open_at(failure, fh))
+		return failure->error;
 	told = realloc(failure->told, (failure->told_nr + 1) * sizeof(*told));
 	if (told != NULL) {
 		failure->told = told;
@@ -810,7 +815,7 @@ failure_tell(struct behind_failure *failure, uint64_t fh)
 }
 
 MAY_YIELD int
-dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh)
+dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh, bool data_only)
 {
 	struct dfuse_behind *file = inode->behind;
 	int                  rc;
@@ -818,14 +823,14 @@ dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh)
 	if (file == NULL)
 		return 0;
 	ult_mutex_lock(&file->lock);
-	rc = failure_tell(&file->failure, fh);
+	rc = failure_tell(&file->failure, fh, data_only);
 	if (rc != 0 && file->state == BEHIND_FAILS) /* the program knows now, and its next write may have room */
 		file->state = BEHIND_PROBES;
 	ult_mutex_unlock(&file->lock);
 	return rc;
 }
 
-/* ---- what an earlier daemon has left ---- */
+/* ---- lost pages, and what an earlier daemon has left ---- */
 
 MAY_YIELD int
 dfuse_behind_fail(struct dfuse *d, struct dfuse_inode *inode, int error, uint64_t fh_nr)
@@ -836,6 +841,7 @@ dfuse_behind_fail(struct dfuse *d, struct dfuse_inode *inode, int error, uint64_
 		return ENOMEM;
 	ult_mutex_lock(&file->lock);
 	failure_record(file, error, fh_nr);
+	file->failure.outlasts_data_sync = file->is_bypassed;
 	ult_mutex_unlock(&file->lock);
 	return 0;
 }

@@ -182,7 +182,8 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 	struct dfuse_bypass_file *file = calloc(1, sizeof(*file));
 	int                       rc = file == NULL ? ENOMEM : bypass_begin(req, inode);
 
-	if (rc == 0 && dfuse_behind_has_sync_error(inode, fh)) /* The library's own sync would use the error up. */
+	/* The library's own sync would use the error up. */
+	if (rc == 0 && (inode->has_lost_page || dfuse_behind_has_sync_error(inode, fh)))
 		rc = EXDEV;
 	if (rc == 0)
 		rc = bypass_describe(inode, file);
