@@ -76,6 +76,7 @@ def client_of(c, mnt):
 
 def evict(c, mnt):
     c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client_of(c, mnt)['id'], check=True)
+    wait_until('it has noticed, and has joined again', lambda: client_of(c, mnt)['state'] == 'active')
 
 
 EVALUATOR = """import errno, fcntl, mmap, os, sys
