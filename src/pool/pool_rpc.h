@@ -132,7 +132,8 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
  *  of @todo_objs; then @left_s, @next, @svc_lacks and @outlook as struct pool_outlook has them. @too_wide: with DPI_SPACE or
  *  POOL_QUERY_HEALTH, a class of erasure code that objects have, and too few nodes are left for. @svc_bytes: what the
  *  service's database holds, and @svc_bytes_max: what users can fill of it. @redun_shortfall: with POOL_QUERY_HEALTH, how far
- *  the lowest rd_fac of a container is below the pool's. @redun_surplus: for the control plane, how far it is above. */
+ *  the weakest container or redundant object is below the pool's rd_fac plus @redun_surplus. That is for the control plane: how
+ *  far the lowest rd_fac of a container is above the pool's. */
 #define POOL_QUERY_HEALTH (1ull << 63)
 #define POOL_QUERY_EXTRAS (1ull << 62) /**< of the control plane: all @props, and the prop_extras() that are not 0 */
 #define POOL_QUERY_STANDBYS (1ull << 61) /**< of the control plane: @svc_ranks has not only the voters */

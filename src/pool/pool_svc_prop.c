@@ -218,7 +218,7 @@ query_shortfall(struct pool_svc *svc, struct pool_query_out *out)
 	struct pool_factors factors;
 	int                 rc = pool_factors_read(svc, &factors);
 
-	out->redun_shortfall = factors.pool - MIN_OF(factors.lowest_rd_fac, factors.pool);
+	out->redun_shortfall = MAX_OF(factors.pool, factors.lowest_rd_fac) - factors.lowest;
 	out->redun_surplus = factors.lowest_rd_fac - MIN_OF(factors.lowest_rd_fac, factors.pool);
 	return rc;
 }

@@ -210,6 +210,7 @@ def test_files_with_fewer_replicas_than_the_container_wait_for_their_hosts():
 
     with five_hosts(rd_fac=2) as c:
         c.cont('tank', 'safe')
+        assert 'rd_fac:1, or objects that are as weak' in c.dmg('system', 'stop', '--ranks=3,4').err
         rebuild_without_two_hosts()
         meanwhile = c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['data_state'], status(c), status(c, 'safe')
         rows = damaged(c)

@@ -135,9 +135,9 @@ check_loss(struct server *srv, const struct pool_call *call, const struct server
 		if (survival_loss(&before->facts, &after->facts) == SURVIVAL_LOSES_DATA)
 			rc = answer_fail(
 				a, -DER_RF,
-				"pool %s has a container with rd_fac:%u, which would lose the last copy of some data, so nothing "
-				"was changed. Drain the ranks first, or accept the outage with --force",
-				call->rec->label, query->redun_fac - query->redun_shortfall);
+				"pool %s has a container with rd_fac:%u, or objects that are as weak. It would lose the last copy "
+				"of some data, so nothing was changed. Drain the ranks first, or accept the outage with --force",
+				call->rec->label, query->redun_fac + query->redun_surplus - query->redun_shortfall);
 	}
 	free(before);
 	free(after);
