@@ -29,6 +29,7 @@
 #include "pool/pool_consent.h"
 #include "pool/pool_drains.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_stall.h"
 
 #define BACK_WAIT_S 15 /**< so long a command waits until targets are in service again; they come anyway */
 
@@ -511,6 +512,7 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	if (in->change == POOL_MAP_REINTEGRATE) {
+		pool_stall_pardon(svc, in->ranks);
 		pool_svc_heal(svc);
 		if (!op.found) /* else nobody waits for the first answer any more */
 			await_return(svc, in);

@@ -270,12 +270,24 @@ say_stalled(struct outlook *o, d_rank_list_t *members)
 	for (uint32_t i = 0; i < pool_map_rank_nr(o->map); i++) {
 		d_rank_t                rank = pool_map_domain(o->map, i)->rank;
 		const struct pool_path *cause = pool_stall_cause(o->svc, rank);
+		uint32_t                hold_s = pool_stall_hold_s(o->svc, rank);
 		char                    why[96];
 
 		if (cause == NULL || !d_rank_list_del(members, rank))
 			continue;
 		pool_path_describe(cause, why, sizeof(why));
-		say(o, "Rank %u has excluded targets, because %s. They return when that path works again", rank, why);
+		if (hold_s == 0)
+			say(o, "Rank %u has excluded targets, because %s. They return when that path works again", rank, why);
+		else if (!pool_stall_has_passed(o->svc, cause))
+			say(o,
+			    "Rank %u has excluded targets, because %s. They return when that path works again, and in %u s at the "
+			    "earliest",
+			    rank, why, hold_s);
+		else
+			say(o,
+			    "Rank %u has excluded targets, because it has stalled repeatedly. They return in %u s. If you have "
+			    "repaired its link to rank %u, run `dmg pool reintegrate {pool} --ranks %u`",
+			    rank, hold_s, cause->from.rank == rank ? cause->to.rank : cause->from.rank, rank);
 	}
 }
 

@@ -5,6 +5,9 @@
  *
  * The service stores the *cause* of an exclusion before it changes the map. The rank's targets stay out until that path is good in
  * both directions, whoever leads or restarts meanwhile.
+ *
+ * A rank that stalls again soon after its return also gets a *hold*: its cause lasts for some time, even if the path is good.
+ * Holds are not stored. They only save pauses, so a new leader may forget them.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
@@ -25,6 +28,8 @@
 #define RECONNECT_NS    (5 * NSEC_PER_SEC)
 #define WITNESS_NR      3u
 #define TRIAL_NR_MAX    (4 + 6 * WITNESS_NR) /**< That one report adds. */
+#define HOLD_NS_MIN     (15 * NSEC_PER_SEC)
+#define QUIET_NS        (600 * NSEC_PER_SEC) /**< A rank that has served for so long gets no hold. */
 
 /** A path under test. */
 struct trial {
@@ -55,6 +60,15 @@ struct pool_stalls {
 	struct pool_path room[POOL_PATH_NR_MAX]; /**< The ULT's, for a request or for facts. */
 
 	struct pool_isolation isolation;
+	bool                  any_broken; /**< In the last round, a path that matters was broken. */
+};
+
+/** A rank that a stall has kept out during this term. */
+struct pool_hold {
+	d_rank_t rank;
+	uint64_t length_ns, until_ns; /**< Of its last hold; 0: it had none. */
+	uint64_t back_ns;             /**< When its last cause ended; 0: it is still out. */
+	bool     is_pardoned;         /**< An administrator has reintegrated it since its last exclusion. */
 };
 
 static d_rank_t
@@ -246,6 +260,71 @@ trials_run(struct pool_svc *svc)
 	free(ranks.rl_ranks);
 }
 
+/* ---- holds ---- */
+
+static struct pool_hold *
+hold_find(const struct pool_svc *svc, d_rank_t rank)
+{
+	for (uint32_t i = 0; i < svc->ps_hold_nr; i++)
+		if (svc->ps_holds[i].rank == rank)
+			return &svc->ps_holds[i];
+	return NULL;
+}
+
+/** Notes that a stall keeps @rank out. Without memory, the rank gets no hold. */
+static void
+hold_begin(struct pool_svc *svc, d_rank_t rank)
+{
+	struct pool_hold *hold = hold_find(svc, rank), *grown;
+	uint64_t          now_ns = plat_now_ns(), length_ns = 0;
+
+	if (hold == NULL && (grown = realloc(svc->ps_holds, (svc->ps_hold_nr + 1) * sizeof(*grown))) != NULL) {
+		svc->ps_holds = grown;
+		grown[svc->ps_hold_nr++] = (struct pool_hold){.rank = rank};
+	}
+	if (hold == NULL || hold->back_ns == 0) /* A further target of a rank that is still out belongs to the same stall. */
+		return;
+	if (!hold->is_pardoned && now_ns < hold->back_ns + QUIET_NS)
+		length_ns = MIN_OF(MAX_OF(2 * hold->length_ns, HOLD_NS_MIN), POOL_HOLD_S_MAX * NSEC_PER_SEC);
+	*hold = (struct pool_hold){.rank = rank, .length_ns = length_ns, .until_ns = now_ns + length_ns};
+}
+
+void
+pool_stall_pardon(struct pool_svc *svc, const d_rank_list_t *ranks)
+{
+	for (uint32_t i = 0; i < svc->ps_hold_nr; i++)
+		svc->ps_holds[i].is_pardoned |= d_rank_list_find(ranks, svc->ps_holds[i].rank) >= 0;
+}
+
+/** A hold uses up redundancy and delays other copies. So it applies only while the pool has no other trouble or work. */
+static bool
+pool_can_spare(const struct pool_svc *svc, d_rank_t rank)
+{
+	const struct pool_map *map = svc->ps_map;
+
+	if (svc->ps_verdict.current != POOL_DATA_SERVED || (svc->ps_verdict.has_facs && svc->ps_verdict.facs.weakest == 0) ||
+	    pool_map_has_history(map) || svc->ps_stalls->any_broken || svc->ps_dying.rl_nr > 0 || svc->ps_full != CRT_NO_RANK ||
+	    pool_map_count(map, PO_COMP_ST_DRAIN | PO_COMP_ST_NEW) > 0)
+		return false;
+	for (uint32_t r = 0; r < pool_map_rank_nr(map); r++)
+		if (pool_map_domain(map, r)->node != pool_map_node(map, rank) &&
+		    pool_rank_has(map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP))
+			return false;
+	return true;
+}
+
+uint32_t
+pool_stall_hold_s(const struct pool_svc *svc, d_rank_t rank)
+{
+	const struct pool_hold *hold = hold_find(svc, rank);
+	uint64_t                now_ns = plat_now_ns();
+
+	if (svc->ps_stalls == NULL || hold == NULL || hold->is_pardoned || hold->back_ns != 0 || now_ns >= hold->until_ns ||
+	    !pool_can_spare(svc, rank))
+		return 0;
+	return (uint32_t)((hold->until_ns - now_ns + NSEC_PER_SEC - 1) / NSEC_PER_SEC);
+}
+
 /* ---- causes ---- */
 
 MAY_YIELD int
@@ -266,6 +345,8 @@ pool_stall_load(struct pool_svc *svc, struct rdb_tx *tx)
 		return -DER_NOMEM;
 	memcpy(svc->ps_stalls->causes, value.iov_buf, value.iov_len);
 	svc->ps_stalls->cause_nr = value.iov_len / sizeof(struct cause_df);
+	for (uint32_t i = 0; i < svc->ps_stalls->cause_nr; i++)
+		hold_begin(svc, svc->ps_stalls->causes[i].rank);
 	return 0;
 }
 
@@ -345,7 +426,14 @@ has_passed(const struct trial *trial)
 	return trial != NULL && ((trial->path.state == CRT_PATH_GOOD && !trial->rank_is_suspect) || trial->is_untestable);
 }
 
-/** So may those to third ranks, which would have the rank excluded again. A witness that does not answer has no say. */
+bool
+pool_stall_has_passed(const struct pool_svc *svc, const struct pool_path *path)
+{
+	return has_passed(trial_find(svc->ps_stalls, path->from, path->to)) &&
+	       has_passed(trial_find(svc->ps_stalls, path->to, path->from));
+}
+
+/** The connections to third ranks may recover later too, and would have the rank excluded again. A witness that does not answer has no say. */
 static bool
 witnesses_object(struct pool_svc *svc, const struct cause_df *cause)
 {
@@ -378,15 +466,32 @@ cause_lasts(struct pool_svc *svc, const struct cause_df *cause)
 		return false;
 	there = trial_want(svc->ps_stalls, cause->path.from, cause->path.to);
 	back = trial_want(svc->ps_stalls, cause->path.to, cause->path.from);
-	return !has_passed(there) || !has_passed(back) || witnesses_object(svc, cause);
+	return !has_passed(there) || !has_passed(back) || witnesses_object(svc, cause) || pool_stall_hold_s(svc, cause->rank) > 0;
+}
+
+MAY_YIELD static void
+cause_end(struct pool_svc *svc, const struct cause_df *cause)
+{
+	d_rank_t          rank = cause->rank;
+	struct pool_hold *hold;
+
+	if (causes_change(svc, cause, NULL) != 0)
+		return;
+	pool_svc_heal(svc);
+	for (uint32_t i = 0; i < svc->ps_stalls->cause_nr; i++)
+		if (svc->ps_stalls->causes[i].rank == rank)
+			return;
+	hold = hold_find(svc, rank);
+	if (hold != NULL && hold->back_ns == 0)
+		hold->back_ns = plat_now_ns();
 }
 
 MAY_YIELD static void
 causes_review(struct pool_svc *svc)
 {
 	for (uint32_t i = svc->ps_stalls->cause_nr; i-- > 0;)
-		if (!cause_lasts(svc, &svc->ps_stalls->causes[i]) && causes_change(svc, &svc->ps_stalls->causes[i], NULL) == 0)
-			pool_svc_heal(svc);
+		if (!cause_lasts(svc, &svc->ps_stalls->causes[i]))
+			cause_end(svc, &svc->ps_stalls->causes[i]);
 }
 
 /* ---- acting ---- */
@@ -482,7 +587,8 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 	struct pool_factors      factors;
 	uint64_t                 policy;
 
-	if (!paths_gather(svc, &facts) || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
+	svc->ps_stalls->any_broken = paths_gather(svc, &facts);
+	if (!svc->ps_stalls->any_broken || pool_factors_read(svc, &factors) != 0 || pool_svc_heal_policy(svc, &policy) != 0)
 		return;
 	if ((policy & DAOS_SELF_HEAL_AUTO_EXCLUDE) != 0) {
 		facts.lowest_fac = factors.weakest;
@@ -495,12 +601,23 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 	if (action.verb == POOL_STALL_RESIGN) {
 		rdb_resign(svc->ps_rsvc.rs_rdb);
 	} else if (action.verb == POOL_STALL_EXCLUDE && victim_exclude(svc, map, &action) == 0) {
+		svc->ps_stalls->any_broken = false; /* The next round finds out whether any is left. */
+		hold_begin(svc, action.victim.rank);
 		exclusion_announce(svc, &action);
 		pool_svc_greet(svc); /* The rebuild's driver sends the map, so this ULT does not wait for the silent rank. */
 	}
 }
 
 /* ---- the ULT ---- */
+
+static void
+stalls_free(struct pool_svc *svc)
+{
+	if (svc->ps_stalls != NULL)
+		free(svc->ps_stalls->causes);
+	free(svc->ps_stalls);
+	svc->ps_stalls = NULL;
+}
 
 /** Returns the pause before the next round, or 0 if nothing is left to test. */
 MAY_YIELD static uint64_t
@@ -517,7 +634,7 @@ stall_round(struct pool_svc *svc)
 	causes_review(svc);
 	if (stalls->trial_nr + stalls->cause_nr > 0)
 		return stalls->trial_nr > 2 * stalls->cause_nr ? ROUND_NS : IDLE_ROUND_NS;
-	pool_stall_free(svc);
+	stalls_free(svc);
 	return 0;
 }
 
@@ -571,8 +688,8 @@ pool_stall_wake(struct pool_svc *svc)
 void
 pool_stall_free(struct pool_svc *svc)
 {
-	if (svc->ps_stalls != NULL)
-		free(svc->ps_stalls->causes);
-	free(svc->ps_stalls);
-	svc->ps_stalls = NULL;
+	stalls_free(svc);
+	free(svc->ps_holds);
+	svc->ps_holds = NULL;
+	svc->ps_hold_nr = 0;
 }

@@ -45,7 +45,12 @@ class System(Installed):
         self.daos('cont', 'destroy', 'tank', 'new', check=True, timeout=PAUSE_LIMIT_S)
 
     def await_health(self):
-        wait_until('the system is healthy', lambda: self.dmg('status').rc == 0, 90)
+        def is_healthy():  # The tests break the links of the same ranks again and again, so these get holds.
+            status = self.dmg('status')
+            for rank in set(re.findall(r'Rank (\d+) has excluded targets, because it has stalled repeatedly', status.out)):
+                self.dmg('pool', 'reintegrate', 'tank', '--ranks', rank, check=True)
+            return status.rc == 0
+        wait_until('the system is healthy', is_healthy, 90)
         self.use_files()
 
 

@@ -366,6 +366,8 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 			serve_svc(rpc);
 		break;
 	}
+	if (sw.replied != NULL)
+		sw.replied(rank, rpc);
 	return 0;
 }
 

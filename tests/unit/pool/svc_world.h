@@ -65,6 +65,7 @@ extern struct sw {
 	bool             unknown;                    /**< if it is a commit, it is done all the same */
 	void (*committed)(void);                     /**< called after each commit; may be NULL */
 	int (*serve)(d_rank_t rank, crt_rpc_t *rpc); /**< NULL, or in place of the engines; returns what the transport does */
+	void (*replied)(d_rank_t rank, crt_rpc_t *rpc); /**< NULL, or it may change the reply of an engine */
 } sw;
 
 void sw_run(uint32_t rank_nr, uint32_t redun_fac, void (*fn)(void));

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** When the service excludes a rank for a broken link, and when it lets the rank return. */
+#include "svc_world.h"
+
+#include <string.h>
+#include "base/rank_list.h"
+#include "placement/pl_class.h"
+#include "platform/platform.h"
+#include "pool/pool_stall.h"
+
+#define ACCUSER 1u
+#define VICTIM  2u
+#define LOOK_NS (250 * NSEC_PER_MSEC)
+#define SOON_S  5u /**< A rank that no hold keeps out returns within this time. */
+
+static d_rank_t broken[SW_RANKS_MAX]; /**< For each rank: the other end of its broken link, or CRT_NO_RANK. */
+static uint32_t widest;
+
+/** Serves the tests of paths, and adds the widest class to the replies of queries. */
+static void
+reply_edit(d_rank_t rank, crt_rpc_t *rpc)
+{
+	const struct pool_tgt_paths_in *in = rpc->cr_input;
+	struct pool_tgt_paths_out      *out = rpc->cr_output;
+	struct pool_path               *paths;
+
+	if (rpc->cr_opc == POOL_OPC(POOL_TGT_QUERY))
+		((struct pool_tgt_query_out *)rpc->cr_output)->widest = widest;
+	if (rpc->cr_opc != POOL_OPC(POOL_TGT_PATHS))
+		return;
+	paths = sw_keep(in->paths.v, in->paths.nr * sizeof(*in->paths.v));
+	for (struct pool_path *path = paths; path < paths + in->paths.nr / POOL_PATH_WORD_NR; path++)
+		path->state = broken[rank] == path->to.rank ? CRT_PATH_SILENT | POOL_PATH_RANK_SUSPECT : CRT_PATH_GOOD;
+	out->paths = (struct crt_u32_array){.nr = in->paths.nr, .v = (uint32_t *)paths};
+}
+
+static void
+links_repair(void)
+{
+	for (uint32_t r = 0; r < SW_RANKS_MAX; r++)
+		broken[r] = CRT_NO_RANK;
+}
+
+static bool
+is_in(d_rank_t rank)
+{
+	return pool_map_find(sw.svc->ps_map, rank, 0)->status == PO_COMP_ST_UPIN;
+}
+
+/** Rank @from reports for up to 30 s that it gets no reply from @to. Returns true as soon as @to is excluded. */
+MAY_YIELD static bool
+link_break(d_rank_t from, d_rank_t to)
+{
+	broken[from] = to;
+	for (uint64_t end_ns = plat_now_ns() + 30 * NSEC_PER_SEC; is_in(to) && plat_now_ns() < end_ns; ult_sleep_ns(LOOK_NS))
+		pool_stall_suspect(sw.svc, &(struct pool_path){{from, DSS_TAG_SYS}, {to, DSS_TAG_SYS}, CRT_PATH_LATE});
+	return !is_in(to);
+}
+
+MAY_YIELD static uint64_t
+seconds_until_return(void)
+{
+	uint64_t begin_ns = plat_now_ns();
+
+	for (; !is_in(VICTIM); ult_sleep_ns(LOOK_NS))
+		assert_true(plat_now_ns() < begin_ns + 600 * NSEC_PER_SEC);
+	return (plat_now_ns() - begin_ns + NSEC_PER_SEC / 2) / NSEC_PER_SEC;
+}
+
+/** The link breaks, and works again as soon as the victim is excluded. */
+MAY_YIELD static void
+flap(uint64_t hold_s)
+{
+	assert_true(link_break(ACCUSER, VICTIM));
+	links_repair();
+	assert_in_range(seconds_until_return(), hold_s, hold_s + SOON_S);
+}
+
+MAY_YIELD static void
+change(uint32_t what, d_rank_t rank)
+{
+	struct pool_map_change_in in = {.change = what, .ranks = &(d_rank_list_t){.rl_ranks = &rank, .rl_nr = 1}};
+
+	sw.from = 0;
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), 0);
+}
+
+MAY_YIELD static void
+assert_says(const char *text)
+{
+	struct pool_outlook outlook;
+
+	assert_int_equal(pool_svc_outlook(sw.svc, &outlook), 0);
+	if (strstr(outlook.text, text) == NULL)
+		fail_msg("'%s' is not in '%s'", text, outlook.text);
+}
+
+MAY_YIELD static void
+begin(void)
+{
+	links_repair();
+	widest = 0;
+	sw.replied = reply_edit;
+	pool_module_of(dss_engine())->rebuild_after_ns = 300 * NSEC_PER_SEC;
+	ult_sleep_ns(NSEC_PER_SEC);
+}
+
+/** Afterwards the link works, and the victim has 50 s of its hold left. */
+MAY_YIELD static void
+begin_with_hold(void)
+{
+	begin();
+	flap(0);
+	flap(15);
+	flap(30);
+	assert_true(link_break(ACCUSER, VICTIM));
+	assert_says("gets no reply from rank 2. They return when that path works again, and in 60 s at the earliest");
+	links_repair();
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_false(is_in(VICTIM));
+}
+
+static void
+run_hold_doubles(void)
+{
+	static const uint64_t holds_s[] = {0, 15, 30, 60, 120, 240, 240};
+
+	begin();
+	for (size_t i = 0; i < ARRAY_NR(holds_s); i++)
+		flap(holds_s[i]);
+	ult_sleep_ns(500 * NSEC_PER_SEC);
+	flap(240);
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	flap(0);
+	flap(15);
+}
+
+static void
+run_broken_link_outlasts_the_hold(void)
+{
+	begin_with_hold();
+	broken[ACCUSER] = VICTIM;
+	ult_sleep_ns(100 * NSEC_PER_SEC);
+	assert_false(is_in(VICTIM));
+	links_repair();
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+}
+
+static void
+run_administrator_ends_the_hold(void)
+{
+	begin_with_hold();
+	assert_says("Rank 2 has excluded targets, because it has stalled repeatedly. They return in 50 s");
+	change(POOL_MAP_REINTEGRATE, VICTIM);
+	assert_true(is_in(VICTIM));
+	flap(0);
+}
+
+static void
+run_drain_ends_the_hold(void)
+{
+	begin_with_hold();
+	change(POOL_MAP_DRAIN, 4);
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+}
+
+static void
+run_death_ends_the_hold(void)
+{
+	begin_with_hold();
+	sw_rank_down(4);
+	assert_in_range(seconds_until_return(), 0, 15 + SOON_S); /* The dead rank's grace period delays each copy. */
+}
+
+/** The pool cannot exclude an end of the second link while the victim is out. */
+static void
+run_second_link_ends_the_hold(void)
+{
+	begin_with_hold();
+	assert_true(link_break(3, 4));
+	assert_true(is_in(VICTIM));
+}
+
+static void
+run_waiting_data_ends_the_hold(void)
+{
+	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = 0};
+	struct cont_create_in  create = {.hdl = sw_uuid(1), .cont = sw_uuid(2)};
+
+	begin_with_hold();
+	create.props = sw_props(&(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry});
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	assert_int_equal(sw_rc(SW_CONT(CREATE, create)), 0);
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+}
+
+static void
+run_new_leader_begins_anew(void)
+{
+	begin_with_hold();
+	sw_step_over();
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+	flap(15);
+}
+
+static void
+test_hold_doubles(void **state)
+{
+	sw_run(5, 1, run_hold_doubles);
+	sw_run(5, 1, run_broken_link_outlasts_the_hold);
+}
+
+static void
+test_hold_ends_early(void **state)
+{
+	sw_run(5, 1, run_administrator_ends_the_hold);
+	sw_run(5, 1, run_drain_ends_the_hold);
+	sw_run(5, 1, run_death_ends_the_hold);
+	sw_run(5, 2, run_death_ends_the_hold);
+	sw_run(5, 1, run_second_link_ends_the_hold);
+	sw_run(5, 1, run_waiting_data_ends_the_hold);
+	sw_run(5, 1, run_new_leader_begins_anew);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_hold_doubles),
+		cmocka_unit_test(test_hold_ends_early),
+	};
+
+	return cmocka_run_group_tests_name("pool/return", tests, NULL, NULL);
+}
