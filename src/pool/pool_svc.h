@@ -56,7 +56,7 @@ struct pool_svc {
 	bool               ps_sweep_anew; /**< pool_svc_sweep_anew() */
 	enum pool_rebuild      ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
 	struct pool_record_df *ps_record;  /**< As stored (pool_svc_record.h). NULL while not up; changes under the write lock. */
-	uint8_t                ps_data_nr; /**< pool_change.data_nr, as the rebuild last found it. */
+	uint8_t                ps_data_nr; /**< pool_change.data_nr, as the rebuild or a stall last found it. */
 	bool                   ps_has_wide_codes; /**< When the last copy ended, groups may have needed more than two cells. */
 	d_rank_list_t          ps_dying;          /**< Dead ranks whose exclusion waits for ps_grace_ns. */
 	uint64_t               ps_grace_ns;
@@ -191,6 +191,8 @@ int pool_ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_
 MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub) MUST_CHECK;
 /** The class of erasure code with most cells, of all objects on targets that answer; 0: none. */
 MAY_YIELD int pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid) MUST_CHECK;
+/** The same, but it does not wait for @rank. Other ranks have cells of each of its stripes. */
+MAY_YIELD int pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_cid) MUST_CHECK;
 /** Is any of its targets in use? */
 bool pool_svc_rank_is_in(struct pool_svc *svc, d_rank_t rank);
 

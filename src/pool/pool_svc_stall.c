@@ -13,6 +13,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "placement/pl_class.h"
 #include "placement/pool_history.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
@@ -510,19 +511,36 @@ exclusion_announce(struct pool_svc *svc, const struct pool_stall_action *action)
 		why, pool_map_version(svc->ps_map));
 }
 
+/**
+ * In a pool that has shrunk, the first absent node can already be one too many for an erasure code. ps_data_nr is enough only for
+ * a refusal: a new leader does not know it yet, and clients may have created wider objects since. Errors: RF | NOMEM
+ */
+MAY_YIELD static int
+cells_check(struct pool_svc *svc, const struct pool_map *map, d_rank_t victim)
+{
+	uint32_t node_nr = pool_map_nodes_with(map, PO_ST_SERVES | PO_COMP_ST_DOWN), failed_nr, cid;
+	int      rc;
+
+	(void)pool_exclusion_fits(map, &(d_rank_list_t){.rl_ranks = &victim, .rl_nr = 1}, 0, &failed_nr);
+	if (node_nr >= failed_nr + svc->ps_data_nr && pool_groups_may_lack_places(map)) {
+		rc = pool_svc_widest_without(svc, victim, &cid);
+		if (rc != 0)
+			return rc;
+		svc->ps_data_nr = (uint8_t)MAX_OF(pl_class_data_nr(cid), svc->ps_data_nr);
+	}
+	return node_nr < failed_nr + MAX_OF(svc->ps_data_nr, 1u) ? -DER_RF : 0;
+}
+
 MAY_YIELD static int
 victim_exclude(struct pool_svc *svc, const struct pool_map *map, const struct pool_stall_action *action)
 {
 	struct pool_end  victim = action->victim;
 	struct cause_df  cause = {victim.rank, action->cause};
 	struct pool_map *after;
-	uint32_t         failed_nr;
-	int              rc;
+	int              rc = cells_check(svc, map, victim.rank);
 
-	(void)pool_exclusion_fits(map, &(d_rank_list_t){.rl_ranks = &victim.rank, .rl_nr = 1}, 0, &failed_nr);
-	/* In a pool that has shrunk, the first absent node can already be one too many for an erasure code. */
-	if (pool_map_nodes_with(map, PO_ST_SERVES | PO_COMP_ST_DOWN) < failed_nr + MAX_OF(svc->ps_data_nr, 1u))
-		return -DER_RF;
+	if (rc != 0)
+		return rc;
 	cause.path.state |= action->is_isolated ? CAUSE_ISOLATED : 0;
 	rc = causes_change(svc, NULL, &cause);
 	if (rc != 0)

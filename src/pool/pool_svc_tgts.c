@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "base/rank_list.h"
 #include "placement/pl_class.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_losses.h"
@@ -219,6 +220,7 @@ struct space_cast {
 	struct daos_pool_space   space;
 	uint64_t                *scrub;
 	uint32_t                 widest;
+	const d_rank_t          *skipped; /**< NULL, or a rank that is not asked */
 };
 
 static void
@@ -278,8 +280,10 @@ space_ask(struct pool_svc *svc, struct space_cast *cast)
 	rc = pool_svc_ranks_in(svc, &ranks);
 	if (rc != 0)
 		return rc;
+	if (cast->skipped != NULL)
+		(void)d_rank_list_del(ranks, *cast->skipped);
 	all.ranks = ranks;
-	rc = dss_rpc_multicast(dss_self(), &all);
+	rc = ranks->rl_nr == 0 ? 0 : dss_rpc_multicast(dss_self(), &all);
 	d_rank_list_free(ranks);
 	return rc;
 }
@@ -302,7 +306,13 @@ pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t
 MAY_YIELD int
 pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid)
 {
-	struct space_cast cast = {.in.asks_widest = true};
+	return pool_svc_widest_without(svc, CRT_NO_RANK, ret_cid);
+}
+
+MAY_YIELD int
+pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_cid)
+{
+	struct space_cast cast = {.in.asks_widest = true, .skipped = &rank};
 	int               rc = space_ask(svc, &cast);
 
 	if (rc == 0)

@@ -222,12 +222,60 @@ test_hold_ends_early(void **state)
 	sw_run(5, 1, run_new_leader_begins_anew);
 }
 
+/** Four hosts are left of five, and each has a data cell of a stripe. A silent rank delays the new leader's driver. */
+static void
+run_new_leader_keeps_the_last_cells(void)
+{
+	begin();
+	widest = OC_EC_4P1G1;
+	change(POOL_MAP_EXCLUDE, 4);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_find(sw.svc->ps_map, 4, 0)->status, PO_COMP_ST_DOWNOUT);
+	assert_false(link_break(ACCUSER, VICTIM));
+	sw.ranks[VICTIM].silent = true;
+	sw_step_over();
+	broken[0] = broken[3] = VICTIM;
+	assert_false(link_break(ACCUSER, VICTIM));
+}
+
+static void
+run_later_objects_keep_their_last_cells(void)
+{
+	begin();
+	change(POOL_MAP_EXCLUDE, 4);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	widest = OC_EC_4P1G1;
+	assert_false(link_break(ACCUSER, VICTIM));
+}
+
+static void
+run_new_leader_excludes_a_spare_host(void)
+{
+	begin();
+	widest = OC_EC_2P1G1;
+	change(POOL_MAP_EXCLUDE, 4);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	sw.ranks[VICTIM].silent = true;
+	sw_step_over();
+	broken[0] = broken[3] = VICTIM;
+	assert_true(link_break(ACCUSER, VICTIM));
+}
+
+static void
+test_shrunk_pool(void **state)
+{
+	sw_run(5, 1, run_new_leader_keeps_the_last_cells);
+	sw_run(5, 1, run_later_objects_keep_their_last_cells);
+	sw_run(5, 1, run_new_leader_excludes_a_spare_host);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_hold_doubles),
 		cmocka_unit_test(test_hold_ends_early),
+		cmocka_unit_test(test_shrunk_pool),
 	};
 
 	return cmocka_run_group_tests_name("pool/return", tests, NULL, NULL);
