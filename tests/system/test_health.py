@@ -55,16 +55,20 @@ def test_a_silent_host_does_not_change_the_status_of_a_redundant_container():
 
 
 def test_containers_wait_for_a_stopped_host_side_by_side():
-    """Each of them waits for 10 s."""
-    with Cluster(engines=2, targets=1) as c:
-        c.up().pool('tank', '200MB', '--properties=rd_fac:0,self_heal:none', '--nsvc=1')
-        for nr in range(8):
-            c.daos('cont', 'create', 'tank', f'box{nr}', check=True)
+    """Each of them waits for 10 s, in one pool or in several."""
+    with Cluster(engines=2, targets=1, disk='2GiB') as c:
+        pools = ['tank', *(f'pool{nr}' for nr in range(6))]
+        c.up()
+        for pool in pools:
+            c.pool(pool, '200MB', '--properties=rd_fac:0,self_heal:none', '--nsvc=1')
+        boxes = ['tank'] * 7 + pools
+        for nr, pool in enumerate(boxes):
+            c.daos('cont', 'create', pool, f'box{nr}', check=True)
         rank = 1 - c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_ldr']
         c.dmg('system', 'stop', f'--ranks={rank}', '--force', check=True)
         c.stop('agent')
         c.start_agent()  # It now gives clients no address for that rank.
-        says(within(60, lambda: c.daos('health', 'check')), *(f'box{nr}: Unknown' for nr in range(8)))
+        says(within(60, lambda: c.daos('health', 'check')), *(f'box{nr}: Unknown' for nr in range(len(boxes))))
 
 
 def test_the_status_waits_for_the_address_of_a_rank_that_has_returned():

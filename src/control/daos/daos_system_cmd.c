@@ -14,7 +14,42 @@
 #include "control/daos/daos_health_cmd.h"
 #include "control/daos/daos_pool_cmd.h"
 
-#define EXAMINER_NR_MAX 64u
+#define THREAD_NR_MAX      64u /**< For the containers of one pool. */
+#define POOL_THREAD_NR_MAX 16u
+
+/* ---- threads ---- */
+
+struct jobs {
+	void (*fn)(void *arg, daos_size_t idx);
+	void               *arg;
+	daos_size_t         nr;
+	_Atomic daos_size_t next;
+};
+
+static void *
+jobs_take(void *arg)
+{
+	struct jobs *jobs = arg;
+
+	for (daos_size_t i = jobs->next++; i < jobs->nr; i = jobs->next++)
+		jobs->fn(jobs->arg, i);
+	return NULL;
+}
+
+/** Each pool and each container waits for a silent target, so they do that side by side. */
+static void
+jobs_run(struct jobs *jobs, size_t thread_nr)
+{
+	pthread_t others[THREAD_NR_MAX - 1];
+	size_t    nr = 0;
+
+	while (nr < ARRAY_NR(others) && nr + 1 < MIN_OF(jobs->nr, thread_nr) &&
+	       pthread_create(&others[nr], NULL, jobs_take, jobs) == 0)
+		nr++;
+	jobs_take(jobs);
+	while (nr > 0)
+		pthread_join(others[--nr], NULL);
+}
 
 /* ---- pools ---- */
 
@@ -89,31 +124,14 @@ struct examination {
 	struct daos_pool_cont_info *list;
 	const char                **healths;
 	daos_size_t                 nr;
-	_Atomic daos_size_t         next;
 };
 
-static void *
-examiner_main(void *arg)
+static void
+cont_examine(void *arg, daos_size_t idx)
 {
 	struct examination *ex = arg;
 
-	for (daos_size_t i = ex->next++; i < ex->nr; i = ex->next++)
-		ex->healths[i] = cont_health(ex->poh, ex->list[i].pci_uuid);
-	return NULL;
-}
-
-/** Each container waits for a silent target, so they do that side by side. */
-static void
-conts_examine(struct examination *ex)
-{
-	pthread_t others[EXAMINER_NR_MAX - 1];
-	size_t    nr = 0;
-
-	while (nr < ARRAY_NR(others) && nr + 1 < ex->nr && pthread_create(&others[nr], NULL, examiner_main, ex) == 0)
-		nr++;
-	examiner_main(ex);
-	while (nr > 0)
-		pthread_join(others[--nr], NULL);
+	ex->healths[idx] = cont_health(ex->poh, ex->list[idx].pci_uuid);
 }
 
 /** Add each container and its health to the array @conts. */
@@ -131,7 +149,7 @@ add_conts(daos_handle_t poh, json_t *conts)
 		free(ex.list);
 		return -DER_NOMEM;
 	}
-	conts_examine(&ex);
+	jobs_run(&(struct jobs){.fn = cont_examine, .arg = &ex, .nr = ex.nr}, THREAD_NR_MAX);
 	for (daos_size_t i = 0; i < ex.nr; i++)
 		json_array_append_new(conts, json_pack("{s:s, s:s, s:s}", "container_uuid", uuid_text(ex.list[i].pci_uuid, uuid),
 						       "container_label", ex.list[i].pci_label, "health", ex.healths[i]));
@@ -266,21 +284,41 @@ add_system(json_t *doc)
 	return 0;
 }
 
+struct pool_check {
+	struct cli                  *cli;
+	const daos_mgmt_pool_info_t *info;
+	json_t                      *doc, *conts;
+};
+
+static void
+pool_examine(void *checks, daos_size_t idx)
+{
+	struct pool_check *check = (struct pool_check *)checks + idx;
+
+	check->doc = asked_json(check->cli, check->info, check->conts);
+}
+
 static int
 add_pools(struct cli *cli, json_t *doc)
 {
-	json_t      *all = json_object(), *containers = json_object();
-	struct pools pools = {0};
-	char         uuid[37];
-	int          rc = pools_fetch(&pools);
+	json_t            *all = json_object(), *containers = json_object();
+	struct pools       pools = {0};
+	char               uuid[37];
+	int                rc = pools_fetch(&pools);
+	struct pool_check *checks = calloc(pools.nr + 1, sizeof(*checks));
+	daos_size_t        nr = checks == NULL ? 0 : pools.nr;
 
-	for (daos_size_t i = 0; i < pools.nr; i++) {
-		json_t *conts = json_array();
-
+	if (checks == NULL)
+		rc = -DER_NOMEM;
+	for (daos_size_t i = 0; i < nr; i++)
+		checks[i] = (struct pool_check){.cli = cli, .info = &pools.v[i], .conts = json_array()};
+	jobs_run(&(struct jobs){.fn = pool_examine, .arg = checks, .nr = nr}, POOL_THREAD_NR_MAX);
+	for (daos_size_t i = 0; i < nr; i++) {
 		uuid_text(pools.v[i].mgpi_uuid, uuid);
-		json_object_set_new(all, uuid, asked_json(cli, &pools.v[i], conts));
-		json_object_set_new(containers, uuid, conts);
+		json_object_set_new(all, uuid, checks[i].doc);
+		json_object_set_new(containers, uuid, checks[i].conts);
 	}
+	free(checks);
 	pools_free(&pools);
 	json_object_set_new(doc, "pools", all);
 	json_object_set_new(doc, "pool_containers", containers);
