@@ -60,8 +60,8 @@ struct pool_svc {
 	bool                   ps_has_wide_codes; /**< When the last copy ended, groups may have needed more than two cells. */
 	d_rank_list_t          ps_dying;          /**< Dead ranks whose exclusion waits for ps_grace_ns. */
 	uint64_t               ps_grace_ns;
-	struct pool_stalls    *ps_stalls;       /**< pool_svc_stall.c. NULL: no path is being tested. */
-	struct pool_hold      *ps_holds;        /**< pool_svc_stall.c, [ps_hold_nr] */
+	struct pool_stalls    *ps_stalls; /**< pool_svc_stall.c. NULL: no path is being tested. */
+	struct pool_hold      *ps_holds;  /**< pool_svc_stall.c, [ps_hold_nr] */
 	uint32_t               ps_hold_nr;
 	int                    ps_rebuild_rc;   /**< An error that the copy keeps running into, or 0. */
 	d_rank_t               ps_rebuild_rank; /**< The rank that reports it. */

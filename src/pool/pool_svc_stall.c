@@ -434,7 +434,7 @@ pool_stall_has_passed(const struct pool_svc *svc, const struct pool_path *path)
 	       has_passed(trial_find(svc->ps_stalls, path->to, path->from));
 }
 
-/** The connections to third ranks may recover later too, and would have the rank excluded again. A witness that does not answer has no say. */
+/** Slow connections to third ranks would have the rank excluded again. A witness that does not answer has no say. */
 static bool
 witnesses_object(struct pool_svc *svc, const struct cause_df *cause)
 {
