@@ -17,6 +17,7 @@ struct ds_cont_hdl {
 	struct vos_cont      *sch_vos;
 	uint32_t              sch_ref;
 	bool                  sch_closed; /**< it was closed or evicted while requests still refer to it */
+	bool                  sch_dropped; /**< the target has forgotten this copy, which so misses a later close */
 
 	struct cont_losses sch_losses;      /**< as last fetched */
 	bool               sch_note_failed; /**< A read could not tell the service of a weak object. */

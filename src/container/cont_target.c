@@ -310,6 +310,7 @@ hdl_close(struct cont_hdl *hdl, const struct cont_hdl_filter *filter)
 {
 	/* The other filters also serve to make this target forget handles that are still open. */
 	hdl->pub.sch_closed = filter->kind == CONT_HDLS_NAMED || filter->kind == CONT_HDLS_OF_POOL_HDL;
+	hdl->pub.sch_dropped = true;
 	hdl->child->cc_tgt->late_nr += hdl->change_nr;
 	d_hash_remove(&hdl->child->cc_tgt->hdls, &hdl->node);
 	ds_cont_hdl_put(&hdl->pub);

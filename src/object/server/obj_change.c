@@ -138,8 +138,8 @@ obj_carry_out(struct obj_call *call, const struct obj_body *body, uint64_t flags
 		vos_dtx_set_note(dtx, call->note.iov_buf, call->note.iov_len);
 	/* A change that has waited here must not overwrite what the successor of its client wrote after closing the handle. */
 	rc = call->hdl->sch_closed && !call->member ? -DER_NO_HDL : 0;
-	if (rc == 0 && call->is_counted)
-		rc = obj_call_check_timeline(call);
+	if (rc == 0 && call->is_counted) /* The repeated request fetches a dropped handle again, if it is still open. */
+		rc = call->hdl->sch_dropped ? -DER_AGAIN : obj_call_check_timeline(call);
 	if (rc == 0 && UNLIKELY(call->assumes_unsplit) && !call->member)
 		rc = obj_split_admit(call);
 	if (rc == 0)

@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <daos.h>
+#include "container/cont_internal.h"
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_server.h"
+#include "object/server/obj_server.h"
+#include "platform/platform.h"
 
 static struct testcluster *tc;
 static struct client      *client;
@@ -149,12 +152,91 @@ what_is_refused(void **state)
 	assert_int_equal(destroy_there(other, other), -DER_NONEXIST);
 }
 
+/* ---- a write that waits in its target ---- */
+
+static _Atomic enum { HOLD_NONE, HOLD_NEXT, HOLD_BEGUN } hold;
+static bool drops_copies;
+
+__typeof__(obj_call_warm) __wrap_obj_call_warm, __real_obj_call_warm;
+
+/** The target has admitted the change, which has no epoch yet. */
+MAY_YIELD int
+__wrap_obj_call_warm(struct obj_call *call)
+{
+	if (hold == HOLD_NEXT && call->access == OBJ_CHANGES) {
+		if (drops_copies) /* as after a notice, or a change of rights */
+			cont_tgt_close(call->hdl->sch_pool->spc_cont_data, &(struct cont_hdl_filter){.kind = CONT_HDLS_ALL_BUT});
+		hold = HOLD_BEGUN;
+		while (hold == HOLD_BEGUN)
+			ult_sleep_ns(NSEC_PER_MSEC);
+	}
+	return __real_obj_call_warm(call);
+}
+
+struct writer {
+	daos_handle_t coh, oh;
+	char          value;
+	d_iov_t       key, iov;
+	daos_iod_t    iod;
+	d_sg_list_t   sgl;
+};
+
+static void
+writer_open(struct writer *w, const char *label, unsigned flags, char value)
+{
+	daos_obj_id_t oid = {.lo = 1};
+
+	*w = (struct writer){.value = value, .key = {"k", 1, 1}, .iov = {&w->value, 1, 1}, .sgl = {.sg_nr = 1, .sg_iovs = &w->iov}};
+	w->iod = (daos_iod_t){.iod_name = w->key, .iod_type = DAOS_IOD_SINGLE, .iod_size = 1, .iod_nr = 1};
+	assert_int_equal(daos_cont_open(poh, label, DAOS_COO_RW | flags, &w->coh, NULL, NULL), 0);
+	assert_int_equal(daos_obj_generate_oid(w->coh, &oid, DAOS_OT_MULTI_HASHED, OC_S1, 0, 0), 0);
+	assert_int_equal(daos_obj_open(w->coh, oid, DAOS_OO_RW, &w->oh, NULL), 0);
+}
+
+/** Returns the value that stays. With @has_successor, another writer evicts the handle of the held write, and writes 'n'. */
+static char
+held_write_run(const char *label, bool has_successor)
+{
+	struct writer old, next;
+	daos_event_t  ev;
+	bool          has_ended = false;
+
+	assert_int_equal(daos_cont_create_with_label(poh, label, NULL, NULL, NULL), 0);
+	writer_open(&old, label, 0, 'o');
+	assert_int_equal(daos_event_init(&ev, DAOS_HDL_INVAL, NULL), 0);
+	hold = HOLD_NEXT;
+	assert_int_equal(daos_obj_update(old.oh, DAOS_TX_NONE, 0, &old.key, 1, &old.iod, &old.sgl, &ev), 0);
+	while (hold != HOLD_BEGUN && !has_ended)
+		assert_int_equal(daos_event_test(&ev, 1000, &has_ended), 0);
+	writer_open(&next, label, has_successor ? DAOS_COO_EVICT : 0, 'n');
+	if (has_successor)
+		assert_int_equal(daos_obj_update(next.oh, DAOS_TX_NONE, 0, &next.key, 1, &next.iod, &next.sgl, NULL), 0);
+	hold = HOLD_NONE;
+	assert_int_equal(daos_event_test(&ev, DAOS_EQ_WAIT, &has_ended), 0);
+	assert_int_equal(daos_obj_fetch(next.oh, DAOS_TX_NONE, 0, &next.key, 1, &next.iod, &next.sgl, NULL, NULL), 0);
+	assert_int_equal(daos_event_fini(&ev), 0);
+	assert_int_equal(daos_obj_close(old.oh, NULL) ?: daos_obj_close(next.oh, NULL), 0);
+	assert_int_equal(daos_cont_close(old.coh, NULL) ?: daos_cont_close(next.coh, NULL), 0);
+	return next.value;
+}
+
+static void
+a_waiting_write_ends_with_its_handle(void **state)
+{
+	drops_copies = false;
+	assert_int_equal(held_write_run("revoked", true), 'n');
+	drops_copies = true;
+	assert_int_equal(held_write_run("open", false), 'o');
+	assert_int_equal(held_write_run("dropped", true), 'n');
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(listed_and_destroyed),
 		cmocka_unit_test(what_is_refused),
+		cmocka_unit_test(a_waiting_write_ends_with_its_handle),
 	};
 
 	return cmocka_run_group_tests_name("container/targets", tests, start, stop);

@@ -8,7 +8,8 @@ if is_variable('testcluster_dep')
     executable('cont_service_test', 'cont_service_test.c', include_directories: inc, dependencies: [testcluster_dep]),
     suite: 'container', protocol: 'exitcode', timeout: 300)
   test('container/targets',
-    executable('cont_targets_test', 'cont_targets_test.c', include_directories: inc, dependencies: [testcluster_dep]),
+    executable('cont_targets_test', 'cont_targets_test.c', include_directories: inc, dependencies: [testcluster_dep],
+      link_args: ['-Wl,--wrap=obj_call_warm']),
     suite: 'container', protocol: 'exitcode', timeout: 60)
   foreach name : ['creation', 'full', 'recovery', 'rollbacks']
     test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
