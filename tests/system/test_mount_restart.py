@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, 
 import time
 import pytest
 import cluster
-from cluster import expect_right, wait_until
+from cluster import wait_until
 from configurations import System
 from defects import paused, write_synced
 
@@ -258,6 +258,8 @@ CALLS = {
     'rename': lambda dir, fds: os.rename(dir / 'a', dir / 'b'),
     'exchange': lambda dir, fds: exchange(dir / 'a', dir / 'b'),
     'append': lambda dir, fds: os.write(fds['a'], b'more'),
+    'extend': lambda dir, fds: os.ftruncate(fds['a'], 3 << 20),
+    'open_truncating': lambda dir, fds: os.close(os.open(dir / 'b', os.O_WRONLY | os.O_TRUNC)),
     'setxattr': lambda dir, fds: os.setxattr(fds['a'], 'user.new', b'v', os.XATTR_CREATE),
     'removexattr': lambda dir, fds: os.removexattr(fds['a'], 'user.old'),
 }
@@ -360,26 +362,56 @@ def test_a_link_that_another_client_moves_during_a_restart_is_not_repeated(uncac
     assert not (there / 'new').exists() and (there / 'cur').read_text() == 'mail'
 
 
-@pytest.mark.known_defect('restart-repeats-a-link')
-def test_a_link_that_another_client_removes_during_a_restart_stays_removed(uncached, there):
+@pytest.mark.parametrize('names', [[], ['tmp'], ['tmp', 'second']], ids=len)
+def test_a_link_that_another_client_removes_during_a_restart_stays_removed(uncached, there, names):
+    here = uncached.mnt / there.name
+    fd = os.open(here / 'tmp', os.O_CREAT | os.O_RDWR) if names else os.open(here, os.O_TMPFILE | os.O_RDWR)
+    for name in names[1:]:
+        os.link(here / 'tmp', here / name)
+    error = crash_before_reply(uncached, lambda: name_give(fd, here / 'new'), (there / 'new').exists, (there / 'new').unlink)
+    os.close(fd)
+    assert (error, set(os.listdir(there))) == (errno.EIO, set(names))
+
+
+def test_a_link_that_replaces_the_first_name_during_a_restart_is_not_repeated(uncached, there):
     here = uncached.mnt / there.name
     (there / 'tmp').touch()
-    crash_before_reply(uncached, lambda: os.link(here / 'tmp', here / 'new'), (there / 'new').exists, (there / 'new').unlink)
-    expect_right(os.listdir(there) == ['tmp'], 'the name has returned')
+    error = crash_before_reply(uncached, lambda: os.link(here / 'tmp', here / 'new'), (there / 'new').exists,
+                               lambda: (os.rename(there / 'new', there / 'cur'), os.unlink(there / 'tmp')))
+    assert (error, os.listdir(there)) == (errno.EIO, ['cur'])
 
 
-@pytest.mark.known_defect('restart-repeats-a-truncation')
-@pytest.mark.parametrize('how', ['truncate', 'open'])
-def test_a_truncation_keeps_what_another_client_writes_after_it_during_a_restart(uncached, there, how):
-    def append():
-        with open(there / 'f', 'ab') as file:
+TRUNCATIONS = {
+    'truncate': lambda path: os.truncate(path, 0),
+    'open': lambda path: os.close(os.open(path, os.O_WRONLY | os.O_TRUNC)),
+    'create': lambda path: os.close(os.open(path, os.O_WRONLY | os.O_TRUNC | os.O_CREAT)),
+}
+
+
+@pytest.mark.parametrize('change', ['append', 'replace'])
+@pytest.mark.parametrize('how', TRUNCATIONS)
+def test_a_truncation_keeps_what_another_client_writes_after_it_during_a_restart(uncached, there, how, change):
+    """The new bytes are as many as the old ones."""
+    def write():
+        with open(there / ('f' if change == 'append' else 'next'), 'ab') as file:
             file.write(b'new')
+        if change == 'replace':
+            os.rename(there / 'next', there / 'f')
 
-    path = uncached.mnt / there.name / 'f'
+    if how != 'create':
+        write_synced(there / 'f', b'old')
+    error = crash_before_reply(uncached, lambda: TRUNCATIONS[how](uncached.mnt / there.name / 'f'),
+                               lambda: (there / 'f').exists() and (there / 'f').stat().st_size == 0, write)
+    assert (there / 'f').read_bytes() == b'new'
+    assert error in (0, errno.EIO)
+
+
+@pytest.mark.parametrize('how', ['truncate', 'open'])
+def test_a_truncation_succeeds_after_a_restart_if_nobody_has_written(uncached, there, how):
     write_synced(there / 'f', b'old')
-    crash_before_reply(uncached, lambda: os.truncate(path, 0) if how == 'truncate' else os.close(os.open(path, os.O_WRONLY | os.O_TRUNC)),
-                       lambda: (there / 'f').stat().st_size == 0, append)
-    expect_right((there / 'f').read_bytes() == b'new', 'the truncation has run twice')
+    path = uncached.mnt / there.name / 'f'
+    assert crash_before_reply(uncached, lambda: TRUNCATIONS[how](path), lambda: (there / 'f').stat().st_size == 0, lambda: None) == 0
+    assert path.read_bytes() == b''
 
 
 def test_busy_programs_notice_nothing(here, there, m):

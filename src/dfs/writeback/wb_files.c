@@ -287,6 +287,19 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 	return rc;
 }
 
+MAY_YIELD bool
+wb_is_unsent(dfs_obj_t *obj)
+{
+	bool is_unsent;
+
+	if (obj->wb_file == NULL)
+		return false;
+	wb_lock(obj->dfs->wb);
+	is_unsent = file_reserve(obj->dfs->wb, obj->wb_file, 0, 0);
+	wb_unlock(obj->dfs->wb);
+	return is_unsent;
+}
+
 MAY_YIELD int
 wb_truncate(dfs_obj_t *obj, daos_size_t size)
 {

@@ -489,7 +489,8 @@ request_serve(struct dfuse *d, struct request *r, bool changes)
 	if (r->run.is_direct_append)
 		earlier_requests_await(r->worker->loop, &r->run);
 	if (dfuse_turn_await(d, &r->run) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
-	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)) && dfuse_squash_admit(d, &r->run, &r->buf))
+	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes || truncates_at_open(&r->buf))) &&
+	    dfuse_squash_admit(d, &r->run, &r->buf))
 		request_dispatch(d, r, changes);
 	if (d->restart != NULL)
 		restart_request_end(d, &r->run);

@@ -36,27 +36,29 @@ open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_in
 }
 
 static MAY_YIELD int
-truncate_open(struct dfuse_inode *inode)
+truncate_open(const struct dfuse_running_req *run, struct dfuse_inode *inode)
 {
 	int rc = dfuse_locks_check(inode);
 
-	if (rc == 0)
+	if (rc == 0 && !run->is_done) {
+		restart_truncation_begin(run);
 		rc = dfs_punch(inode->cont->dfs, inode->obj, 0, DFS_MAX_FSIZE);
+	}
 	if (rc != 0)
 		return rc;
 	ult_rwlock_wrlock(&inode->lock);
 	inode->wrote = true;
 	inode->written_bytes = 0;
 	inode->kernel_size = 0;
-	inode->st.st_size = 0;
-	inode->st.st_blocks = 0;
+	if (!run->is_done) /* otherwise another client may have written since */
+		inode->st.st_size = inode->st.st_blocks = 0;
 	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 	return 0;
 }
 
 static MAY_YIELD int
-open_file(struct dfuse *d, struct dfuse_inode *inode, struct fuse_file_info *fi)
+open_file(struct dfuse *d, const struct dfuse_running_req *run, struct dfuse_inode *inode, struct fuse_file_info *fi)
 {
 	/* The kernel sends no read for a file that seems empty. */
 	int rc = (fi->flags & O_TRUNC) || (fi->flags & O_ACCMODE) == O_WRONLY ? 0 : dfs_loss_check_end(inode->obj);
@@ -76,7 +78,7 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, struct fuse_file_info *fi)
 	if (rc == 0 && fi->keep_cache) /* reads may not come here */
 		dfuse_inode_accessed(d, inode, fi->flags);
 	if (rc == 0 && (fi->flags & O_TRUNC)) {
-		rc = truncate_open(inode);
+		rc = truncate_open(run, inode);
 		if (rc != 0)
 			dfuse_inode_close(d, inode, fi->fh);
 	}
@@ -88,6 +90,7 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse       *d     = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
+	const struct dfuse_running_req *run = dfuse_request_self();
 	int                 rc;
 
 	dfuse_moment_use(inode->cont);
@@ -96,7 +99,7 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	else if (inode->cont->read_only && (fi->flags & O_ACCMODE) != O_RDONLY)
 		rc = EROFS;
 	else
-		rc = open_file(d, inode, fi);
+		rc = open_file(d, run, inode, fi);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_open(req, fi) != 0)
@@ -149,7 +152,9 @@ open_instead(const struct creating *c, dfs_obj_t **ret_obj, struct stat *ret_st)
 	if (rc != 0)
 		return rc;
 	is_ours = c->is_resent && ret_st->st_uid == c->who->uid;
-	if (!S_ISREG(ret_st->st_mode) || !(is_ours || dfuse_permits_open(c->who, c->dir, *ret_obj, ret_st, c->flags)))
+	if (c->is_resent && (c->flags & O_TRUNC) && S_ISREG(ret_st->st_mode) && ret_st->st_size > 0)
+		rc = EIO; /* another client may have written this after the first run */
+	else if (!S_ISREG(ret_st->st_mode) || !(is_ours || dfuse_permits_open(c->who, c->dir, *ret_obj, ret_st, c->flags)))
 		rc = ESTALE;
 	if (rc == 0 && (c->flags & O_TRUNC))
 		rc = dfs_punch(dfs, *ret_obj, 0, DFS_MAX_FSIZE);

@@ -299,10 +299,22 @@ truncation_refuse(struct dfuse_inode *inode, struct stat *st)
 	return size == (daos_size_t)st->st_size ? dfuse_inode_stat(inode, st) : EIO;
 }
 
+static MAY_YIELD int
+set_size(const struct dfuse_running_req *run, struct dfuse_inode *inode, struct stat *st, int flags, bool is_by_path)
+{
+	int rc = is_by_path ? dfuse_name_confirm(inode) : 0;
+
+	if (rc != 0)
+		return rc;
+	restart_truncation_begin(run);
+	return set_attr(inode, st, flags, 0);
+}
+
 MAY_YIELD void
 dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		 struct fuse_file_info *fi)
 {
+	const struct dfuse_running_req *run = dfuse_request_self();
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
 	uint64_t            ticket = readlease_ticket(inode->cont);
 	struct stat         st    = *attr;
@@ -319,9 +331,13 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		rc = EROFS;
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
+	else if (run->is_done)
+		rc = set_attr(inode, &st, flags & ~DFS_SET_ATTR_SIZE, 0);
 	else if (flags == DFS_SET_ATTR_SIZE && fi != NULL && dfuse_direct_take_failure(inode, fi->fh))
 		rc = truncation_refuse(inode, &st);
-	else if ((rc = (flags & DFS_SET_ATTR_SIZE) && fi == NULL ? dfuse_name_confirm(inode) : 0) == 0) /* truncate(2) */
+	else if (flags & DFS_SET_ATTR_SIZE)
+		rc = set_size(run, inode, &st, flags, fi == NULL);
+	else
 		rc = set_attr(inode, &st, flags, needs_owner(to_set) ? fuse_req_ctx(req)->uid : 0);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_inode_error(rc));
@@ -469,7 +485,7 @@ dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char 
 	if (dir->cont == NULL || dir->cont != inode->cont)
 		rc = EXDEV;
 	else
-		rc = add_name(d, inode, dir, new_name, dfuse_request_self()->is_linked, &st);
+		rc = add_name(d, inode, dir, new_name, dfuse_request_self()->is_done, &st);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
 		return;

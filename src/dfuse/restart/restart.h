@@ -99,6 +99,8 @@ MAY_YIELD void restart_resume(struct dfuse *d);
 
 /** Sees a request before libfuse does, and may rewrite it. False: the request is answered. */
 MAY_YIELD bool restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf, bool is_change);
+/** The request is about to truncate its file, whose write-behind buffers are stored. */
+MAY_YIELD void restart_truncation_begin(const struct dfuse_running_req *run);
 /** Follows each restart_request_begin(). */
 void restart_request_end(struct dfuse *d, struct dfuse_running_req *run);
 /** Like writev(2) of a reply to the device. Saves what the reply tells the kernel first. */

@@ -2,7 +2,7 @@
 /**
  * Carries a request out exactly once, although the kernel repeats it after a crash.
  *
- * Most requests can simply run again. The others are those that change a name, append, or create or remove an extended attribute.
+ * Most requests can simply run again. The others change a name, append, truncate, or create or remove an extended attribute.
  * Before such a request runs, the daemon saves its *intent*: what was true before it. The next daemon compares that with what the
  * engines have. If the request took effect, it only gets its reply. If the comparison cannot tell, it fails with EIO.
  * Other clients can append the same bytes, so an append stores a *receipt* together with its bytes.
@@ -73,7 +73,11 @@ needs_intent(const struct dfuse_running_req *run)
 		return false;
 	switch (run->request->opcode) {
 	case FUSE_CREATE: /* the name of a file of O_TMPFILE is "/" */
-		return (((const struct fuse_create_in *)body)->flags & O_EXCL) && name_of(run)[0] != '/';
+		return (((const struct fuse_create_in *)body)->flags & (O_EXCL | O_TRUNC)) && name_of(run)[0] != '/';
+	case FUSE_OPEN:
+		return ((const struct fuse_open_in *)body)->flags & O_TRUNC;
+	case FUSE_SETATTR:
+		return ((const struct fuse_setattr_in *)body)->valid & FATTR_SIZE;
 	case FUSE_WRITE:
 		return (((const struct fuse_write_in *)body)->flags & O_APPEND) && ((const struct fuse_write_in *)body)->size > 0;
 	case FUSE_SETXATTR:
@@ -119,16 +123,15 @@ xattr_find(struct dfuse_inode *inode, const char *name, const void *want, size_t
 }
 
 static MAY_YIELD int
-links_count(struct dfuse_inode *inode, uint64_t *ret_nr)
+links_read(struct dfuse_inode *inode, struct dfs_links_mark *ret_links)
 {
-	struct stat st;
-	int         rc;
+	int rc;
 
+	*ret_links = (struct dfs_links_mark){0};
 	ult_rwlock_rdlock(&inode->lock);
-	rc = inode->gone_set ? ENOENT : dfs_ostat(inode->cont->dfs, inode->obj, &st);
+	rc = inode->gone_set ? 0 : dfs_links_mark(inode->obj, ret_links);
 	ult_rwlock_unlock(&inode->lock);
-	*ret_nr = rc == 0 ? st.st_nlink : 0;
-	return rc == ENOENT ? 0 : rc;
+	return rc;
 }
 
 /* ---- before a request ---- */
@@ -144,6 +147,19 @@ place_note(const struct dfuse *d, const struct dfuse_inode *dir, const char *nam
 }
 
 static MAY_YIELD int
+links_note(struct dfuse_inode *inode, struct saved_intent *intent)
+{
+	struct dfs_links_mark links;
+	int                   rc = links_read(inode, &links);
+
+	intent->from.oid = inode->ie.oid;
+	intent->before = links.nr;
+	intent->links_stamp = links.stamp;
+	intent->flags = SAVED_LINKS_COUNTED | SAVED_LINKS_STAMPED;
+	return rc;
+}
+
+static MAY_YIELD int
 intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_intent *intent)
 {
 	struct dfuse_inode *inode = run->inodes[0];
@@ -153,6 +169,9 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 
 	intent->opcode = run->request->opcode;
 	switch (intent->opcode) {
+	case FUSE_OPEN:
+	case FUSE_SETATTR: /* restart_truncation_begin() follows */
+		return 0;
 	case FUSE_WRITE:
 		intent->receipt.writer = ((struct saved_cont *)(void *)inode->cont->saved.record->data)->writer;
 		intent->receipt.serial = run->unique & ~RESTART_RESENT;
@@ -166,10 +185,7 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 	case FUSE_RMDIR:
 		return place_note(d, inode, name, true, &intent->from);
 	case FUSE_LINK:
-		intent->from.oid = run->inodes[1]->ie.oid;
-		if (links_count(run->inodes[1], &intent->before) == 0) /* a file with lost data can still be linked */
-			intent->flags = SAVED_LINKS_COUNTED;
-		return place_note(d, inode, name, true, &intent->to);
+		return links_note(run->inodes[1], intent) ?: place_note(d, inode, name, true, &intent->to);
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
 		intent->flags = intent->opcode == FUSE_RENAME ? 0 : ((const struct fuse_rename2_in *)body_of(run))->flags;
@@ -192,6 +208,20 @@ intent_save(struct dfuse *d, struct dfuse_running_req *run)
 	if (rc == 0)
 		restart_record_publish(run->intent, SAVED_INTENT);
 	return rc;
+}
+
+MAY_YIELD void
+restart_truncation_begin(const struct dfuse_running_req *run)
+{
+	struct saved_intent *intent;
+
+	if (run->intent == NULL)
+		return;
+	intent = (void *)run->intent->data;
+	if (dfs_truncation_mark(run->inodes[0]->obj, intent->opcode == FUSE_OPEN, &intent->data) == 0)
+		__atomic_store_n(&intent->flags, SAVED_TRUNCATING | SAVED_DATA_MARKED, __ATOMIC_SEQ_CST);
+	else /* a file with lost data can still be truncated */
+		__atomic_store_n(&intent->flags, SAVED_TRUNCATING, __ATOMIC_SEQ_CST);
 }
 
 /* ---- when a daemon resumes: changes of names ---- */
@@ -260,24 +290,24 @@ rename_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_
 	return SAVED_DONE;
 }
 
-/** The new name is not that of the file. The link has had no effect, or another client has moved the name since. */
+/** The new name is not that of the file. The link has had no effect, or another client has moved or removed the name. */
 static MAY_YIELD enum saved_outcome
 moved_link_resolve(struct dfuse *d, struct saved_intent *intent)
 {
-	struct dfuse_inode *dir = restart_inode_find(d, intent->to.dir_node);
-	struct dfuse_inode *inode = intent->flags & SAVED_LINKS_COUNTED ? inode_by_oid(d, dir, intent->from.oid) : NULL;
-	uint64_t            link_nr;
-	bool                was_unnamed;
-	int                 rc;
+	struct dfuse_inode   *dir = restart_inode_find(d, intent->to.dir_node);
+	struct dfuse_inode   *inode = intent->flags & SAVED_LINKS_COUNTED ? inode_by_oid(d, dir, intent->from.oid) : NULL;
+	struct dfs_links_mark links;
+	bool                  was_unnamed;
+	int                   rc;
 
 	if (inode == NULL)
 		return SAVED_NOT_DONE;
 	was_unnamed = inode->is_tmpfile;
-	rc = links_count(inode, &link_nr);
+	rc = links_read(inode, &links);
 	dfuse_inode_put(d, inode, 1);
-	if (rc == 0 && link_nr <= intent->before)
+	if (rc == 0 && links.nr <= intent->before && (!(intent->flags & SAVED_LINKS_STAMPED) || links.stamp == intent->links_stamp))
 		return SAVED_NOT_DONE;
-	if (rc != 0 || !was_unnamed) { /* the further name may be another client's own link */
+	if (rc != 0 || !was_unnamed || links.nr == 0) { /* another client may have made the change by itself */
 		intent->error = EIO;
 		return SAVED_FAILED;
 	}
@@ -347,7 +377,8 @@ append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct
 	const struct fuse_write_in *in = body_of(run);
 	struct dfuse_inode         *inode = run->inodes[0];
 	size_t                      bytes = in->size;
-	int rc = run->intent->bytes < sizeof(*intent) ? EIO : dfs_receipt_redeem(inode->obj, &intent->receipt, &bytes);
+	bool                        has_receipt = run->intent->bytes >= offsetof(struct saved_intent, links_stamp);
+	int                         rc = !has_receipt ? EIO : dfs_receipt_redeem(inode->obj, &intent->receipt, &bytes);
 
 	if (rc == ENOENT)
 		return false;
@@ -380,6 +411,25 @@ xattr_resolve(struct dfuse *d, const struct dfuse_running_req *run, struct saved
 		intent->outcome = found == creates && (bool)intent->before != creates ? SAVED_DONE : SAVED_NOT_DONE;
 }
 
+static MAY_YIELD void
+truncation_resolve(const struct dfuse_running_req *run, struct saved_intent *intent)
+{
+	daos_size_t size = intent->opcode == FUSE_OPEN ? 0 : ((const struct fuse_setattr_in *)body_of(run))->size;
+	bool        is_done = false;
+	int         rc = intent->flags & SAVED_TRUNCATING ? EIO : 0;
+
+	ult_rwlock_rdlock(&run->inodes[0]->lock);
+	if (intent->flags & SAVED_DATA_MARKED)
+		rc = dfs_truncation_redeem(run->inodes[0]->obj, &intent->data, size, &is_done);
+	ult_rwlock_unlock(&run->inodes[0]->lock);
+	if (rc != 0) {
+		intent->error = EIO;
+		intent->outcome = SAVED_FAILED;
+	} else {
+		intent->outcome = is_done ? SAVED_DONE : SAVED_NOT_DONE;
+	}
+}
+
 /** The reply to a request that makes a name is the same as that to a lookup of the name. */
 static void
 request_turn_into_lookup(struct fuse_buf *buf, const char *name)
@@ -406,7 +456,9 @@ done_request_finish(struct dfuse *d, struct dfuse_running_req *run, struct fuse_
 		request_turn_into_lookup(buf, intent->to.name);
 		return true;
 	case FUSE_LINK: /* a lookup would miss a name that another client has moved */
-		run->is_linked = true;
+	case FUSE_OPEN:
+	case FUSE_SETATTR:
+		run->is_done = true;
 		return true;
 	}
 	restart_reply_send(d, run->unique, 0, NULL, 0);
@@ -445,6 +497,8 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 	if (earlier != NULL && earlier->outcome == SAVED_BEGUN &&
 	    (earlier->opcode == FUSE_SETXATTR || earlier->opcode == FUSE_REMOVEXATTR))
 		xattr_resolve(d, run, earlier);
+	if (earlier != NULL && earlier->outcome == SAVED_BEGUN && (earlier->opcode == FUSE_OPEN || earlier->opcode == FUSE_SETATTR))
+		truncation_resolve(run, earlier);
 	if (earlier != NULL && earlier->outcome == SAVED_DONE)
 		return done_request_finish(d, run, buf, earlier);
 	rc = earlier != NULL && earlier->outcome == SAVED_FAILED ? earlier->error : dfuse_errno(intent_save(d, run));

@@ -126,6 +126,9 @@ struct saved_place {
 };
 
 #define SAVED_LINKS_COUNTED 1 /* in the flags of a link; the intents of earlier releases lack it */
+#define SAVED_LINKS_STAMPED 2 /* the same */
+#define SAVED_TRUNCATING    1 /* in the flags of a truncation: it may have begun */
+#define SAVED_DATA_MARKED   2 /* the same: saved_intent.data is valid */
 
 /** What was true before a request that must not be carried out twice. */
 struct saved_intent {
@@ -137,6 +140,9 @@ struct saved_intent {
 	struct saved_place from, to;
 
 	struct client_array_receipt receipt; /**< of an append; the records of version 1 end before it */
+
+	uint64_t             links_stamp; /**< of a link; only a flag says that a record has this member, or the next */
+	struct dfs_data_mark data;        /**< of a truncation */
 };
 
 /** An open file or directory. */

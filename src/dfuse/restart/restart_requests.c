@@ -181,9 +181,9 @@ open_reply_write(struct dfuse *d, const struct fuse_in_header *request, int fd, 
 static ssize_t
 reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 {
-	const struct fuse_out_header *out = iov[0].iov_base;
-	struct dfuse_running_req     *run;
-	ssize_t                       written;
+	struct fuse_out_header   *out = iov[0].iov_base;
+	struct dfuse_running_req *run;
+	ssize_t                   written;
 
 	if (d->restart->replays_init)
 		return out->len;
@@ -191,6 +191,8 @@ reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 	if (run == NULL)
 		return writev(fd, iov, iov_nr);
 	run->has_reply = true;
+	if (run->is_done && out->error == -ESTALE) /* the kernel would repeat the call on the file that has the name now */
+		out->error = -EIO;
 	if (run->intent != NULL && run->request->opcode != FUSE_WRITE) { /* the reply to an append says more than that it is done */
 		struct saved_intent *intent = (void *)run->intent->data;
 

@@ -5,6 +5,7 @@
  */
 #include "dfs_mounted.h"
 
+#include "dfs/names/dfs_receipt.h"
 #include "dfs/writeback/wb_cache.h"
 #include "dfs/writeback/wb_journal.h"
 #include "platform/platform.h"
@@ -217,6 +218,61 @@ a_file_is_stored_aside_once(void **state)
 	assert_string_equal(mounted_read("/aside/small"), "old");
 }
 
+static MAY_YIELD dfs_obj_t *
+file_open(const char *name)
+{
+	dfs_obj_t *file;
+
+	OK(dfs_lookup_rel(process.dfs, process.dir, name, O_RDWR, &file, NULL, NULL));
+	return file;
+}
+
+/** Returns 1 if the truncation has taken effect, 0 if it must run again, or a negative errno. */
+static MAY_YIELD int
+truncation_outcome(const char *name, const struct dfs_data_mark *mark, daos_size_t size)
+{
+	dfs_obj_t *file = file_open(name);
+	bool       is_done;
+	int        rc = dfs_truncation_redeem(file, mark, size, &is_done);
+
+	OK(dfs_release(file));
+	return rc != 0 ? -rc : is_done;
+}
+
+static MAY_YIELD struct dfs_data_mark
+truncation_mark(const char *name)
+{
+	dfs_obj_t           *file = file_open(name);
+	struct dfs_data_mark mark;
+
+	OK(dfs_truncation_mark(file, true, &mark));
+	OK(dfs_release(file));
+	return mark;
+}
+
+static MAY_YIELD void
+a_truncation_is_told_from_a_flush_and_from_other_writers(void **state)
+{
+	struct dfs_data_mark cached, stored;
+
+	mounted_make("/truncated", S_IFDIR | 0755, NULL);
+	process_start("/truncated");
+	file_make("f", "old");
+	cached = truncation_mark("f");
+	process_stop();
+
+	process_start("/truncated");
+	stored = truncation_mark("f");
+	assert_int_equal(truncation_outcome("f", &cached, 0), 0);
+	assert_int_equal(truncation_outcome("f", &stored, 0), 0);
+	mounted_write("/truncated/f", "new");
+	assert_int_equal(truncation_outcome("f", &cached, 0), -EIO);
+	assert_int_equal(truncation_outcome("f", &stored, 0), -EIO);
+	assert_int_equal(truncation_outcome("f", &stored, 3), 1);
+	assert_int_equal(truncation_outcome("f", &stored, 4), 0);
+	process_stop();
+}
+
 /** Removes UNREADABLE and creates "new" in the cache. Returns the result of a sync whose reads of the first name give @rc. */
 static MAY_YIELD int
 sync_with_fault(const char *dir, int rc, bool is_late)
@@ -279,6 +335,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_dropped_file_is_reported),
 		cmocka_unit_test(a_file_is_stored_aside_once),
+		cmocka_unit_test(a_truncation_is_told_from_a_flush_and_from_other_writers),
 		cmocka_unit_test(a_file_with_damaged_attributes_is_removed),
 		cmocka_unit_test(a_late_batch_leaves_only_a_damaged_entry_alone),
 		cmocka_unit_test(a_batch_ends_with_its_handle),
