@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, 
 import time
 import pytest
 import cluster
-from cluster import wait_until
+from cluster import expect_right, wait_until
 from configurations import System
 from defects import paused, write_synced
 
@@ -341,6 +341,7 @@ def crash_before_reply(m, call, has_taken_effect, meanwhile):
         with paused(m.supervisor.pid):
             os.kill(daemon, signal.SIGSTOP)
             try:
+                wait_until('the daemon has stopped', lambda: cluster.has_stopped(daemon), first_pause=0.001)
                 result = pool.submit(errno_of, call)
                 wait_until('the call has taken effect', step, first_pause=0)
             finally:
@@ -412,6 +413,15 @@ def test_a_truncation_succeeds_after_a_restart_if_nobody_has_written(uncached, t
     path = uncached.mnt / there.name / 'f'
     assert crash_before_reply(uncached, lambda: TRUNCATIONS[how](path), lambda: (there / 'f').stat().st_size == 0, lambda: None) == 0
     assert path.read_bytes() == b''
+
+
+@pytest.mark.known_defect('restart-repeats-a-write')
+def test_a_write_keeps_what_another_client_writes_after_it_during_a_restart(uncached, there):
+    write_synced(there / 'f', b'one')
+    with open(uncached.mnt / there.name / 'f', 'r+b', buffering=0) as here, open(there / 'f', 'r+b', buffering=0) as other:
+        crash_before_reply(uncached, lambda: here.write(b'two'), lambda: os.pread(other.fileno(), 3, 0) == b'two',
+                           lambda: other.write(b'new'))
+    expect_right((there / 'f').read_bytes() == b'new', 'the write has run twice')
 
 
 def test_busy_programs_notice_nothing(here, there, m):
