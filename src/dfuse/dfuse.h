@@ -213,7 +213,6 @@ struct dfuse_inode {
 	struct dfuse_direct direct;
 	_Atomic bool        may_be_mapped;    /* the kernel may have pages of it, even if all its descriptors are direct */
 	_Atomic bool        has_written_back; /* the kernel has sent dirty pages since it was opened for writing */
-	_Atomic bool        has_lost_page;    /* the kernel may hold the error of a write-back for a descriptor */
 
 	struct dfuse_prefetch          prefetch;
 	_Atomic(struct dfuse_behind *) behind; /* NULL: it has never had a write-behind buffer */
@@ -314,7 +313,7 @@ void dfuse_quota_refused_pages(struct dfuse_inode *inode);
 /** Runs @fn, which uses our own mount, on a thread that has none of our descriptors. Blocks. Returns its errno. */
 int dfuse_self_call(int (*fn)(void *arg), void *arg);
 /** Pages of a mapping could not be stored. The kernel reports that to msync(2), fsync(2) and close(2). */
-MAY_YIELD void dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, int error);
+void dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, int error);
 /** Would another cached write fail with @error for the same reason? */
 bool dfuse_write_error_persists(struct dfuse_inode *inode, int error);
 /** In phase DFUSE_STOPPING: returns when the dirty pages of all open files are stored, or sets d->lost_pages. */

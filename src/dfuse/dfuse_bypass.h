@@ -69,7 +69,7 @@ struct dfuse_bypass_lock_mark {
 	uint32_t idx;
 };
 
-/** ENOTTY: no regular file | EXDEV: use the mount, because fsync of this open file may have to report a lost write */
+/** ENOTTY: no regular file | EXDEV: use the mount, until fsync of this open file has reported a lost write */
 #define DFUSE_IOCTL_BYPASS_FILE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 32, struct dfuse_bypass_file)
 /** The range was written past the mount; on return the kernel knows. EBADF: not open for writing | EINVAL */
 #define DFUSE_IOCTL_BYPASS_WROTE _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 33, struct dfuse_bypass_range)
@@ -90,3 +90,8 @@ struct dfuse_bypass_lock_mark {
  * file | ENOTTY: an older mount
  */
 #define DFUSE_IOCTL_BYPASS_READ _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 37, struct dfuse_bypass_lock_mark)
+/**
+ * The library's own sync has used up this errno. The next fsync or fdatasync of this open file reports it, if the kernel sends the
+ * mount such requests. ENOMEM | ENOTTY: an older mount
+ */
+#define DFUSE_IOCTL_BYPASS_SYNC_FAILED _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 38, int32_t)

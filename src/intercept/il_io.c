@@ -116,15 +116,28 @@ pages_send(const struct call *c)
 	return sync_file_range(c->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
 }
 
+/** The program's fsync must get the error too. Until then, the mount leaves the descriptor to the kernel. */
+static void
+sync_error_hand_back(const struct call *c)
+{
+	int32_t error = c->error;
+
+	if (error == EINTR)
+		return;
+	(void)ioctl(c->fd, DFUSE_IOCTL_BYPASS_SYNC_FAILED, &error);
+	il_file_forget(c->fd);
+}
+
 /** Selects the part, if the client may move it. Otherwise the kernel must, unless the call has failed. */
 static bool
 part_admit(struct call *c, size_t end)
 {
-	/* What the kernel holds back comes first. A failure may be told only once, so this call must, whatever it has done. */
+	/* What the kernel holds back comes first. It tells of a failure only once, so this call must, whatever it has done. */
 	if (pages_send(c) != 0) {
-		il_file_forget(c->fd); /* Each further sync could fail too, until the program calls fsync. */
 		c->done = 0;
-		return part_failed(c);
+		c->error = errno;
+		sync_error_hand_back(c);
+		return false;
 	}
 	part_select(c, end);
 	for (int i = 0; i < c->part_nr; i++)

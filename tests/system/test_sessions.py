@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client sessions on an installed system: locks, their queue, fencing, elections, and `daos filesystem clients`."""
-import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sqlite3, subprocess, sys
+import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sqlite3, struct, subprocess, sys
 import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
@@ -247,10 +247,12 @@ def lose_a_page(c, mnt, rival, call):
 
 
 @pytest.mark.parametrize('transfer', ['os.pread(fd, 5, 0)', 'os.pwrite(fd, b"x", 0)'], ids=['read', 'write'])
-@pytest.mark.parametrize('is_first', [False, True])
-def test_fsync_reports_a_lost_page_after_an_intercepted_call(c, mount, file, request, transfer, is_first):
-    mnt, rival = mount(), file(c.one, '-shm')
+@pytest.mark.parametrize('is_first, sync, options', [(False, 'fsync', []), (True, 'fsync', []), (False, 'fdatasync', []),
+                                                     (False, 'fsync', ['--disable-wb-cache'])])
+def test_fsync_reports_a_lost_page_after_an_intercepted_call(c, mount, file, request, transfer, is_first, sync, options):
+    mnt, rival = mount(*options), file(c.one, '-shm')
     store(rival, b'older')
+    without_library = file(mnt, '-shm')
     with intercepted(c, mnt / f'{request.node.name}-shm') as call:
         if not is_first:
             assert call('os.pread(fd, 5, 0), os.pread(twin, 5, 0)') == "(b'older', b'older')"
@@ -259,14 +261,28 @@ def test_fsync_reports_a_lost_page_after_an_intercepted_call(c, mount, file, req
             assert call('os.fsync(os.open(sys.argv[1], os.O_RDONLY))') == 'EIO'
         for each in transfer, transfer.replace('fd', 'twin'), transfer:
             call(each)
-        assert call('os.fsync(fd)') == 'EIO'
+        assert call(f'os.{sync}(fd)') == 'EIO'
         assert call('fcntl.flock(fd, fcntl.LOCK_UN)') == 'None'
-        assert call('os.fsync(fd)') == 'None' and call('os.fdatasync(fd)') == 'None'
+        assert call('os.fdatasync(fd)') == 'None' and call('os.fsync(fd)') == 'None'
+        assert outcome(os.fdatasync, without_library) == 'EIO'  # from the kernel
+        os.fdatasync(without_library)
+
+
+def test_an_error_that_is_handed_back_fails_one_sync_of_that_open_file_alone(mount, file):
+    mnt = mount()
+    earlier, fd = file(mnt), file(mnt)
+    for error, reported in (errno.ENOSYS, 'EIO'), (-1, 'EIO'), (0, 'EIO'), (errno.ENOSPC, 'ENOSPC'):
+        for _ in range(2):
+            fcntl.ioctl(fd, 0x4004a3e7, struct.pack('i', error))  # DFUSE_IOCTL_BYPASS_SYNC_FAILED
+        for other in earlier, file(mnt):
+            store(other, b'fine')
+        assert outcome(os.close, os.dup(fd)) == reported and outcome(os.fdatasync, fd) == reported
+        os.fdatasync(fd)
 
 
 @pytest.mark.known_defect('intercepted-call-takes-a-mapping-error')
-def test_fsync_reports_a_lost_page_after_an_intercepted_read_without_write_behind(c, mount, file, request):
-    mnt, rival = mount('--disable-wb-cache'), file(c.one, '-shm')
+def test_fsync_reports_a_lost_page_after_an_intercepted_read_on_a_synchronous_mount(c, mount, file, request):
+    mnt, rival = mount('-o', 'sync'), file(c.one, '-shm')
     store(rival, b'older')
     with intercepted(c, mnt / f'{request.node.name}-shm') as call:
         assert call('os.pread(fd, 5, 0)') == "b'older'"

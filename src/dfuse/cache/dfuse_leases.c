@@ -205,7 +205,7 @@ dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_i
 		fuse_reply_err(req, ESTALE);
 		return;
 	}
-	write_rc = dfuse_behind_sync_error(inode, fi->fh, data_only);
+	write_rc = dfuse_behind_sync_error(inode, fi->fh);
 	rc = dfuse_inode_sync(inode);
 	if (ino == FUSE_ROOT_ID) /* with -o subdir, programs cannot reach the container's root */
 		rc = with_name(inode, dfs_leases_forget_claims) ?: rc;

@@ -14,16 +14,9 @@
 
 /* ---- after a failed write-back ---- */
 
-/**
- * The sync of an interception library uses the kernel's error up. So dfuse keeps a second one if a library knows the file, and
- * describes the file to no further library. reply_bypass_file() sets and reads these two flags in the opposite order.
- */
-MAY_YIELD void
+void
 dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, int error)
 {
-	inode->has_lost_page = true;
-	if (dfuse_behind_is_bypassed(inode))
-		(void)!dfuse_behind_fail(d, inode, error, d->fh_nr); /* A bypassed file has the memory for that. */
 	inode->pages_doubted = true;
 	if (error == EDQUOT)
 		dfuse_quota_refused_pages(inode);

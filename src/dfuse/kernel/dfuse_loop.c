@@ -411,15 +411,6 @@ worker_check_invariants(const struct worker *w)
 	D_ASSERT(!w->reading || w == w->loop->workers || w->loop->has_begun); /* invariant 4 */
 }
 
-static bool
-is_write_back(const struct fuse_buf *buf)
-{
-	const struct fuse_write_in *in = dfuse_request_body(buf, sizeof(*in));
-
-	return ((const struct fuse_in_header *)buf->mem)->opcode == FUSE_WRITE && in != NULL &&
-	       (in->write_flags & FUSE_WRITE_CACHE);
-}
-
 static MAY_YIELD void
 request_dispatch(struct dfuse *d, struct request *r, bool changes)
 {
@@ -428,8 +419,6 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 	struct dfuse_behind_request  flushed;
 
 	if ((changes || truncates_at_open(&r->buf)) && !dfuse_leases_admit(d, &r->run, hdr->uid)) {
-		if (is_write_back(&r->buf))
-			dfuse_writeback_failed(d, dfuse_inode_of(d, hdr->nodeid), EIO);
 		dfuse_io_reply(d, hdr->unique, EIO);
 		return;
 	}

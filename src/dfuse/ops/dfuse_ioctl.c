@@ -182,8 +182,7 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 	struct dfuse_bypass_file *file = calloc(1, sizeof(*file));
 	int                       rc = file == NULL ? ENOMEM : bypass_begin(req, inode);
 
-	/* The library's own sync would use the error up. */
-	if (rc == 0 && (inode->has_lost_page || dfuse_behind_has_sync_error(inode, fh)))
+	if (rc == 0 && dfuse_behind_has_sync_error(inode, fh)) /* The library's own sync would use the error up. */
 		rc = EXDEV;
 	if (rc == 0)
 		rc = bypass_describe(inode, file);
@@ -314,6 +313,23 @@ reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 		dfuse_reply_err(req, rc);
 }
 
+/** The caller must not choose any errno: after ENOSYS, the kernel would send the mount no fsync of any user. */
+static MAY_YIELD void
+reply_bypass_sync_failed(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const void *in_buf)
+{
+	int32_t error;
+	int     rc;
+
+	memcpy(&error, in_buf, sizeof(error));
+	if (error != ENOSPC && error != EDQUOT && error != ESTALE)
+		error = EIO;
+	rc = dfuse_behind_hand_back(dfuse_of(req), inode, fh, error);
+	if (rc == 0)
+		fuse_reply_ioctl(req, 0, NULL, 0);
+	else
+		dfuse_reply_err(req, rc);
+}
+
 /** With the reply to these, a program works without the mount, and so without the limits of subdir and root_squash. */
 static bool
 is_withheld(fuse_req_t req, unsigned int cmd)
@@ -362,6 +378,8 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		reply_bypass_read(req, d, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
 		reply_bypass_may_write(req, inode, fi->fh);
+	else if (cmd == DFUSE_IOCTL_BYPASS_SYNC_FAILED && is_file && in_bytes >= sizeof(int32_t))
+		reply_bypass_sync_failed(req, inode, fi->fh, in_buf);
 	else if (cmd == DFUSE_IOCTL_UPGRADE && out_bytes >= sizeof(struct restart_upgrade_result))
 		restart_upgrade_serve(req);
 	else
