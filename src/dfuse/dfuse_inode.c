@@ -788,7 +788,7 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	if (rc != 0)
 		return rc == ENOENT ? ESTALE : rc;
 	if (S_ISREG(inode->st.st_mode))
-		dfuse_wal_open(inode);
+		dfuse_wal_open(d, inode);
 	if (fh & DFUSE_FH_WRITES)
 		dfuse_mark_set(d, inode);
 	ult_rwlock_wrlock(&inode->lock);

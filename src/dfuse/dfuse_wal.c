@@ -49,14 +49,6 @@ dfuse_wal_is_index(struct dfuse_inode *inode)
 	return role_of(inode, &(struct database){0}) == ROLE_INDEX;
 }
 
-MAY_YIELD bool
-dfuse_wal_is_log(struct dfuse_inode *inode)
-{
-	enum role role = role_of(inode, &(struct database){0});
-
-	return role == ROLE_LOG || role == ROLE_JOURNAL;
-}
-
 static uint64_t
 key_of(const struct database *db, enum role role)
 {
@@ -68,7 +60,7 @@ key_of(const struct database *db, enum role role)
  * new journal mostly ends with its transaction, so it stays there, and has no guard until it is opened again.
  */
 MAY_YIELD void
-dfuse_wal_open(struct dfuse_inode *inode)
+dfuse_wal_open(struct dfuse *d, struct dfuse_inode *inode)
 {
 	struct database db;
 	enum role       role = role_of(inode, &db);
@@ -76,6 +68,8 @@ dfuse_wal_open(struct dfuse_inode *inode)
 
 	if (db.name[0] == '\0') /* It was found by its number. */
 		return;
+	if (role == ROLE_LOG || role == ROLE_JOURNAL) /* A library may have missed a close, and still rely on the mark. */
+		dfuse_lock_mark_set(d, inode);
 	if (role == ROLE_DATABASE || (role == ROLE_LOG && dfs_lock_prepare(inode->obj) == 0))
 		guard = key_of(&db, ROLE_INDEX);
 	else if (role == ROLE_JOURNAL && !dfs_obj_is_cached(inode->obj))

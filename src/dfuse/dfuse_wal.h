@@ -7,10 +7,8 @@
 #include "dfs/session/dfs_session.h"
 
 MAY_YIELD bool dfuse_wal_is_index(struct dfuse_inode *inode);
-/** Is it a log or a journal, which the locks of another file can guard? */
-MAY_YIELD bool dfuse_wal_is_log(struct dfuse_inode *inode);
 /** After a regular file was pinned. */
-MAY_YIELD void dfuse_wal_open(struct dfuse_inode *inode);
+MAY_YIELD void dfuse_wal_open(struct dfuse *d, struct dfuse_inode *inode);
 /** Before a lock is taken. ENOLCK: another mount uses the database */
 MAY_YIELD int dfuse_wal_admit(struct dfuse_inode *inode, const struct cont_lock *want, const struct dfs_lock_wait *wait) MUST_CHECK;
 /** Before a close releases locks. SQLite closes its other files later, so this stores their buffers for the next mount. */

@@ -79,7 +79,7 @@ def evict(c, mnt):
     wait_until('it has noticed, and has joined again', lambda: client_of(c, mnt)['state'] == 'active')
 
 
-EVALUATOR = """import errno, fcntl, mmap, os, sys
+EVALUATOR = """import ctypes, errno, fcntl, mmap, os, sys
 fd = os.open(sys.argv[1], os.O_RDWR)
 twin = os.dup(fd)
 for line in sys.stdin:
@@ -226,11 +226,22 @@ def test_an_intercepted_read_notices_a_lost_lock_after_an_upgrade(c, mount, file
         assert call('os.pread(fd, 5, 0)') == 'EIO'
 
 
-def test_an_intercepted_read_of_a_log_fails_after_the_loss_of_its_database(c, mount, file, request):
+@pytest.mark.parametrize('history', ['none', 'reopened', 'upgraded'])
+def test_an_intercepted_read_of_a_log_fails_after_the_loss_of_its_database(c, mount, file, request, history):
     mnt, log, rival = mount(), file(c.one, '-wal'), file(c.one, '-shm')
     store(log, b'older')
     with intercepted(c, mnt / f'{request.node.name}-wal') as call:
         assert call('os.pread(fd, 5, 0)') == "b'older'"
+        if history == 'reopened':  # The library does not see this close, and the mount forgets the inode.
+            number, inode = call('fd'), call('os.fstat(fd).st_ino')
+            assert call('os.close(twin), ctypes.CDLL("libc.so.6").close(fd)') == '(None, 0)'
+            c.daos('filesystem', 'evict', mnt / f'{request.node.name}-wal', check=True)
+            wait_until('the inode is forgotten', lambda: not c.daos(
+                '-j', 'filesystem', 'query', mnt, '--inode', inode, check=True).json['response']['resident'])
+            assert call('os.open(sys.argv[1], os.O_RDWR)') == number
+        if history == 'upgraded':
+            c.run('dfuse', '--upgrade', mnt, check=True)
+            assert call('os.pread(fd, 5, 0)') == "b'older'"
         assert call('fcntl.flock(os.open(sys.argv[1][:-3] + "shm", os.O_RDWR), fcntl.LOCK_SH)') == 'None'
         evict(c, mnt)
         assert gets(rival)

@@ -8,7 +8,6 @@
 #include "client/client_time.h"
 #include "dfuse/dfuse_bypass.h"
 #include "dfuse/dfuse_top.h"
-#include "dfuse/dfuse_wal.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
@@ -304,7 +303,7 @@ reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 	struct dfuse_bypass_lock_mark   mark = {d->marks == NULL ? 0 : d->marks->token, d->marks_id, dfuse_lock_mark_idx(inode)};
 	int                             rc;
 
-	if (dfuse_is_locked(inode) || dfuse_wal_is_log(inode))
+	if (dfuse_is_locked(inode))
 		dfuse_lock_mark_set(d, inode);
 	rc = dfuse_locks_confirm(d, run, inode);
 	if (rc == 0)
