@@ -607,7 +607,7 @@ restart_resume(struct dfuse *d)
 	if (rc == 0)
 		rc = nodes_restore(d);
 	for (size_t i = 0; rc == 0 && i < ARRAY_NR(steps); i++) {
-		header->stored_nr++; /* On a slow link, the steps before the first replay can outlast a stopping supervisor's wait. */
+		header->stored_nr++; /* On a slow link, the steps before the first replay can outlast the supervisor's wait. */
 		rc = records_each(d, steps[i].kind, steps[i].newest_first, steps[i].fn);
 	}
 	if (rc != 0) {
