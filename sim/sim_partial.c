@@ -11,14 +11,12 @@
 #include <string.h>
 #include "engine/engine_stall.h"
 #include "placement/pool_map.h"
-#include "pool/pool_stall.h"
 
 #define CALL_NS_MAX   (30 * SIM_SEC)
 #define FAULT_NS      (70 * SIM_SEC)
 #define RETURN_NS_MAX (120 * SIM_SEC)
 #define LOOK_NS       (50 * SIM_MS)
 #define RESENT_NS     (12 * SIM_SEC) /**< Before that, a request that is lost expires, because its path is silent. */
-#define SHORT_HOLD_NR 5u             /**< So many exclusions of a rank bring no hold that outlasts the fault and RETURN_NS_MAX. */
 #define MTU_BYTES     1400u
 
 enum kind { NONE, LINK, ONE_WAY, LARGE, CLIENT, THREAD, PORT, KIND_NR };
@@ -141,9 +139,9 @@ map_check(void)
 }
 
 static void
-episode(uint32_t earlier_nr)
+episode(void)
 {
-	uint64_t until_ns, return_ns = RETURN_NS_MAX + (earlier_nr < SHORT_HOLD_NR ? 0 : POOL_HOLD_S_MAX * SIM_SEC - FAULT_NS);
+	uint64_t until_ns;
 
 	psim_sleep_ns(psim_between(SIM_SEC, 10 * SIM_SEC));
 	strike();
@@ -154,7 +152,7 @@ episode(uint32_t earlier_nr)
 	sim_log("the fault is repaired");
 	fault.kind = NONE;
 	psim_sleep_ns(5 * SIM_SEC); /* The service may just have decided on an exclusion. */
-	for (until_ns = psim_now() + return_ns; !sim_pool_is_whole() || !sim_service_is_whole(); psim_sleep_ns(LOOK_NS))
+	for (until_ns = psim_now() + RETURN_NS_MAX; !sim_pool_is_whole() || !sim_service_is_whole(); psim_sleep_ns(LOOK_NS))
 		SIM_CHECK(psim_now() < until_ns, "the pool does not heal after the repair");
 }
 
@@ -165,7 +163,7 @@ sim_partial_run(void)
 		return false;
 	SIM_CHECK(sim.opts.engine_nr > MAX_OF(sim.opts.ec_data_nr, 2u) && sim.opts.redun_fac > 0,
 		  "the profile `partial` needs --rf 1 or 2, and at least three --nodes");
-	for (uint64_t until_ns = psim_now() + sim.opts.run_ns, nr = 0; psim_now() < until_ns; nr++)
-		episode((uint32_t)nr);
+	for (uint64_t until_ns = psim_now() + sim.opts.run_ns; psim_now() < until_ns;)
+		episode();
 	return true;
 }

@@ -10,8 +10,6 @@
 #define POOL_PATH_NR_MAX  512u /**< In a request, and under test for one pool. Engines repeat the reports that did not fit. */
 /** Added to the state in the result of a test: some path between the two ranks is suspect. */
 #define POOL_PATH_RANK_SUSPECT 0x100u
-/** The longest hold. It ends before the default delay of a rebuild does. */
-#define POOL_HOLD_S_MAX 240u
 
 /* pool_tgt_paths.c */
 /** Reports this engine's suspect paths to the services of its pools. On any xstream. */
@@ -30,9 +28,11 @@ void pool_stall_free(struct pool_svc *svc);
 const struct pool_path *pool_stall_cause(const struct pool_svc *svc, d_rank_t rank);
 /** Has that @path tested good in both directions? */
 bool pool_stall_has_passed(const struct pool_svc *svc, const struct pool_path *path);
-/** Returns for how many more seconds @rank stays out even if its path is good, because it has stalled repeatedly. */
+/** Returns for how many more seconds @rank may stay out even if its path is good, because it has stalled repeatedly. */
 uint32_t pool_stall_hold_s(const struct pool_svc *svc, d_rank_t rank);
 /** An administrator reintegrates @ranks. That ends their holds, and their next exclusions count as first ones. */
 void pool_stall_pardon(struct pool_svc *svc, const d_rank_list_t *ranks);
+/** The pool needs all its replicas. The holds end, and the next ones are still longer. */
+void pool_stall_holds_end(struct pool_svc *svc);
 /** Writes a clause such as "rank 1 gets no reply from target 0 of rank 2". */
 void pool_path_describe(const struct pool_path *path, char *buf, size_t buf_bytes);

@@ -191,7 +191,7 @@ int pool_ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_
 MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub) MUST_CHECK;
 /** The class of erasure code with most cells, of all objects on targets that answer; 0: none. */
 MAY_YIELD int pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid) MUST_CHECK;
-/** The same, but it does not wait for @rank. Other ranks have cells of each of its stripes. */
+/** The same without the node of @rank. Other nodes have cells of each of its stripes. Errors: AGAIN if no rank replies | NOMEM */
 MAY_YIELD int pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_cid) MUST_CHECK;
 /** Is any of its targets in use? */
 bool pool_svc_rank_is_in(struct pool_svc *svc, d_rank_t rank);

@@ -465,13 +465,19 @@ time_confirm(struct pool_svc *svc, crt_rpc_t *rpc)
 MAY_YIELD static int
 storage_change(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
+	int rc;
+
 	if (in->ranks == NULL || in->ranks->rl_nr != 1 || in->tgts.nr == 0 || in->tgts.nr > pool_map_target_nr(svc->ps_map))
 		return -DER_INVAL;
 	if (in->change == POOL_MAP_DISK_SPARE)
-		return pool_svc_disk_spare(svc, in);
-	if (in->change == POOL_MAP_SHARD_DAMAGED || in->change == POOL_MAP_PAGE_LOST)
-		return pool_svc_shard_damaged(svc, in);
-	return in->change == POOL_MAP_DISK_LOST ? pool_svc_disk_lost(svc, in) : pool_svc_disk_failed(svc, in);
+		rc = pool_svc_disk_spare(svc, in);
+	else if (in->change == POOL_MAP_SHARD_DAMAGED || in->change == POOL_MAP_PAGE_LOST)
+		rc = pool_svc_shard_damaged(svc, in);
+	else
+		rc = in->change == POOL_MAP_DISK_LOST ? pool_svc_disk_lost(svc, in) : pool_svc_disk_failed(svc, in);
+	if (rc == -DER_RF) /* A held rank may have the replicas that are lacking. */
+		pool_stall_holds_end(svc);
+	return rc;
 }
 
 MAY_YIELD int

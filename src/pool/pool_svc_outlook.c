@@ -280,13 +280,13 @@ say_stalled(struct outlook *o, d_rank_list_t *members)
 			say(o, "Rank %u has excluded targets, because %s. They return when that path works again", rank, why);
 		else if (!pool_stall_has_passed(o->svc, cause))
 			say(o,
-			    "Rank %u has excluded targets, because %s. They return when that path works again, and in %u s at the "
-			    "earliest",
+			    "Rank %u has excluded targets, because %s. They return when that path works again and the rank's hold "
+			    "has ended. The hold has up to %u s left",
 			    rank, why, hold_s);
 		else
 			say(o,
-			    "Rank %u has excluded targets, because it has stalled repeatedly. They return in %u s. If you have "
-			    "repaired its link to rank %u, run `dmg pool reintegrate {pool} --ranks %u`",
+			    "Rank %u has excluded targets, because it has stalled repeatedly. Its hold has up to %u s left. "
+			    "If you have repaired its link to rank %u, run `dmg pool reintegrate {pool} --ranks %u`",
 			    rank, hold_s, cause->from.rank == rank ? cause->to.rank : cause->from.rank, rank);
 	}
 }

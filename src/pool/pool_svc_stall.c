@@ -30,6 +30,9 @@
 #define WITNESS_NR      3u
 #define TRIAL_NR_MAX    (4 + 6 * WITNESS_NR) /**< That one report adds. */
 #define HOLD_NS_MIN     (15 * NSEC_PER_SEC)
+#define HOLD_NS_MAX     (60 * NSEC_PER_SEC)
+#define HOLD_NS_EXPOSED (30 * NSEC_PER_SEC)  /**< The limit while some data would survive no further failure. */
+#define RETURN_NS       (30 * NSEC_PER_SEC)  /**< A hold leaves the rank so long to return before a rebuild is due. */
 #define QUIET_NS        (600 * NSEC_PER_SEC) /**< A rank that has served for so long gets no hold. */
 
 /** A path under test. */
@@ -67,9 +70,10 @@ struct pool_stalls {
 /** A rank that a stall has kept out during this term. */
 struct pool_hold {
 	d_rank_t rank;
-	uint64_t length_ns, until_ns; /**< Of its last hold; 0: it had none. */
+	uint64_t begun_ns, length_ns; /**< Of its last hold; length 0: it had none. */
 	uint64_t back_ns;             /**< When its last cause ended; 0: it is still out. */
 	bool     is_pardoned;         /**< An administrator has reintegrated it since its last exclusion. */
+	bool     is_ended;            /**< pool_stall_holds_end() */
 };
 
 static d_rank_t
@@ -286,8 +290,8 @@ hold_begin(struct pool_svc *svc, d_rank_t rank)
 	if (hold == NULL || hold->back_ns == 0) /* A further target of a rank that is still out belongs to the same stall. */
 		return;
 	if (!hold->is_pardoned && now_ns < hold->back_ns + QUIET_NS)
-		length_ns = MIN_OF(MAX_OF(2 * hold->length_ns, HOLD_NS_MIN), POOL_HOLD_S_MAX * NSEC_PER_SEC);
-	*hold = (struct pool_hold){.rank = rank, .length_ns = length_ns, .until_ns = now_ns + length_ns};
+		length_ns = MIN_OF(MAX_OF(2 * hold->length_ns, HOLD_NS_MIN), HOLD_NS_MAX);
+	*hold = (struct pool_hold){.rank = rank, .begun_ns = now_ns, .length_ns = length_ns};
 }
 
 void
@@ -295,6 +299,24 @@ pool_stall_pardon(struct pool_svc *svc, const d_rank_list_t *ranks)
 {
 	for (uint32_t i = 0; i < svc->ps_hold_nr; i++)
 		svc->ps_holds[i].is_pardoned |= d_rank_list_find(ranks, svc->ps_holds[i].rank) >= 0;
+}
+
+void
+pool_stall_holds_end(struct pool_svc *svc)
+{
+	for (uint32_t i = 0; i < svc->ps_hold_nr; i++)
+		svc->ps_holds[i].is_ended = true;
+}
+
+/** The delay counts from ps_down_ns, which an unfinished resync carries over from an earlier exclusion. */
+static bool
+rebuild_is_near(const struct pool_svc *svc)
+{
+	uint64_t away_ns = svc->ps_down_ns == 0 ? 0 : plat_boot_ns() - svc->ps_down_ns;
+
+	return svc->ps_rebuild == POOL_REBUILD_NOW || pool_map_moves(svc->ps_map) ||
+	       (svc->ps_record->flags & POOL_RECORD_OVERDUE) != 0 ||
+	       away_ns + RETURN_NS >= pool_module_of(svc->ps_rsvc.rs_engine)->rebuild_after_ns;
 }
 
 /** A hold uses up redundancy and delays other copies. So it applies only while the pool has no other trouble or work. */
@@ -305,13 +327,25 @@ pool_can_spare(const struct pool_svc *svc, d_rank_t rank)
 
 	if (svc->ps_verdict.current != POOL_DATA_SERVED || (svc->ps_verdict.has_facs && svc->ps_verdict.facs.weakest == 0) ||
 	    pool_map_has_history(map) || svc->ps_stalls->any_broken || svc->ps_dying.rl_nr > 0 || svc->ps_full != CRT_NO_RANK ||
-	    pool_map_count(map, PO_COMP_ST_DRAIN | PO_COMP_ST_NEW) > 0)
+	    pool_map_count(map, PO_COMP_ST_DRAIN | PO_COMP_ST_NEW) > 0 || rebuild_is_near(svc))
 		return false;
-	for (uint32_t r = 0; r < pool_map_rank_nr(map); r++)
-		if (pool_map_domain(map, r)->node != pool_map_node(map, rank) &&
-		    pool_rank_has(map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP))
+	for (uint32_t r = 0; r < pool_map_rank_nr(map); r++) {
+		const struct pool_domain *dom = pool_map_domain(map, r);
+
+		if ((dom->rank == rank && pool_rank_has(map, r, PO_COMP_ST_DOWNOUT)) ||
+		    (dom->node != pool_map_node(map, rank) && pool_rank_has(map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP)))
 			return false;
+	}
 	return true;
+}
+
+/** During a hold, exactly one node is absent. In a pool that has shrunk, wide groups may lack further members. */
+static uint64_t
+hold_until_ns(const struct pool_svc *svc, const struct pool_hold *hold)
+{
+	bool is_exposed = !svc->ps_verdict.has_facs || svc->ps_verdict.facs.weakest < 2 || pool_groups_may_lack_places(svc->ps_map);
+
+	return hold->begun_ns + (is_exposed ? MIN_OF(hold->length_ns, HOLD_NS_EXPOSED) : hold->length_ns);
 }
 
 uint32_t
@@ -320,10 +354,10 @@ pool_stall_hold_s(const struct pool_svc *svc, d_rank_t rank)
 	const struct pool_hold *hold = hold_find(svc, rank);
 	uint64_t                now_ns = plat_now_ns();
 
-	if (svc->ps_stalls == NULL || hold == NULL || hold->is_pardoned || hold->back_ns != 0 || now_ns >= hold->until_ns ||
-	    !pool_can_spare(svc, rank))
+	if (svc->ps_stalls == NULL || hold == NULL || hold->is_pardoned || hold->is_ended || hold->back_ns != 0 ||
+	    now_ns >= hold_until_ns(svc, hold) || !pool_can_spare(svc, rank))
 		return 0;
-	return (uint32_t)((hold->until_ns - now_ns + NSEC_PER_SEC - 1) / NSEC_PER_SEC);
+	return (uint32_t)((hold_until_ns(svc, hold) - now_ns + NSEC_PER_SEC - 1) / NSEC_PER_SEC);
 }
 
 /* ---- causes ---- */
@@ -513,7 +547,8 @@ exclusion_announce(struct pool_svc *svc, const struct pool_stall_action *action)
 
 /**
  * In a pool that has shrunk, the first absent node can already be one too many for an erasure code. ps_data_nr is enough only for
- * a refusal: a new leader does not know it yet, and clients may have created wider objects since. Errors: RF | NOMEM
+ * a refusal: a new leader does not know it yet, and clients may have created wider objects since.
+ * Errors: RF | NOMEM | AGAIN, after which the next round tries again
  */
 MAY_YIELD static int
 cells_check(struct pool_svc *svc, const struct pool_map *map, d_rank_t victim)

@@ -220,7 +220,8 @@ struct space_cast {
 	struct daos_pool_space   space;
 	uint64_t                *scrub;
 	uint32_t                 widest;
-	const d_rank_t          *skipped; /**< NULL, or a rank that is not asked */
+	const d_rank_t          *skipped; /**< NULL, or a rank whose node is not asked */
+	bool                     has_reply;
 };
 
 static void
@@ -254,6 +255,7 @@ space_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		       rank, DP_RC(rc));
 		return 0; /* ps_ntargets says how many did */
 	}
+	((struct space_cast *)arg)->has_reply = true;
 	for (uint32_t i = 0; i < out->space.nr; i += 4)
 		space_add(&((struct space_cast *)arg)->space, &out->space.v[i]);
 	for (uint32_t i = 0; scrub != NULL && i < MIN_OF(out->scrub.nr, POOL_SCRUB_COUNT_NR); i++)
@@ -280,8 +282,9 @@ space_ask(struct pool_svc *svc, struct space_cast *cast)
 	rc = pool_svc_ranks_in(svc, &ranks);
 	if (rc != 0)
 		return rc;
-	if (cast->skipped != NULL)
-		(void)d_rank_list_del(ranks, *cast->skipped);
+	for (uint32_t r = 0; cast->skipped != NULL && r < pool_map_rank_nr(svc->ps_map); r++)
+		if (pool_map_domain(svc->ps_map, r)->node == pool_map_node(svc->ps_map, *cast->skipped))
+			(void)d_rank_list_del(ranks, pool_map_domain(svc->ps_map, r)->rank);
 	all.ranks = ranks;
 	rc = ranks->rl_nr == 0 ? 0 : dss_rpc_multicast(dss_self(), &all);
 	d_rank_list_free(ranks);
@@ -306,7 +309,12 @@ pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t
 MAY_YIELD int
 pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid)
 {
-	return pool_svc_widest_without(svc, CRT_NO_RANK, ret_cid);
+	struct space_cast cast = {.in.asks_widest = true};
+	int               rc = space_ask(svc, &cast);
+
+	if (rc == 0)
+		*ret_cid = cast.widest;
+	return rc;
 }
 
 MAY_YIELD int
@@ -315,6 +323,8 @@ pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_cid)
 	struct space_cast cast = {.in.asks_widest = true, .skipped = &rank};
 	int               rc = space_ask(svc, &cast);
 
+	if (rc == 0 && !cast.has_reply)
+		rc = -DER_AGAIN;
 	if (rc == 0)
 		*ret_cid = cast.widest;
 	return rc;

@@ -15,6 +15,8 @@ FILES = [(f'{kind}/f{n}', size) for kind, sizes in (('replicated', [4096, 4096, 
 
 
 class System(Installed):
+    stalled = None  # A rank that has been excluded once.
+
     def query(self):
         return self.dmg('-j', 'pool', 'query', 'tank', '--health-only', check=True).json['response']
 
@@ -44,11 +46,12 @@ class System(Installed):
         self.daos('cont', 'create-snap', 'tank', 'new', check=True, timeout=PAUSE_LIMIT_S)
         self.daos('cont', 'destroy', 'tank', 'new', check=True, timeout=PAUSE_LIMIT_S)
 
-    def await_health(self):
+    def await_health(self, ends_holds=True):
         def is_healthy():  # The tests break the links of the same ranks again and again, so these get holds.
             status = self.dmg('status')
             for rank in set(re.findall(r'Rank (\d+) has excluded targets, because it has stalled repeatedly', status.out)):
-                self.dmg('pool', 'reintegrate', 'tank', '--ranks', rank, check=True)
+                if ends_holds:
+                    self.dmg('pool', 'reintegrate', 'tank', '--ranks', rank, check=True)
             return status.rc == 0
         wait_until('the system is healthy', is_healthy, 90)
         self.use_files()
@@ -78,11 +81,11 @@ def with_files(c):
 
 
 @contextlib.contextmanager
-def excluding(c, nr):
+def excluding(c, nr, ends_holds=True):
     """Expects so many exclusions, and that all targets return afterwards. One more would be a target that has flapped."""
     before = len(c.exclusions())
     yield
-    c.await_health()
+    c.await_health(ends_holds)
     assert len(c.exclusions()) == before + nr, '\n'.join(sorted(c.exclusions()))
 
 
@@ -97,14 +100,17 @@ def await_exclusion(c):
 def test_two_hosts_cannot_reach_each_other():
     c, (_, a, b) = system(), system().others()
     with excluding(c, 1), dropping(a, f'ip saddr {c.address_of(b)}'), dropping(b, f'ip saddr {c.address_of(a)}'):
-        assert await_exclusion(c) in (a, b)
+        c.stalled = await_exclusion(c)
+        assert c.stalled in (a, b)
         c.use_new_container()
         assert 'gets no reply from' in c.dmg('status').out
 
 
 def test_a_host_does_not_hear_the_leader_of_the_service():
-    c, deaf = system(), system().others()[-1]
-    with excluding(c, 1), dropping(deaf, f'ip saddr {c.address_of(c.query()["svc_ldr"])}'):
+    """After the test above, the rank stalls for the second time. It returns by itself when its hold of 15 s has ended."""
+    c, others = system(), system().others()
+    deaf = c.stalled if c.stalled in others else others[-1]
+    with excluding(c, 1, ends_holds=False), dropping(deaf, f'ip saddr {c.address_of(c.query()["svc_ldr"])}'):
         assert await_exclusion(c) == deaf
         c.use_new_container()
 

@@ -14,7 +14,7 @@
 #define SOON_S  5u /**< A rank that no hold keeps out returns within this time. */
 
 static d_rank_t broken[SW_RANKS_MAX]; /**< For each rank: the other end of its broken link, or CRT_NO_RANK. */
-static uint32_t widest;
+static uint32_t widest[SW_RANKS_MAX]; /**< What each rank reports. */
 
 /** Serves the tests of paths, and adds the widest class to the replies of queries. */
 static void
@@ -25,7 +25,7 @@ reply_edit(d_rank_t rank, crt_rpc_t *rpc)
 	struct pool_path               *paths;
 
 	if (rpc->cr_opc == POOL_OPC(POOL_TGT_QUERY))
-		((struct pool_tgt_query_out *)rpc->cr_output)->widest = widest;
+		((struct pool_tgt_query_out *)rpc->cr_output)->widest = widest[rank];
 	if (rpc->cr_opc != POOL_OPC(POOL_TGT_PATHS))
 		return;
 	paths = sw_keep(in->paths.v, in->paths.nr * sizeof(*in->paths.v));
@@ -39,6 +39,13 @@ links_repair(void)
 {
 	for (uint32_t r = 0; r < SW_RANKS_MAX; r++)
 		broken[r] = CRT_NO_RANK;
+}
+
+static void
+widest_set(uint32_t cid)
+{
+	for (uint32_t r = 0; r < SW_RANKS_MAX; r++)
+		widest[r] = cid;
 }
 
 static bool
@@ -98,14 +105,18 @@ assert_says(const char *text)
 MAY_YIELD static void
 begin(void)
 {
+	struct cont_create_in create = {.hdl = sw_uuid(1), .cont = sw_uuid(3)};
+
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	assert_int_equal(sw_rc(SW_CONT(CREATE, create)), 0);
 	links_repair();
-	widest = 0;
+	widest_set(0);
 	sw.replied = reply_edit;
 	pool_module_of(dss_engine())->rebuild_after_ns = 300 * NSEC_PER_SEC;
 	ult_sleep_ns(NSEC_PER_SEC);
 }
 
-/** Afterwards the link works, and the victim has 50 s of its hold left. */
+/** Afterwards the link works, and the victim has at least 25 s of its hold left. */
 MAY_YIELD static void
 begin_with_hold(void)
 {
@@ -114,25 +125,47 @@ begin_with_hold(void)
 	flap(15);
 	flap(30);
 	assert_true(link_break(ACCUSER, VICTIM));
-	assert_says("gets no reply from rank 2. They return when that path works again, and in 60 s at the earliest");
 	links_repair();
-	ult_sleep_ns(10 * NSEC_PER_SEC);
+	ult_sleep_ns(5 * NSEC_PER_SEC);
 	assert_false(is_in(VICTIM));
 }
 
 static void
 run_hold_doubles(void)
 {
-	static const uint64_t holds_s[] = {0, 15, 30, 60, 120, 240, 240};
+	static const uint64_t holds_s[] = {0, 15, 30, 60, 60};
 
 	begin();
 	for (size_t i = 0; i < ARRAY_NR(holds_s); i++)
 		flap(holds_s[i]);
 	ult_sleep_ns(500 * NSEC_PER_SEC);
-	flap(240);
+	flap(60);
 	ult_sleep_ns(600 * NSEC_PER_SEC);
 	flap(0);
 	flap(15);
+}
+
+static void
+run_last_redundancy_halves_the_limit(void)
+{
+	begin();
+	flap(0);
+	flap(15);
+	flap(30);
+	flap(30);
+}
+
+static void
+run_status_names_the_hold(void)
+{
+	begin();
+	flap(0);
+	assert_true(link_break(ACCUSER, VICTIM));
+	assert_says(
+		"from rank 2. They return when that path works again and the rank's hold has ended. The hold has up to 15 s left");
+	links_repair();
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	assert_says("Rank 2 has excluded targets, because it has stalled repeatedly. Its hold has up to 10 s left");
 }
 
 static void
@@ -150,7 +183,6 @@ static void
 run_administrator_ends_the_hold(void)
 {
 	begin_with_hold();
-	assert_says("Rank 2 has excluded targets, because it has stalled repeatedly. They return in 50 s");
 	change(POOL_MAP_REINTEGRATE, VICTIM);
 	assert_true(is_in(VICTIM));
 	flap(0);
@@ -189,9 +221,66 @@ run_waiting_data_ends_the_hold(void)
 
 	begin_with_hold();
 	create.props = sw_props(&(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry});
-	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	assert_int_equal(sw_rc(SW_CONT(CREATE, create)), 0);
 	assert_in_range(seconds_until_return(), 0, SOON_S);
+}
+
+/** The victim returns before the rebuild would begin. */
+static void
+run_short_delay_ends_the_hold(void)
+{
+	begin();
+	flap(0);
+	flap(15);
+	pool_module_of(dss_engine())->rebuild_after_ns = 20 * NSEC_PER_SEC;
+	flap(0);
+}
+
+/** The delay of the rebuild can count from an earlier exclusion, if the victim stalled again during its resync. */
+static void
+run_earlier_absence_ends_the_hold(void)
+{
+	begin_with_hold();
+	sw.svc->ps_down_ns -= 280 * NSEC_PER_SEC;
+	assert_int_equal(pool_stall_hold_s(sw.svc, VICTIM), 0);
+}
+
+static void
+run_started_rebuild_ends_the_hold(void)
+{
+	struct pool_map_change_in in = {.change = POOL_MAP_REBUILD};
+
+	begin_with_hold();
+	sw.from = 0;
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), 0);
+	assert_int_equal(pool_stall_hold_s(sw.svc, VICTIM), 0);
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+}
+
+MAY_YIELD static void
+refusal_ends_the_hold(uint32_t what)
+{
+	struct pool_map_change_in in = {.change = what,
+					.ranks = &(d_rank_list_t){.rl_ranks = &(d_rank_t){4}, .rl_nr = 1},
+					.tgts = {.nr = 1, .v = &(uint32_t){0}}};
+
+	begin_with_hold();
+	sw.from = 4;
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), -DER_RF);
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+	flap(30);
+}
+
+static void
+run_damaged_shard_ends_the_hold(void)
+{
+	refusal_ends_the_hold(POOL_MAP_SHARD_DAMAGED);
+}
+
+static void
+run_lost_page_ends_the_hold(void)
+{
+	refusal_ends_the_hold(POOL_MAP_PAGE_LOST);
 }
 
 static void
@@ -206,8 +295,40 @@ run_new_leader_begins_anew(void)
 static void
 test_hold_doubles(void **state)
 {
-	sw_run(5, 1, run_hold_doubles);
+	sw_run(5, 2, run_hold_doubles);
 	sw_run(5, 1, run_broken_link_outlasts_the_hold);
+}
+
+static void
+test_hold_of_the_last_redundancy(void **state)
+{
+	sw_run(5, 1, run_last_redundancy_halves_the_limit);
+}
+
+static void
+test_status(void **state)
+{
+	sw_run(5, 1, run_status_names_the_hold);
+}
+
+static void
+test_hold_and_delay_of_rebuild(void **state)
+{
+	sw_run(5, 1, run_short_delay_ends_the_hold);
+	sw_run(5, 1, run_earlier_absence_ends_the_hold);
+}
+
+static void
+test_hold_and_started_rebuild(void **state)
+{
+	sw_run(5, 1, run_started_rebuild_ends_the_hold);
+}
+
+static void
+test_hold_and_damage(void **state)
+{
+	sw_run(5, 1, run_damaged_shard_ends_the_hold);
+	sw_run(5, 1, run_lost_page_ends_the_hold);
 }
 
 static void
@@ -227,7 +348,7 @@ static void
 run_new_leader_keeps_the_last_cells(void)
 {
 	begin();
-	widest = OC_EC_4P1G1;
+	widest_set(OC_EC_4P1G1);
 	change(POOL_MAP_EXCLUDE, 4);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_int_equal(pool_map_find(sw.svc->ps_map, 4, 0)->status, PO_COMP_ST_DOWNOUT);
@@ -244,7 +365,7 @@ run_later_objects_keep_their_last_cells(void)
 	begin();
 	change(POOL_MAP_EXCLUDE, 4);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
-	widest = OC_EC_4P1G1;
+	widest_set(OC_EC_4P1G1);
 	assert_false(link_break(ACCUSER, VICTIM));
 }
 
@@ -252,13 +373,59 @@ static void
 run_new_leader_excludes_a_spare_host(void)
 {
 	begin();
-	widest = OC_EC_2P1G1;
+	widest_set(OC_EC_2P1G1);
 	change(POOL_MAP_EXCLUDE, 4);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	sw.ranks[VICTIM].silent = true;
 	sw_step_over();
 	broken[0] = broken[3] = VICTIM;
 	assert_true(link_break(ACCUSER, VICTIM));
+}
+
+static void
+run_exclusion_waits_for_a_reply(void)
+{
+	begin();
+	change(POOL_MAP_EXCLUDE, 4);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	widest_set(OC_EC_2P1G1);
+	for (uint32_t r = 0; r < sw.rank_nr; r++) {
+		sw.ranks[r].refuses = POOL_OPC(POOL_TGT_QUERY);
+		sw.ranks[r].refuse_rc = -DER_TIMEDOUT;
+	}
+	assert_false(link_break(ACCUSER, VICTIM));
+	sw.ranks[3].refuses = 0;
+	assert_true(link_break(ACCUSER, VICTIM));
+}
+
+static void
+run_query_skips_the_whole_node(void)
+{
+	struct pool_domain *other;
+	uint32_t            cid, node;
+
+	begin();
+	widest[3] = OC_EC_4P1G1;
+	assert_int_equal(pool_svc_widest_without(sw.svc, VICTIM, &cid), 0);
+	assert_int_equal(cid, OC_EC_4P1G1);
+	other = (struct pool_domain *)pool_map_find_rank(sw.svc->ps_map, 3); /* This world has one rank on each node. */
+	node = other->node;
+	other->node = pool_map_node(sw.svc->ps_map, VICTIM);
+	assert_int_equal(pool_svc_widest_without(sw.svc, VICTIM, &cid), 0);
+	other->node = node;
+	assert_int_equal(cid, 0);
+}
+
+static void
+test_query_without_reply(void **state)
+{
+	sw_run(5, 1, run_exclusion_waits_for_a_reply);
+}
+
+static void
+test_query_skips_a_node(void **state)
+{
+	sw_run(5, 1, run_query_skips_the_whole_node);
 }
 
 static void
@@ -275,7 +442,14 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_hold_doubles),
 		cmocka_unit_test(test_hold_ends_early),
+		cmocka_unit_test(test_hold_of_the_last_redundancy),
+		cmocka_unit_test(test_status),
+		cmocka_unit_test(test_hold_and_delay_of_rebuild),
+		cmocka_unit_test(test_hold_and_started_rebuild),
+		cmocka_unit_test(test_hold_and_damage),
 		cmocka_unit_test(test_shrunk_pool),
+		cmocka_unit_test(test_query_without_reply),
+		cmocka_unit_test(test_query_skips_a_node),
 	};
 
 	return cmocka_run_group_tests_name("pool/return", tests, NULL, NULL);
