@@ -411,7 +411,8 @@ entry_apply(dfs_t *dfs, struct dfs_entry *entry, const struct stat *st, int flag
 struct setting {
 	struct stat *st;
 	int          flags;
-	uid_t        owner; /* the entry must have this one; 0: any */
+	uid_t        owner;      /* the entry must have this one; 0: any */
+	bool         is_resized; /* by an earlier try; a second truncation would remove what other clients have written since */
 };
 
 static int
@@ -422,7 +423,7 @@ owner_check(const struct setting *set, const struct dfs_entry *entry)
 
 /** A setting, applied to the entry at one place. */
 struct set_job {
-	const struct setting     *set;
+	struct setting           *set;
 	dfs_obj_t                *obj;
 	daos_handle_t             oh;
 	const char               *key;
@@ -447,7 +448,9 @@ set_prepare(struct set_job *job, daos_handle_t th)
 	job->data = data_of_new(&job->entry);
 	if (!resizes)
 		return 0;
-	rc = dfs_size_set(obj, (daos_size_t)job->set->st->st_size);
+	if (!job->set->is_resized)
+		rc = dfs_size_set(obj, (daos_size_t)job->set->st->st_size);
+	job->set->is_resized = rc == 0;
 	return rc != 0 ? rc : data_stat(obj->dfs, obj->mode, obj->oh, &job->data);
 }
 
@@ -524,7 +527,7 @@ dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 int
 dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner)
 {
-	struct setting set = {stbuf, flags, owner};
+	struct setting set = {.st = stbuf, .flags = flags, .owner = owner};
 	int            rc = set_check(dfs, obj, stbuf, flags & ~DFS_SET_ATTR_CLEARS_IDS);
 
 	if (rc == 0)

@@ -28,6 +28,12 @@ static struct {
 	uint32_t grp_nr;      /* that each object seems to have; 0: the true number */
 } faults;
 
+static struct {
+	dfs_t     *fs;
+	dfs_obj_t *file;
+	void (*change)(void); /* of the file's entry; NULL: it has run */
+} rival;
+
 int __wrap_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc, crt_rpc_t **ret_rpc);
 int __real_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc, crt_rpc_t **ret_rpc);
 int __wrap_dc_obj_grps(struct client *cl, daos_handle_t oh, uint32_t *ret_nr);
@@ -52,6 +58,25 @@ __wrap_dc_obj_grps(struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 {
 	*ret_nr = faults.grp_nr;
 	return faults.grp_nr != 0 ? 0 : __real_dc_obj_grps(cl, oh, ret_nr);
+}
+
+__typeof__(daos_tx_commit) __wrap_daos_tx_commit, __real_daos_tx_commit;
+
+/** Before the first commit that follows the truncation, the rival writes the file and changes its entry. */
+int
+__wrap_daos_tx_commit(daos_handle_t th, daos_event_t *ev)
+{
+	void (*change)(void) = rival.change;
+	daos_size_t size;
+	d_iov_t     iov;
+
+	if (change != NULL && dfs_get_size(rival.fs, rival.file, &size) == 0 && size == 0) {
+		rival.change = NULL;
+		d_iov_set(&iov, "new", 3);
+		OK(dfs_write(rival.fs, rival.file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL));
+		change();
+	}
+	return __real_daos_tx_commit(th, ev);
 }
 
 static int
@@ -237,13 +262,57 @@ a_full_pool_allows_a_truncation(void **state)
 	OK(daos_pool_disconnect(pool, NULL));
 }
 
+static void
+rival_chmod(void)
+{
+	OK(dfs_chmod(rival.fs, NULL, "shared", 0640));
+}
+
+static void
+rival_rename(void)
+{
+	OK(dfs_move(rival.fs, NULL, "shared", NULL, "moved", NULL));
+}
+
+static void
+a_conflict_on_the_entry_does_not_repeat_a_truncation(void **state)
+{
+	void (*const changes[])(void) = {rival_chmod, rival_rename};
+	dfs_obj_t *file;
+
+	OK(dfs_mount(poh, coh, O_RDWR, &rival.fs));
+	OK(dfs_open(fs, NULL, "shared", S_IFREG | 0600, O_RDWR | O_CREAT, 0, 0, NULL, &file));
+	OK(dfs_lookup_rel(rival.fs, NULL, "shared", O_RDWR, &rival.file, NULL, NULL));
+	for (unsigned i = 0; i < ARRAY_NR(changes); i++) {
+		struct stat st = {.st_mtim.tv_sec = 1};
+		daos_size_t bytes;
+		d_iov_t     iov;
+
+		range_write(file, 0, 5);
+		rival.change = changes[i];
+		OK(dfs_osetattr(fs, file, &st, DFS_SET_ATTR_SIZE | DFS_SET_ATTR_MTIME));
+		assert_true(rival.change == NULL);
+		d_iov_set(&iov, now, 5);
+		OK(dfs_read(fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, &bytes, NULL));
+		assert_int_equal(bytes, 3);
+		assert_memory_equal(now, "new", 3);
+		assert_int_equal(st.st_size, 3);
+	}
+	OK(dfs_release(file));
+	OK(dfs_release(rival.file));
+	OK(dfs_umount(rival.fs));
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_file_has_its_old_size_or_the_new_one),   cmocka_unit_test(a_long_file_shrinks_from_its_end),
-		cmocka_unit_test(a_file_may_be_too_wide_for_a_transaction), cmocka_unit_test(a_sparse_file_frees_space_for_its_end),
+		cmocka_unit_test(a_file_has_its_old_size_or_the_new_one),
+		cmocka_unit_test(a_long_file_shrinks_from_its_end),
+		cmocka_unit_test(a_file_may_be_too_wide_for_a_transaction),
+		cmocka_unit_test(a_sparse_file_frees_space_for_its_end),
 		cmocka_unit_test(a_full_pool_allows_a_truncation),
+		cmocka_unit_test(a_conflict_on_the_entry_does_not_repeat_a_truncation),
 	};
 
 	return cmocka_run_group_tests_name("dfs/truncation", tests, start, stop);

@@ -37,7 +37,8 @@ if is_variable('testcluster_dep')
         dependencies: [dfs_dep, testcluster_dep], link_args: '-Wl,--wrap=dc_req_create,--wrap=obj_split_admit'),
       suite: 'dfs', protocol: 'exitcode', timeout: 300)
   endforeach
-  foreach name, more : {'read_leases': '', 'rotation': ',--wrap=vos_obj_query_key', 'truncation': ',--wrap=dc_obj_grps'}
+  foreach name, more : {'read_leases': '', 'rotation': ',--wrap=vos_obj_query_key',
+                        'truncation': ',--wrap=dc_obj_grps,--wrap=daos_tx_commit'}
     test('dfs/' + name,
       executable(f'dfs_@name@_test', f'dfs_@name@_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
         link_args: '-Wl,--wrap=dc_req_create' + more), suite: 'dfs', protocol: 'exitcode', timeout: 300)
