@@ -415,6 +415,26 @@ def test_a_truncation_succeeds_after_a_restart_if_nobody_has_written(uncached, t
     assert path.read_bytes() == b''
 
 
+def test_an_extension_spares_a_file_that_takes_the_name_during_a_restart(uncached, there):
+    def replace():
+        write_synced(there / 'next', b'new')
+        os.truncate(there / 'f', 0)
+        os.rename(there / 'next', there / 'f')
+
+    write_synced(there / 'f', b'')
+    error = crash_before_reply(uncached, lambda: os.truncate(uncached.mnt / there.name / 'f', 100),
+                               lambda: (there / 'f').stat().st_size == 100, replace)
+    assert (error, (there / 'f').read_bytes()) == (errno.EIO, b'new')
+
+
+@pytest.mark.known_defect('restart-repeats-an-extension')
+def test_a_file_that_another_client_shortens_during_a_restart_stays_short(uncached, there):
+    write_synced(there / 'f', b'old')
+    crash_before_reply(uncached, lambda: os.truncate(uncached.mnt / there.name / 'f', 100),
+                       lambda: (there / 'f').stat().st_size == 100, lambda: os.truncate(there / 'f', 3))
+    expect_right((there / 'f').read_bytes() == b'old', 'the file has grown twice')
+
+
 @pytest.mark.known_defect('restart-repeats-a-write')
 def test_a_write_keeps_what_another_client_writes_after_it_during_a_restart(uncached, there):
     write_synced(there / 'f', b'one')

@@ -44,6 +44,8 @@ dfs_truncation_mark(dfs_obj_t *file, bool stays_cached, struct dfs_data_mark *re
 		data.newest = wb_data_epoch(file);
 	else if (rc == 0)
 		rc = daos_der2errno(client_array_get_usage(file->oh, &data, NULL));
+	if (wb_is_dated(file)) /* With `cp -p`, another client can give other data the same time. */
+		entry.mtime = (struct timespec){0};
 	if (rc == 0)
 		*ret_mark = (struct dfs_data_mark){data.size, data.newest, entry.mtime};
 	return rc;

@@ -15,7 +15,7 @@ int dfs_receipt_redeem(dfs_obj_t *file, const struct client_array_receipt *recei
 struct dfs_data_mark {
 	uint64_t        size;
 	daos_epoch_t    newest;
-	struct timespec mtime; /**< of cached data, which has no epoch yet; otherwise zeros */
+	struct timespec mtime; /**< of cached data, which has no epoch yet, unless a program has set it; otherwise zeros */
 };
 /** Sends no request for the data of a cached file. @param stays_cached  the caller truncates with dfs_punch() to 0 */
 int dfs_truncation_mark(dfs_obj_t *file, bool stays_cached, struct dfs_data_mark *ret_mark) MUST_CHECK;

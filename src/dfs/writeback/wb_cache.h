@@ -216,6 +216,7 @@ struct wb_file {
 	daos_size_t          chunk_size;
 	struct timespec      mtime;
 	_Atomic daos_epoch_t epoch;     /**< the epoch at which the data was stored */
+	_Atomic bool         is_dated;  /**< a program has set the mtime */
 	bool                 has_data;  /**< the engines may hold data that must be destroyed */
 	bool                 named;     /**< a batch has stored a name for the file */
 	bool                 is_aside;  /**< that name is not the one that the program has chosen */

@@ -587,12 +587,14 @@ name_time_set(struct wb_cache *wb, struct wb_name *name, const struct dfs_entry 
 {
 	if (S_ISDIR(name->entry.mode) && !dir_time_set(wb, name->child, entry->mtime))
 		return false;
-	if (name->file != NULL && name->file->data <= WB_DATA_CLEAN)
+	if (name->file != NULL && name->file->data <= WB_DATA_CLEAN) {
 		name->file->mtime = entry->mtime;
-	else if (how == WB_SET_MTIME_AND_EPOCH)
+		name->file->is_dated = true;
+	} else if (how == WB_SET_MTIME_AND_EPOCH) {
 		name->entry.epoch = entry->epoch;
-	else if (S_ISREG(name->entry.mode))
+	} else if (S_ISREG(name->entry.mode)) {
 		return false;
+	}
 	name->entry.mtime = entry->mtime;
 	return true;
 }

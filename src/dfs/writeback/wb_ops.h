@@ -75,6 +75,8 @@ MAY_YIELD int wb_truncate(dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
 MAY_YIELD bool wb_is_unsent(dfs_obj_t *obj);
 /** Returns the newest epoch at which cached data of @obj was stored, or 0. */
 daos_epoch_t wb_data_epoch(const dfs_obj_t *obj);
+/** Has a program set the cached mtime of @obj? */
+bool wb_is_dated(const dfs_obj_t *obj);
 
 /* ---- flushing before a call goes to the engines ---- */
 

@@ -34,7 +34,8 @@ struct dfuse_running_req {
 	struct restart_record       *intent;
 	struct restart_handle       *closed; /**< the handle that it releases */
 	bool                         waits_for_lock, has_reply;
-	bool                         is_done; /**< an earlier daemon has made the link or truncation that it asks for */
+	bool                         is_done;     /**< an earlier daemon has made the link or truncation that it asks for */
+	bool                         may_be_done; /**< an earlier daemon has begun that truncation */
 };
 
 struct dfuse_running {

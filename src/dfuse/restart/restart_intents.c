@@ -412,12 +412,13 @@ xattr_resolve(struct dfuse *d, const struct dfuse_running_req *run, struct saved
 }
 
 static MAY_YIELD void
-truncation_resolve(const struct dfuse_running_req *run, struct saved_intent *intent)
+truncation_resolve(struct dfuse_running_req *run, struct saved_intent *intent)
 {
 	daos_size_t size = intent->opcode == FUSE_OPEN ? 0 : ((const struct fuse_setattr_in *)body_of(run))->size;
 	bool        is_done = false;
 	int         rc = intent->flags & SAVED_TRUNCATING ? EIO : 0;
 
+	run->may_be_done = intent->flags & SAVED_TRUNCATING;
 	ult_rwlock_rdlock(&run->inodes[0]->lock);
 	if (intent->flags & SAVED_DATA_MARKED)
 		rc = dfs_truncation_redeem(run->inodes[0]->obj, &intent->data, size, &is_done);
@@ -425,8 +426,8 @@ truncation_resolve(const struct dfuse_running_req *run, struct saved_intent *int
 	if (rc != 0) {
 		intent->error = EIO;
 		intent->outcome = SAVED_FAILED;
-	} else {
-		intent->outcome = is_done ? SAVED_DONE : SAVED_NOT_DONE;
+	} else if (is_done) {
+		intent->outcome = SAVED_DONE;
 	}
 }
 
@@ -501,6 +502,8 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 		truncation_resolve(run, earlier);
 	if (earlier != NULL && earlier->outcome == SAVED_DONE)
 		return done_request_finish(d, run, buf, earlier);
+	if (earlier != NULL && earlier->outcome == SAVED_BEGUN && run->may_be_done) /* a new intent would hide the first run */
+		return true;
 	rc = earlier != NULL && earlier->outcome == SAVED_FAILED ? earlier->error : dfuse_errno(intent_save(d, run));
 	if (rc != 0 && run->opcode == FUSE_WRITE)
 		append_note_failure(run);

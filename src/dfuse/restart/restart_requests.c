@@ -191,7 +191,8 @@ reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 	if (run == NULL)
 		return writev(fd, iov, iov_nr);
 	run->has_reply = true;
-	if (run->is_done && out->error == -ESTALE) /* the kernel would repeat the call on the file that has the name now */
+	/* The kernel would repeat the call on the file that has the name now. */
+	if ((run->is_done || run->may_be_done) && out->error == -ESTALE)
 		out->error = -EIO;
 	if (run->intent != NULL && run->request->opcode != FUSE_WRITE) { /* the reply to an append says more than that it is done */
 		struct saved_intent *intent = (void *)run->intent->data;

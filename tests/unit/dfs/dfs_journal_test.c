@@ -273,6 +273,33 @@ a_truncation_is_told_from_a_flush_and_from_other_writers(void **state)
 	process_stop();
 }
 
+static MAY_YIELD void
+mtime_set(dfs_t *dfs, dfs_obj_t *file)
+{
+	OK(dfs_osetattr(dfs, file, &(struct stat){.st_mtim.tv_sec = 1}, DFS_SET_ATTR_MTIME));
+	OK(dfs_release(file));
+}
+
+/** Two clients run `cp -p`, so their data has the same size and the same time. */
+static MAY_YIELD void
+a_time_that_was_set_does_not_identify_data(void **state)
+{
+	struct dfs_data_mark mark;
+
+	mounted_make("/copied", S_IFDIR | 0755, NULL);
+	process_start("/copied");
+	file_make("f", "old");
+	mtime_set(process.dfs, file_open("f"));
+	mark = truncation_mark("f");
+	process_stop();
+
+	process_start("/copied");
+	mounted_write("/copied/f", "new");
+	mtime_set(m.fs, mounted_open("/copied/f", O_RDWR));
+	assert_int_equal(truncation_outcome("f", &mark, 0), -EIO);
+	process_stop();
+}
+
 /** Removes UNREADABLE and creates "new" in the cache. Returns the result of a sync whose reads of the first name give @rc. */
 static MAY_YIELD int
 sync_with_fault(const char *dir, int rc, bool is_late)
@@ -336,6 +363,7 @@ main(void)
 		cmocka_unit_test(a_dropped_file_is_reported),
 		cmocka_unit_test(a_file_is_stored_aside_once),
 		cmocka_unit_test(a_truncation_is_told_from_a_flush_and_from_other_writers),
+		cmocka_unit_test(a_time_that_was_set_does_not_identify_data),
 		cmocka_unit_test(a_file_with_damaged_attributes_is_removed),
 		cmocka_unit_test(a_late_batch_leaves_only_a_damaged_entry_alone),
 		cmocka_unit_test(a_batch_ends_with_its_handle),
