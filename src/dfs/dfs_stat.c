@@ -413,6 +413,7 @@ struct setting {
 	int          flags;
 	uid_t        owner;      /* the entry must have this one; 0: any */
 	bool         is_resized; /* by an earlier try; a second truncation would remove what other clients have written since */
+	daos_epoch_t resized_at; /* the newest write after that try; later ones must still move the modification time */
 };
 
 static int
@@ -448,10 +449,13 @@ set_prepare(struct set_job *job, daos_handle_t th)
 	job->data = data_of_new(&job->entry);
 	if (!resizes)
 		return 0;
-	if (!job->set->is_resized)
-		rc = dfs_size_set(obj, (daos_size_t)job->set->st->st_size);
+	if (job->set->is_resized)
+		return data_stat(obj->dfs, obj->mode, obj->oh, &job->data);
+	rc = dfs_size_set(obj, (daos_size_t)job->set->st->st_size);
 	job->set->is_resized = rc == 0;
-	return rc != 0 ? rc : data_stat(obj->dfs, obj->mode, obj->oh, &job->data);
+	rc = rc ?: data_stat(obj->dfs, obj->mode, obj->oh, &job->data);
+	job->set->resized_at = job->data.newest;
+	return rc;
 }
 
 static int
@@ -465,7 +469,7 @@ set_tx(daos_handle_t th, void *arg)
 	if (rc != 0)
 		return rc;
 	if (set->flags & DFS_SET_ATTR_MTIME)
-		job->entry.epoch = job->data.newest;
+		job->entry.epoch = set->is_resized ? set->resized_at : job->data.newest;
 	fields = entry_apply(job->obj->dfs, &job->entry, set->st, set->flags);
 	dfs_delta_cancel(job->obj->dfs, &job->reservation); /* of an earlier try */
 	if (set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID))

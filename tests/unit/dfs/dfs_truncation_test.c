@@ -297,6 +297,8 @@ a_conflict_on_the_entry_does_not_repeat_a_truncation(void **state)
 		assert_int_equal(bytes, 3);
 		assert_memory_equal(now, "new", 3);
 		assert_int_equal(st.st_size, 3);
+		OK(dfs_ostat(fs, file, &st));
+		assert_true(st.st_mtim.tv_sec > 1); /* that of the later write */
 	}
 	OK(dfs_release(file));
 	OK(dfs_release(rival.file));
