@@ -246,7 +246,7 @@ def stripe_with_a_lost_and_an_absent_cell(c, *sizes):
     c.cont('tank', 'home', '--file-oclass=EC_2P1G1', '--dir-oclass=RP_3G1', '--properties=ec_cell_sz:4KiB')
     mnt = c.mount('tank', 'home', '--disable-caching')
     marks = [[f'cell {slot} of file {n:02}'.encode() for slot in range(2)] for n in range(24)]
-    right = [b''.join(mark.center(BLOCK) for mark in stripe) for stripe in marks]
+    right = [b''.join((b' ' * 1500 + mark).ljust(BLOCK) for mark in stripe) for stripe in marks]
     for n, data in enumerate(right):
         write_at(mnt / str(n), 0, data)
     (damaged,), (away,) = ([host for host in range(4) if holds(c.disks_of(host)[0], mark)] for mark in marks[14])
