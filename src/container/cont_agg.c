@@ -21,6 +21,8 @@
  * A restart forgets which containers are dirty, and a rebuild marks none. That only delays reclaiming until space is needed. But a
  * corrupt block is reported until it is freed, so a shard that has one marks all containers then.
  *
+ * A shard with a lost page reclaims nothing until that page is cut out. A transaction that reached it would stop the whole heap.
+ *
  * A change that finds no space waits (ds_cont_reclaim()): the ULT leaves its pause, and a pass with
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
  * when that pass is over what finds none fails. So does at once what finds none when nothing has
@@ -137,7 +139,7 @@ should_stop(void *arg)
 	struct cont_child *cc = arg;
 
 	nudge(cc->cc_tgt);
-	return cc->cc_tgt->stopping || cc->cc_ending || is_copying(cc->cc_tgt);
+	return cc->cc_tgt->stopping || cc->cc_ending || is_copying(cc->cc_tgt) || cc->cc_tgt->pool->spc_damaged;
 }
 
 void
@@ -156,7 +158,7 @@ collect(struct cont_tgt *tgt)
 	int left = 1;
 
 	tgt->gc = false;
-	while (left > 0 && !tgt->stopping) {
+	while (left > 0 && !tgt->stopping && !tgt->pool->spc_damaged) {
 		left = vos_gc(tgt->pool->spc_vos, GC_CREDITS);
 		nudge(tgt);
 		if (tgt->reclaim.waiters > 0)
@@ -218,7 +220,7 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 		return false;
 	}
 	vos_cont_query(cc->cc_vos, &before);
-	rc = epoch <= before.hae ? 0 : aggregate_and_collect(tgt, cc, epoch);
+	rc = epoch <= before.hae || tgt->pool->spc_damaged ? 0 : aggregate_and_collect(tgt, cc, epoch);
 	vos_cont_query(cc->cc_vos, &after);
 	merged = before.used_bytes != after.used_bytes || before.obj_nr != after.obj_nr;
 	if (rc != 0 && rc != -DER_CANCELED && rc != -DER_BUSY)
@@ -502,7 +504,7 @@ history_trim(struct cont_tgt *tgt, uint64_t *since)
 	struct cont_reclaim *r = &tgt->reclaim;
 	int                  rc = 0;
 
-	if (tgt->pool->spc_pool->sp_reclaim == DAOS_RECLAIM_DISABLED)
+	if (tgt->pool->spc_pool->sp_reclaim == DAOS_RECLAIM_DISABLED || tgt->pool->spc_damaged)
 		return -DER_NOSPACE;
 	ult_mutex_lock_patiently(&r->trim_lock);
 	if (r->trimmed <= *since) {

@@ -80,8 +80,7 @@ struct pool_child {
 	struct ds_pool_child pub; /**< first */
 	bool                 stopping;
 	struct ult_eventual  idle; /**< set when stopping and the last reference is gone */
-	struct pool_scrub   *scrub;
-	bool                  is_damaged; /**< it has lost a page, and a ULT of pool_tgt_damage.c looks after it */
+	struct pool_scrub    *scrub;
 	struct pool_suppliers suppliers;
 };
 struct pool_tls {

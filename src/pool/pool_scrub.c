@@ -532,7 +532,7 @@ pool_scrub_open(struct ds_pool_child *child)
 	*s = (struct pool_scrub){.child = child, .at.blk_off = mark.blk_off, .running = mark.blk_off != 0, .begun_s = mark.begun_s};
 	s->meta.ended = s->running;
 	s->is_new = child->spc_pool->sp_creating;
-	s->lacks_page = s->lost_told = CONTAINER_OF(child, struct pool_child, pub)->is_damaged;
+	s->lacks_page = s->lost_told = child->spc_damaged;
 	s->retry_ns = RETRY_NS_MIN;
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;

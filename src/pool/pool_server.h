@@ -58,6 +58,7 @@ struct ds_pool_child {
 	uint32_t         spc_tgt_idx;
 	uint32_t         spc_ref;
 	bool                     spc_limited; /**< the container module's: the pool or one of its containers has a limit */
+	bool                     spc_damaged; /**< it has lost a page, and a ULT of pool_tgt_damage.c looks after it */
 	d_list_t         spc_link;
 	d_list_t         spc_cont_list; /**< the container module's */
 	void            *spc_cont_data; /**< the container module's */

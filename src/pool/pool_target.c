@@ -181,7 +181,7 @@ child_open(struct ds_pool *pool, uint32_t tgt, bool is_damaged)
 	d_list_init(&child->pub.spc_link);
 	d_list_init(&child->pub.spc_cont_list);
 	ult_eventual_init(&child->idle);
-	child->is_damaged = is_damaged;
+	child->pub.spc_damaged = is_damaged;
 	rc = (is_damaged ? vos_pool_open_damaged : vos_pool_open)(&dss_self()->dx_store, pool->sp_uuid, &child->pub.spc_vos);
 	if (rc != 0) {
 		free(child);

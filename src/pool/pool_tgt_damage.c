@@ -115,7 +115,7 @@ check_on_target(void *arg)
 	D_ASSERT(dss_self()->dx_tgt_id == (int)d->tgt);
 	if (child == NULL)
 		return 0;
-	rc = CONTAINER_OF(child, struct pool_child, pub)->is_damaged ? 0 : -DER_ALREADY;
+	rc = child->spc_damaged ? 0 : -DER_ALREADY;
 	ds_pool_child_put(child);
 	return rc;
 }
@@ -129,7 +129,20 @@ close_on_target(void *arg)
 	return rc != 0 ? rc : pool_child_close(d->pool, d->tgt);
 }
 
-/** A heap refuses all calls after a change has needed a lost page. Such a shard is closed first. */
+/** Errors: DF_INVAL its heap refuses all calls, because a change has needed a lost page */
+MAY_YIELD static int
+heap_on_target(void *arg)
+{
+	const struct damage  *d = arg;
+	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
+	bool                  has_failed = child != NULL && vos_pool_has_failed(child->spc_vos);
+
+	if (child != NULL)
+		ds_pool_child_put(child);
+	return has_failed ? -DER_DF_INVAL : 0;
+}
+
+/** A shard whose heap has failed is closed first. */
 MAY_YIELD static int
 open_on_target(void *arg)
 {
@@ -310,6 +323,8 @@ open_for(struct damage *d, enum shard_use use)
 {
 	int rc;
 
+	if (d->use == SHARD_SERVES && run_on_target(d, heap_on_target) == -DER_DF_INVAL)
+		use_set(d, SHARD_CLOSED);
 	if (d->use == SHARD_SERVES || d->cannot_open)
 		return;
 	rc = run_on_target(d, open_on_target);
@@ -582,6 +597,6 @@ pool_shard_lost_page(struct ds_pool_child *child)
 {
 	struct damage d = {.pool = child->spc_pool, .tgt = child->spc_tgt_idx, .use = SHARD_SERVES};
 
-	CONTAINER_OF(child, struct pool_child, pub)->is_damaged = true;
+	child->spc_damaged = true;
 	return dss_ult_execute(d.pool->sp_engine, DSS_TAG_SYS, damage_start, &d);
 }

@@ -134,6 +134,13 @@ def test_a_list_that_may_lack_files_fails():
         assert r.rc == 1 and 'the list may lack files' in r.err and ' /file\n' in r.out, r
         assert (status(c, 'other'), status(c)) == ('UNCLEAN', 'UNKNOWN')
 
+        # A write that reaches the page within its transaction stops the heap, and so would aggregation.
+        (mnt / 'intact').write_text('data')
+        assert outcome(write_at, mnt / 'sparse', 0, bytes(1 << 20)) == 'EIO'
+        wait_until('the shard is open again', lambda: outcome((mnt / 'intact').read_text) == 'data')
+        aggregate_now(mnt)
+        assert (mnt / 'intact').read_text() == 'data'
+
 
 def test_the_list_is_complete_after_a_lost_page_is_cut_out():
     with Cluster(engines=1, targets=1, disk='256MiB') as c:
