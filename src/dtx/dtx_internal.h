@@ -319,6 +319,8 @@ bool dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at);
 MAY_YIELD void dtx_call_handler(crt_rpc_t *rpc);
 /** The state of an attempt here. */
 uint32_t dtx_ref_state(struct vos_cont *cont, const struct dtx_ref *ref);
+/** The same, and UNKNOWN without its container. Errors: IO the store cannot be read, so it may have the attempt | NOMEM */
+int dtx_ref_lookup(struct dtx_tgt *tgt, const struct dtx_ref *ref, uint32_t *ret_state) MUST_CHECK;
 
 /* dtx_settle.c */
 /**

@@ -42,6 +42,20 @@ dtx_ref_state(struct vos_cont *cont, const struct dtx_ref *ref)
 	return state == VOS_DTX_PREPARED ? DTX_REF_PREPARED : DTX_REF_COMMITTED;
 }
 
+int
+dtx_ref_lookup(struct dtx_tgt *tgt, const struct dtx_ref *ref, uint32_t *ret_state)
+{
+	struct vos_cont *cont;
+	int              rc = vos_cont_open(tgt->child->spc_vos, ref->cont, &cont);
+
+	*ret_state = DTX_REF_UNKNOWN;
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	*ret_state = dtx_ref_state(cont, ref);
+	vos_cont_close(cont);
+	return vos_pool_sight(tgt->child->spc_vos);
+}
+
 /** Run @fn for the refs of each container that is here. */
 MAY_YIELD static int
 each_cont(struct dtx_tgt *tgt, struct refs refs, int (*fn)(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs))
@@ -154,14 +168,10 @@ answer_states(struct dtx_tgt *tgt, crt_rpc_t *rpc, struct refs refs, bool leads)
 	if (to == NULL)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < refs.nr; i++) {
-		struct vos_cont *cont;
-
 		to[i] = refs.v[i];
-		to[i].state = DTX_REF_UNKNOWN;
-		if (vos_cont_open(tgt->child->spc_vos, refs.v[i].cont, &cont) == 0) {
-			to[i].state = dtx_ref_state(cont, &refs.v[i]);
-			vos_cont_close(cont);
-		}
+		rc = dtx_ref_lookup(tgt, &refs.v[i], &to[i].state);
+		if (rc != 0)
+			return rc;
 		if (leads && is_under_way(tgt, &refs.v[i]))
 			to[i].state = DTX_REF_PREPARED;
 		rc = dtx_filling_state(tgt, &refs.v[i], &to[i].state);

@@ -343,13 +343,11 @@ drop_unknown(struct dtx_tgt *tgt, struct dtx_peer *peer, uint32_t version, const
 	int rc = 0;
 
 	for (uint32_t i = 0; i < nr && rc == 0; i++) {
-		enum dtx_ref_state state = DTX_REF_UNKNOWN;
-		struct vos_cont   *cont;
+		uint32_t state;
 
-		if (vos_cont_open(tgt->child->spc_vos, refs[i].cont, &cont) == 0) {
-			state = dtx_ref_state(cont, &refs[i]);
-			vos_cont_close(cont);
-		}
+		rc = dtx_ref_lookup(tgt, &refs[i], &state);
+		if (rc != 0)
+			break;
 		if (state == DTX_REF_COMMITTED)
 			rc = call_until(tgt, version, &peer->who, DTX_COMMIT, &refs[i], 1, NULL);
 		else if (state == DTX_REF_UNKNOWN && dtx_attempt_find(tgt, &refs[i].id) == NULL)

@@ -115,6 +115,33 @@ test_new_leader_asks_first(void **state)
 	dw_run(3, run_hello);
 }
 
+/** A store that cannot be read says nothing about a change. The leader has committed this one, so it was acknowledged. */
+static void
+run_unreadable_store(void)
+{
+	daos_unit_oid_t  oid = dw_oid_led_by(0, 2, 0);
+	struct dw_change done = {.id = dw_id(1), .oid = oid, .epoch = 5}, next = {.id = dw_id(2), .oid = oid, .csum = 1};
+	struct dtx_ref   ref = dw_ref(&done);
+
+	dw_put(0, &done, VOS_DTX_COMMITTED);
+	dw_put(1, &done, VOS_DTX_PREPARED);
+	dw.tgts[0].vos.open_rc = -DER_IO;
+	assert_int_not_equal(dw_change(&next), 0);
+	assert_int_equal(dw_rec(1, &done.id).now.state, VOS_DTX_PREPARED);
+	dw.tgts[0].vos.open_rc = 0;
+	dw.tgts[1].vos.open_rc = -DER_NOMEM;
+	assert_int_equal(dtx_call(dw_self()->child.spc_dtx, &(struct dtx_member){.rank = 1}, DTX_QUERY, &ref, 1, NULL), -DER_NOMEM);
+	dw.tgts[1].vos.open_rc = 0;
+	assert_int_equal(dw_change(&next), 0);
+	assert_true(dw_rec(1, &done.id).now.applied);
+}
+
+static void
+test_unreadable_store_drops_nothing(void **state)
+{
+	dw_run(2, run_unreadable_store);
+}
+
 /** A leader that was restarted, and lost a commit that nobody waited for, finds it again. */
 static void
 run_restart(void)
@@ -351,6 +378,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_that_members_may_have),
 		cmocka_unit_test(test_new_leader_asks_first),
+		cmocka_unit_test(test_unreadable_store_drops_nothing),
 		cmocka_unit_test(test_leader_restarts),
 		cmocka_unit_test(test_await),
 		cmocka_unit_test(test_container_is_destroyed),

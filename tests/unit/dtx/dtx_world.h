@@ -56,6 +56,7 @@ struct vos_pool {
 	uint32_t abort_full_nr;
 	int      commit_rc; /**< of the next commit */
 	uint32_t open_nr;   /**< containers */
+	int      open_rc;   /**< of each opening of a container */
 };
 struct vos_cont {
 	struct dw_tgt *tgt;

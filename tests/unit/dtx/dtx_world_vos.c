@@ -128,6 +128,8 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 {
 	struct dw_tgt *tgt = CONTAINER_OF(pool, struct dw_tgt, vos);
 
+	if (pool->open_rc != 0)
+		return pool->open_rc;
 	for (uint32_t i = 0; i < DW_CONTS; i++) {
 		if (tgt->conts[i].gone || uuid_compare(tgt->conts[i].uuid, uuid) != 0)
 			continue;
