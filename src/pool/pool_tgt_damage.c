@@ -135,7 +135,7 @@ heap_on_target(void *arg)
 {
 	const struct damage  *d = arg;
 	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
-	bool                  has_failed = child != NULL && vos_pool_has_failed(child->spc_vos);
+	bool                  has_failed = child != NULL && vos_pool_sight(child->spc_vos) != 0;
 
 	if (child != NULL)
 		ds_pool_child_put(child);

@@ -21,12 +21,6 @@ vos_pool_probe(struct vos_pool *pool)
 	return rc == 0 ? vos_pool_scrub(pool, &scrub, 1) : rc;
 }
 
-bool
-vos_pool_has_failed(const struct vos_pool *pool)
-{
-	return vos_sighted(pool, 0) != 0;
-}
-
 static bool
 is_same_disk(const struct bio_blob *a, const struct bio_blob *b)
 {

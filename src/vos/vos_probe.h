@@ -9,8 +9,6 @@
  * It allocates no space, so it works in a full pool. Errors: those of a commit and of a read | DF_INVAL the header is damaged
  */
 MAY_YIELD int vos_pool_probe(struct vos_pool *pool) MUST_CHECK;
-/** Has a change needed a lost page, so that the shard refuses all calls until it is opened again? */
-bool vos_pool_has_failed(const struct vos_pool *pool);
 /** As vos_pool_open(), with umem_open_damaged(). Calls that need a lost page fail. */
 MAY_YIELD int vos_pool_open_damaged(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool) MUST_CHECK;
 /** Runs bio_dev_scrub() on each disk of the shard that is not faulty. Errors: NOMEM | IO */
