@@ -77,7 +77,7 @@ vos_dtx_begin(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch
 	      struct vos_dtx **ret_dtx)
 {
 	struct vos_dtx *dtx;
-	int		rc = id_is_new(cont, id);
+	int             rc = vos_sighted(cont->pool, id_is_new(cont, id)); /* A lost page hides its IDs. */
 
 	if (rc == 0)
 		rc = vos_epoch_admit(cont, epoch);

@@ -23,7 +23,7 @@
 
 struct vos_dtx;
 
-/** @ret_dtx holds the container open. Errors: EXIST prepared | ALREADY committed | EP_OLD, INVAL the epoch. */
+/** @ret_dtx holds the container open. Errors: EXIST prepared | ALREADY committed | EP_OLD, INVAL the epoch | IO */
 int vos_dtx_begin(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch, struct vos_dtx **ret_dtx) MUST_CHECK;
 /** As vos_update_begin(), in @dtx and at its epoch: conditions hold or not for the state that the operations added so
  *  far would leave. One that does not hold (EXIST, NONEXIST) leaves @dtx as it was: others can be added. */

@@ -4,6 +4,7 @@
 #include "bio/bio_df.h"
 #include "umem/umem_int.h"
 #include "../umem/parity_erase.h"
+#include "vos/vos_dtx.h"
 #include "vos/vos_lost_int.h"
 #include "vos/vos_probe.h"
 #include "vos/vos_spared.h"
@@ -242,6 +243,37 @@ a_lost_page_costs_no_snapshot(void **state)
 		assert_true(vos_spared_lacks(rig.cont, snaps[i], &lacks) == 0 && !lacks);
 	assert_int_equal(vos_spared_store(rig.cont, snaps[199]), 0);
 	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+	assert_int_equal(d_log_setmasks("ERR"), 0);
+}
+
+/** A leader that took a committed transaction for a new one would run it again, and its members would drop their parts. */
+static void
+a_lost_id_does_not_count_as_new(void **state)
+{
+	struct dtx_id   id = {.uuid = "a client", .hlc = 0x6964656e740000};
+	struct vos_dtx *dtx;
+	struct rig      rig;
+	uint8_t        *at, *end;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	assert_int_equal(d_log_setmasks("FATAL"), 0);
+	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	for (unsigned i = 0; i < 2000; i++, id.hlc++)
+		assert_int_equal(vos_dtx_note(rig.cont, &id, WRITTEN), 0);
+	id.hlc -= 1000;
+	assert_int_equal(vos_dtx_begin(rig.cont, &id, LATER, &dtx), -DER_ALREADY);
+	assert_int_equal(umem_checkpoint(rig.pool->umem), 0);
+	vos_cont_close(rig.cont);
+	vos_pool_close(rig.pool);
+	parity_erase(rig.ram, NULL);
+	end = bio_ram_data(rig.ram) + bio_ram_bytes(rig.ram);
+	at = bio_ram_data(rig.ram) + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES;
+	while ((at = memmem(at, end - at, &id.hlc, sizeof(id.hlc))) != NULL)
+		*at ^= 1;
+	assert_int_equal(vos_pool_open_damaged(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+	assert_int_equal(vos_dtx_begin(rig.cont, &id, LATER, &dtx), -DER_IO);
 	rig_fini(&rig);
 	assert_int_equal(d_log_setmasks("ERR"), 0);
 }
@@ -565,6 +597,7 @@ group(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys),
 					   cmocka_unit_test(a_lost_page_costs_no_snapshot),
+					   cmocka_unit_test(a_lost_id_does_not_count_as_new),
 					   cmocka_unit_test(a_passing_read_error_costs_no_key),
 					   cmocka_unit_test(unreadable_parity_costs_no_key),
 					   cmocka_unit_test(a_lost_version_costs_no_other),
