@@ -451,8 +451,9 @@ scrub_main(void *arg)
 		int      value;
 
 		if (s->lost && !s->lost_told) {
-			s->lost = false;
-			s->lost_told = pool_shard_lost_page(s->child) == 0; /* else the next loss does */
+			s->lost_told = pool_shard_lost_page(s->child) == 0;
+			if (!s->lost_told) /* The heap does not report the same page again. */
+				ult_sleep_ns(RETRY_NS_MIN);
 		} else if (damage_ns <= now) {
 			if (mend_ns <= now)
 				mend(s);
@@ -516,6 +517,7 @@ page_lost(void *arg)
 {
 	struct pool_scrub *s = arg;
 
+	s->child->spc_damaged = true; /* before the call that has needed the page returns */
 	s->lost = s->lacks_page = true;
 	wake(s);
 }

@@ -597,6 +597,6 @@ pool_shard_lost_page(struct ds_pool_child *child)
 {
 	struct damage d = {.pool = child->spc_pool, .tgt = child->spc_tgt_idx, .use = SHARD_SERVES};
 
-	child->spc_damaged = true;
+	D_ASSERT(child->spc_damaged);
 	return dss_ult_execute(d.pool->sp_engine, DSS_TAG_SYS, damage_start, &d);
 }
