@@ -29,14 +29,17 @@ widest_find(struct ds_pool_child *child, daos_oclass_id_t *ret_cid, uuid_t ret_c
 	while (rc == 0 && dtx_next_cont(child, &at)) {
 		daos_oclass_id_t before = *ret_cid;
 
-		if (vos_cont_open(child->spc_vos, at.cont, &param.cont) != 0)
+		rc = vos_cont_open(child->spc_vos, at.cont, &param.cont);
+		if (rc != 0) {
+			rc = rc == -DER_NONEXIST ? 0 : rc;
 			continue;
+		}
 		rc = vos_iterate(&param, VOS_ITER_OBJ, &(daos_anchor_t){0}, widest_cb, ret_cid);
 		vos_cont_close(param.cont);
 		if (*ret_cid != before)
 			uuid_copy(ret_cont, at.cont);
 	}
-	return rc;
+	return rc ?: vos_pool_sight(child->spc_vos);
 }
 
 /** It takes a look at each object, and queries of the pool may come at any rate: an answer is good for a hundred times its cost. */

@@ -653,7 +653,8 @@ aggregator_ult(void *arg)
 	       dtx_pause(child, REST_NS << failed_nr)) {
 		int rc;
 
-		if (child->spc_pool->sp_filling) /* A rebuild retains old versions, so aggregation would free no space. */
+		/* A rebuild retains old versions, and so does a shard with a lost page. Aggregation would free no space. */
+		if (child->spc_pool->sp_filling || child->spc_damaged)
 			continue;
 		if (retries_deferred(agg) && plat_now_ns() >= agg->deferred.due_ns) {
 			agg->from = MIN_OF(agg->from, agg->deferred.from);

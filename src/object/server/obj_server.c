@@ -533,6 +533,8 @@ sweep(struct obj_call *call)
 
 	if (call->access != OBJ_CHANGES || call->replayed || call->member)
 		return;
+	if (call->hdl->sch_pool->spc_damaged) /* A transaction that reached the lost page would stop the heap. */
+		return;
 	if (++call->tls->unswept_nr < OBJ_SWEEP_EACH && plat_pick(2) == 0) /* any moment is right: the simulation picks many */
 		return;
 	call->tls->unswept_nr = 0;

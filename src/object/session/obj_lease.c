@@ -324,8 +324,11 @@ obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsi
 	struct vos_cont *vos;
 	uint64_t         until_ns = plat_boot_ns() + LIFE_NS, recalled_ns;
 	bool             awaits_claims = false;
+	int              rc = vos_cont_open(child->spc_vos, cont, &vos);
 
-	if (vos_cont_open(child->spc_vos, cont, &vos) == 0) { /* A shard on a dead disk could store no batch anyway. */
+	if (rc == -DER_NOMEM)
+		return -DER_AGAIN;
+	if (rc == 0) { /* A shard on a dead disk could store no batch anyway. */
 		awaits_claims = cont_is_in_grace(ls, vos);
 		vos_cont_close(vos);
 	}

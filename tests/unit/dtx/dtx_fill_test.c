@@ -372,14 +372,35 @@ test_groups(void **state)
 	}
 }
 
+/** A container that does not open can have the widest objects. */
+static void
+run_unreadable_drain(void)
+{
+	assert_int_equal(dtx_drain_check(&dw_self()->child), 0);
+	dw_self()->vos.open_rc = -DER_NOMEM;
+	assert_int_equal(dtx_drain_check(&dw_self()->child), -DER_NOMEM);
+	dw_self()->vos.open_rc = 0;
+}
+
+static void
+test_unreadable_drain(void **state)
+{
+	dw_run(2, run_unreadable_drain);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_lease),    cmocka_unit_test(test_cut_off),
-		cmocka_unit_test(test_excluded), cmocka_unit_test(test_hold_after_start),
-		cmocka_unit_test(test_return),   cmocka_unit_test(test_state_while_filled),
-		cmocka_unit_test(test_copies),   cmocka_unit_test(test_groups),
+		cmocka_unit_test(test_lease),
+		cmocka_unit_test(test_cut_off),
+		cmocka_unit_test(test_excluded),
+		cmocka_unit_test(test_hold_after_start),
+		cmocka_unit_test(test_return),
+		cmocka_unit_test(test_state_while_filled),
+		cmocka_unit_test(test_copies),
+		cmocka_unit_test(test_groups),
+		cmocka_unit_test(test_unreadable_drain),
 	};
 
 	return cmocka_run_group_tests_name("dtx/fill", tests, NULL, NULL);
