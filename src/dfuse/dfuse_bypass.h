@@ -71,7 +71,10 @@ struct dfuse_bypass_lock_mark {
 
 /** ENOTTY: no regular file | EXDEV: use the mount, until fsync of this open file has reported a lost write */
 #define DFUSE_IOCTL_BYPASS_FILE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 32, struct dfuse_bypass_file)
-/** The range was written past the mount; on return the kernel knows. EBADF: not open for writing | EINVAL */
+/**
+ * The range was written past the mount; on return the kernel knows.
+ * EBADF: not open for writing | EINVAL | ESTALE: the file was freed while the mount was evicted
+ */
 #define DFUSE_IOCTL_BYPASS_WROTE _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 33, struct dfuse_bypass_range)
 /** ENOTTY: no directory of a container, or the mount has no marks */
 #define DFUSE_IOCTL_BYPASS_DIR _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 35, struct dfuse_bypass_dir)

@@ -378,6 +378,23 @@ def test_a_waiting_write_fails_if_its_file_was_freed(c, mount, request, options)
         assert writer.wait(60) == errno.ESTALE
 
 
+def test_an_intercepted_write_fails_if_its_file_was_freed(c, mount, file, request):
+    """The program takes the part of the library, so that the eviction falls between the two requests around its write."""
+    mnt, name = mount(), request.node.name
+    (mnt / name).write_bytes(b'older')
+    cluster.store(mnt)
+    client = client_of(c, mnt)['id']
+    oid = c.daos('-j', 'filesystem', 'get-attr', 'tank', 'home', '--dfs-path', f'/{name}', check=True).json['response']['oid']
+    with intercepted(c, mnt / name) as call:
+        assert call('fcntl.ioctl(fd, 0xa3e3)') == '0'  # DFUSE_IOCTL_BYPASS_MAY_WRITE
+        with paused(daemon_of(mnt)):
+            c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client, check=True)
+            os.unlink(c.one / name)
+            wait_until('the file is freed', lambda: oid not in c.daos('cont', 'list-objects', 'tank', 'home', check=True).out.split())
+        store(file(mnt, '-other'), b'The engines accept this once the mount has joined again.')
+        assert call(f'fcntl.ioctl(fd, 0x4020a3e2, {struct.pack("4Q", 0, 3, 5, 0)})') == 'ESTALE'  # DFUSE_IOCTL_BYPASS_WROTE
+
+
 def test_an_evicted_client_stays_listed_while_it_can_return(c, mount):
     """That keeps a check from freeing the data of its new files."""
     hung = mount()

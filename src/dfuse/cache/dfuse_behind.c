@@ -329,11 +329,12 @@ is_outage(int error)
 static MAY_YIELD int
 batch_store(struct dfuse_behind *file, struct extent_batch *batch)
 {
-	for (;;) {
-		int rc = dfuse_locks_check(file->inode);
+	for (bool is_stored = false;;) {
+		int rc = is_stored ? 0 : dfuse_locks_check(file->inode) ?: batch_write(file->inode, batch);
 
-		if (rc == 0)
-			rc = batch_write(file->inode, batch) ?: dfuse_pin_check(file->inode);
+		is_stored = rc == 0; /* A second write would replace what other clients have written since. */
+		if (is_stored)
+			rc = dfuse_pin_check(file->inode);
 		if (!is_outage(rc) || !dfuse_pause(TICK_NS))
 			return rc;
 		ult_mutex_lock(&file->lock);

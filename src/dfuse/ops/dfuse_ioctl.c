@@ -266,16 +266,21 @@ static MAY_YIELD void
 reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const void *in_buf)
 {
 	struct dfuse_bypass_range range;
+	int                       rc;
 
 	memcpy(&range, in_buf, sizeof(range));
 	if (!(fh & DFUSE_FH_WRITES)) {
-		dfuse_reply_err(req, EBADF);
+		rc = EBADF;
 	} else if (range.offset > INT64_MAX || range.bytes > INT64_MAX - range.offset) {
-		dfuse_reply_err(req, EINVAL);
+		rc = EINVAL;
 	} else {
 		bypass_learn(dfuse_of(req), inode, &range);
-		fuse_reply_ioctl(req, 0, NULL, 0);
+		rc = dfuse_pin_check(inode);
 	}
+	if (rc == 0)
+		fuse_reply_ioctl(req, 0, NULL, 0);
+	else
+		dfuse_reply_err(req, rc);
 }
 
 /** EXDEV sends the write through the mount. The dirty pages of a mapping could undo the write. */

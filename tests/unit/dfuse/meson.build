@@ -16,4 +16,8 @@ if is_variable('testcluster_dep')
       test('dfuse/' + name + '_io_uring', program, args: 'io_uring', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     endif
   endforeach
+  test('dfuse/behind',
+    executable('dfuse_behind_test', 'dfuse_behind_test.c', 'mount_util.c', include_directories: inc,
+      link_args: '-Wl,--wrap=dfs_write,--wrap=dfs_session_confirm_pin', dependencies: [dfuse_dep, testcluster_dep]),
+    suite: 'dfuse', protocol: 'exitcode', timeout: 300)
 endif
