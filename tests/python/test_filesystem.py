@@ -116,6 +116,21 @@ def test_a_failed_text_file_is_not_published(daos, folder):
     assert daos.cat(f'{folder}/*') == {f'{folder}/f': b'old', f'{folder}/g': b'new', f'{folder}/h': 'ab'.encode('utf-8-sig')}
 
 
+@pytest.mark.parametrize('number', [errno.ENOMEM, errno.EAGAIN, errno.EBUSY, errno.EIO])
+def test_a_recursive_copy_omits_no_directory(daos, folder, monkeypatch, number):
+    def fail_below(self, path):
+        if path.endswith('/sub'):
+            raise OSError(number, os.strerror(number))
+        return entries(self, path)
+
+    daos.pipe({f'{folder}/from/f': b'1', f'{folder}/from/sub/g': b'2'})
+    entries = type(daos)._entries
+    monkeypatch.setattr(type(daos), '_entries', fail_below)
+    with pytest.raises(OSError) as caught:
+        daos.copy(f'{folder}/from', f'{folder}/to', recursive=True)
+    assert caught.value.errno == number
+
+
 def test_a_failed_write_keeps_its_error(daos, folder, monkeypatch):
     def no_space(*args):
         raise OSError(errno.ENOSPC, 'full')

@@ -30,6 +30,8 @@ from ._file import CompressedFile, DaosFile, DaosTextFile, DaosTransaction, deta
 from ._open_file import current_umask
 
 _DIRECTORY = Stat(size=0, ino=0, mtime=0.0, mode=stat.S_IFDIR | 0o555, uid=0, gid=0)  # of pools, which store no attributes
+# These say that a path leads to no directory that the user may list. Any other error is a failure of the storage.
+_SKIPPED_BY_WALK = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG, errno.EINVAL, errno.EACCES, errno.EPERM)
 
 
 def _error(code: int, path: str, message: str | None = None) -> OSError:
@@ -202,7 +204,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         failures: list[OSError] = []
         yield from super().walk(*args, **{**kwargs, '_failures': failures})
         for error in failures:
-            if error.errno in (errno.EIO, errno.ETIMEDOUT, errno.EHOSTUNREACH) and 'on_error' not in kwargs:
+            if error.errno not in _SKIPPED_BY_WALK and 'on_error' not in kwargs:
                 raise error
 
     def _entries(self, path: str) -> list[tuple[str, Stat]]:
