@@ -15,13 +15,15 @@ struct tgt_cont {
 /** Containers of one target. */
 struct tgt_conts {
 	struct tgt_cont *v;
-	uint32_t nr, room;
+	uint32_t         nr, room;
+	bool             is_open;
 };
 
 struct each {
 	uuid_t            pool, cont;
 	struct tgt_conts *lists; /**< by target */
 	bool              wants_sizes;
+	uint32_t          shard_nr; /**< The pool has the targets below this one here. */
 };
 
 static int
@@ -67,6 +69,7 @@ list_on(void *arg, uint32_t idx)
 
 	if (child == NULL)
 		return 0;
+	each->lists[idx].is_open = true;
 	rc = vos_cont_list(child->spc_vos, add_cont, &each->lists[idx]);
 	if (rc == 0 && each->wants_sizes)
 		rc = add_sizes(child, &each->lists[idx]);
@@ -97,6 +100,7 @@ on_targets(struct engine *eng, struct each *each, int (*fn)(void *arg, uint32_t 
 
 	if (pool == NULL)
 		return -DER_NONEXIST;
+	each->shard_nr = pool->sp_tgt_nr;
 	if (fn == destroy_on)
 		cont_iv_invalidate(pool, &(struct cont_hdl_filter){.kind = CONT_HDLS_OF_CONT, .uuids = each->cont, .nr = 1});
 	rc = dss_tgt_collective(eng, fn, each);
@@ -159,6 +163,17 @@ reply(struct dss_drpc_call *call, const struct tgt_conts *all)
 	return rc;
 }
 
+/** The server erases shards without containers, so it gets an empty list only if all of them have opened. */
+static bool
+may_hide_all(const struct each *each, uint32_t tgt_nr)
+{
+	bool has_closed = false;
+
+	for (uint32_t i = 0; i < MIN_OF(each->shard_nr, tgt_nr); i++)
+		has_closed |= !each->lists[i].is_open;
+	return has_closed && each->lists[0].nr == 0 && !each->wants_sizes;
+}
+
 MAY_YIELD static void
 drpc_list(struct engine *eng, struct dss_drpc_call *call)
 {
@@ -181,7 +196,7 @@ drpc_list(struct engine *eng, struct dss_drpc_call *call)
 	if (rc == 0)
 		rc = merge(each.lists, tgt_nr);
 	if (rc == 0)
-		rc = reply(call, &each.lists[0]);
+		rc = may_hide_all(&each, tgt_nr) ? -DER_AGAIN : reply(call, &each.lists[0]);
 	if (rc != 0) {
 		resp.status = rc;
 		ds_mgmt_drpc_reply(call, &resp);

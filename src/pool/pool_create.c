@@ -292,7 +292,7 @@ pool_create(struct engine *eng, struct pool_create_req *req)
 
 /* ---- destroy ---- */
 
-/** Does the service agree? With force its silence is consent. */
+/** Does the service agree? With force its silence is consent. NONEXIST: no replica runs, so nobody has looked for containers. */
 MAY_YIELD static int
 destroy_prep(const uuid_t uuid, const d_rank_list_t *svc_ranks, bool force, bool recursive)
 {
@@ -306,7 +306,7 @@ destroy_prep(const uuid_t uuid, const d_rank_list_t *svc_ranks, bool force, bool
 	rc = ds_pool_svc_call(svc_ranks, POOL_OPC(POOL_DESTROY_PREP), &in, sizeof(in), SVC_TIMEOUT_S, &rpc);
 	if (rc == 0)
 		crt_req_decref(rpc);
-	else if (rc == -DER_NONEXIST) /* removed before: what remains follows */
+	else if (rc == -DER_NONEXIST && (force || recursive)) /* It was removed before, or does not open. */
 		rc = 0;
 	else if (rc != -DER_BUSY && force) {
 		D_WARN("pool " DF_UUID ": its service does not reply; destroying it anyway: " DF_RC, DP_UUID(uuid), DP_RC(rc));

@@ -387,7 +387,7 @@ MAY_YIELD int pool_create(struct engine *eng, struct pool_create_req *req) MUST_
 /**
  * @svc_ranks   asked first whether the pool is in use; none: nobody is asked
  * @missed      [out] ranks that may keep a part: those with an absent disk and, with @force, silent ones. NULL: they fail the call
- * Errors: BUSY in use, without force or recursive; those of requests
+ * Errors: BUSY in use, or NONEXIST no replica of the service runs, both without force or recursive; those of requests
  */
 MAY_YIELD int pool_destroy(struct engine *eng, const uuid_t uuid, const d_rank_list_t *ranks, const d_rank_list_t *svc_ranks,
 			   bool force, bool recursive, d_rank_list_t *missed) MUST_CHECK;

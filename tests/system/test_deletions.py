@@ -5,6 +5,7 @@ from cluster import Cluster, wait_until
 from test_check import DISCARD, INTERACT, ON_MS, check_pools, crc32c, edited
 
 GHOST = '01234567-89ab-cdef-0123-456789abcdef'
+SERVICE = 0xffffffff  # the target of a service's blobs
 
 
 def stored(c):
@@ -234,11 +235,30 @@ def blobs_of(disk, pool):
     return {(tgt, role): cluster << 20 for uuid, tgt, role, _, _, cluster in entries if uuid.hex() == pool.replace('-', '')}
 
 
-def invert_metadata(disk, pool):
+def invert_metadata(disk, pool, target=0):
     """The shard does not open until the next call."""
     with open(disk, 'r+b') as file:
-        offset = blobs_of(disk, pool)[0, 2]
+        offset = blobs_of(disk, pool)[target, 2]
         os.pwrite(file.fileno(), os.pread(file.fileno(), 1 << 20, offset).translate(bytes(range(255, -1, -1))), offset)
+
+
+def test_a_pool_that_does_not_open_is_not_taken_for_empty():
+    def invert(*places):
+        c.dmg('system', 'stop', '--force', check=True)
+        for pool, target in places:
+            invert_metadata(c.dir / 'disk0', pool, target)
+        c.dmg('system', 'start', check=True)
+
+    with Cluster(targets=1) as c:
+        c.up()
+        serviceless, closed, empty = pool_with_data(c, 'serviceless'), pool_with_data(c, 'closed'), c.pool('empty', '100MB')['uuid']
+        damage = (serviceless, SERVICE), (closed, SERVICE), (closed, 0)
+        invert(*damage, (empty, SERVICE))
+        results = {label: c.dmg('pool', 'destroy', label) for label in ('serviceless', 'closed', 'empty')}
+        assert {label for label, result in results.items() if result.rc == 0} == {'empty'}, results
+        assert 'has containers on 1 ranks' in results['serviceless'].err and '1 ranks do not tell' in results['closed'].err
+        invert(*damage)
+        assert has_data(c, 'serviceless') and has_data(c, 'closed')
 
 
 def test_a_mark_of_unfinished_shards_erases_no_unreadable_shard_of_another_disk():

@@ -105,12 +105,15 @@ make(struct pool_create_req *req)
 	return pool_create(dss_engine(), req);
 }
 
+/** As the server does for a pool whose shards are empty: if the service is gone, it asks again without it. */
 static int
 unmake(d_rank_list_t *missed)
 {
 	uuid_t uuid = {'n'};
+	int    rc = pool_destroy(dss_engine(), uuid, &all, &svc, missed != NULL, false, missed);
 
-	return pool_destroy(dss_engine(), uuid, &all, &svc, missed != NULL, false, missed);
+	return rc == -DER_NONEXIST ? pool_destroy(dss_engine(), uuid, &all, &(d_rank_list_t){0}, missed != NULL, false, missed)
+				   : rc;
 }
 
 /* ---- one request goes wrong ---- */

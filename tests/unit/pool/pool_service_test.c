@@ -747,6 +747,8 @@ destroy_refuses_what_is_in_use(void **state)
 	job.recursive = true;
 	assert_int_equal(on_engine(f, destroy_ult, &job), 0);
 	assert_int_equal(on_engine(f, destroy_ult, &job), 0); /* repeated */
+	job.force = job.recursive = false;
+	assert_int_equal(on_engine(f, destroy_ult, &job), -DER_NONEXIST); /* The server must look at the shards first. */
 	free_space(f, &after[0], &after[1]);
 	assert_true(after[0] > before[0]);
 	assert_int_equal(daos_pool_query(poh, NULL, NULL, NULL, NULL), -DER_NONEXIST);

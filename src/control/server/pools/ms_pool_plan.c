@@ -63,9 +63,11 @@ destruction_next(const struct ms_db *db, const struct ms_pool *pool, const struc
 	/* A service that has lost its replicas does not object, so the shards must show that the pool is empty. */
 	if (!facts->held.is_known)
 		return DESTRUCTION_SURVEY;
-	if (2 * facts->held.voter_nr > pool->svc_reps.n)
+	if (2 * facts->held.voter_nr > pool->svc_reps.n && !facts->has_no_service)
 		return DESTRUCTION_ERASE;
-	return facts->held.used_nr + facts->held.unknown_nr == 0 ? DESTRUCTION_ERASE : DESTRUCTION_REFUSE_USED;
+	if (facts->held.used_nr + facts->held.unknown_nr > 0)
+		return DESTRUCTION_REFUSE_USED;
+	return facts->has_no_service ? DESTRUCTION_ERASE_UNASKED : DESTRUCTION_ERASE;
 }
 
 enum leftover_verb

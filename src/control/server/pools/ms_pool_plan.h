@@ -50,6 +50,7 @@ enum creation_verb creation_next(const struct ms_pool *pool, const struct creati
 struct destruction_facts {
 	bool                 force, recursive;
 	struct pool_holdings held;
+	bool                 has_no_service; /**< The voters run no replica, although they may store one. */
 	bool                 is_erased;
 };
 enum destruction_verb {

@@ -114,6 +114,11 @@ destruction_run(struct server *srv, struct pool_call *c, struct destruction_fact
 		case DESTRUCTION_ERASE:
 			rc = erase_shards(facts, c, &p, a);
 			facts->is_erased = rc == 0;
+			if (rc == -DER_NONEXIST && facts->held.is_known && !facts->has_no_service) {
+				facts->has_no_service = true;
+				a->error[0] = '\0';
+				rc = a->status = 0;
+			}
 			break;
 		case DESTRUCTION_DROP:
 			return drop_record(srv, c, &p, a);
