@@ -81,7 +81,9 @@ dkey_ult(void *arg)
 	int                  rc = akeys_copy(job);
 
 	free(job);
-	if (copy->rc == 0)
+	if (copy->round->salvages && rc == -DER_IO) /* The source will erase what is not collected now. */
+		copy->skipped_rc = rc;
+	else if (copy->rc == 0)
 		copy->rc = rc;
 	rebuild_ult_ended(copy->round, &copy->round->dkey_nr, &copy->running);
 }
@@ -144,7 +146,7 @@ dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 	if (rc == 0 && copy->mode == REBUILD_COMPARE)
 		rc = rebuild_keys_prune(copy, NULL, &marks);
 	free(marks.v);
-	return rc;
+	return rc ?: copy->skipped_rc;
 }
 
 /* ---- the object ---- */

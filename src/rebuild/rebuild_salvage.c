@@ -101,8 +101,8 @@ item_salvage(struct rebuild_round *round, const struct rebuild_item *item)
 	if (!is_unusable(rc))
 		return rc;
 	/* The error can be this shard's own. The source would then erase an intact copy that nobody has collected. */
-	if (round->child->spc_damaged || vos_pool_probe(round->child->spc_vos) != 0)
-		return -DER_AGAIN;
+	if ((rc == -DER_IO || rc == -DER_DF_INVAL) && (round->child->spc_damaged || vos_pool_probe(round->child->spc_vos) != 0))
+		return rc;
 	D_WARN("object " DF_UOID " of container " DF_UUID ": a part of its old copy on target %u of rank %u cannot be used: " DF_RC,
 	       DP_UOID(item->entry.oid), DP_UUID(item->entry.cont), source->tgt_idx, source->rank, DP_RC(rc));
 	return 0;

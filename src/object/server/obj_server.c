@@ -557,6 +557,18 @@ awaits_successor(const struct obj_call *call)
 	       ds_pool_child_awaits_exclusion(call->hdl->sch_pool);
 }
 
+/** Such a heap fails each request, also for intact objects. The receiver of an old copy would give all of them up. */
+static bool
+awaits_reopening(const struct obj_call *call)
+{
+	struct ds_pool_child *child = ds_pool_child_lookup(call->in->pool.b);
+	bool                  awaits = child != NULL && child->spc_damaged && vos_pool_sight(child->spc_vos) != 0;
+
+	if (child != NULL)
+		ds_pool_child_put(child);
+	return awaits;
+}
+
 /** What is answered for @rc, once that may be told. */
 static MAY_YIELD int
 result_of(struct obj_call *call, int rc)
@@ -572,6 +584,8 @@ result_of(struct obj_call *call, int rc)
 	if (wait_rc != 0)
 		rc = wait_rc;
 	if (UNLIKELY(rc == -DER_NVME_IO || rc == -DER_IO) && awaits_successor(call))
+		rc = -DER_AGAIN;
+	if (UNLIKELY(rc == -DER_IO) && call->copies && !(call->in->flags & OBJ_RF_CELLS) && awaits_reopening(call))
 		rc = -DER_AGAIN;
 	if (rc == -DER_STALE && call->hdl != NULL)
 		call->out->map_version = call->hdl->sch_pool->spc_pool->sp_map_version;

@@ -13,3 +13,6 @@ test('rebuild/lost',
 test('rebuild/salvage',
   executable('rebuild_salvage_test', 'rebuild_salvage_test.c', objects: rebuild_lib.extract_objects('rebuild_salvage.c'),
     include_directories: inc, dependencies: [base_dep, uuid_dep, cmocka_dep]), suite: 'rebuild', protocol: 'exitcode', timeout: 60)
+test('rebuild/object',
+  executable('rebuild_object_test', 'rebuild_object_test.c', include_directories: inc, c_args: '-ffunction-sections',
+    link_args: '-Wl,--gc-sections', dependencies: [base_dep, uuid_dep, cmocka_dep]), suite: 'rebuild', protocol: 'exitcode', timeout: 60)

@@ -15,7 +15,7 @@ static struct {
 	struct ds_pool_child child;
 	struct rebuild_round round;
 	struct rebuild_item  item;
-	int                  probe_rc;
+	int                  copy_rc, probe_rc;
 } w;
 
 int
@@ -52,7 +52,7 @@ rebuild_work_list(struct rebuild_round *round, daos_epoch_t since)
 int
 rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 {
-	return -DER_IO;
+	return w.copy_rc;
 }
 
 int
@@ -140,6 +140,7 @@ setup(void **state)
 	memset(&w, 0, sizeof(w));
 	w.child.spc_pool = &w.pool;
 	w.round.child = &w.child;
+	w.copy_rc = -DER_IO;
 	return 0;
 }
 
@@ -155,7 +156,7 @@ static void
 a_receiver_that_stores_nothing_gives_up_no_copy(void **state)
 {
 	w.probe_rc = -DER_IO;
-	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), -DER_AGAIN);
+	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), -DER_IO);
 	assert_int_equal(w.item.state, REBUILD_ITEM_FAILED);
 }
 
@@ -163,8 +164,16 @@ static void
 a_receiver_with_a_lost_page_gives_up_no_copy(void **state)
 {
 	w.child.spc_damaged = true;
-	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), -DER_AGAIN);
+	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), -DER_IO);
 	assert_int_equal(w.item.state, REBUILD_ITEM_FAILED);
+}
+
+static void
+a_lost_page_of_the_receiver_explains_no_contradiction(void **state)
+{
+	w.child.spc_damaged = true;
+	w.copy_rc = -DER_MISMATCH;
+	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), 0);
 }
 
 int
@@ -174,6 +183,7 @@ main(void)
 		cmocka_unit_test_setup(a_bad_old_copy_holds_up_nothing, setup),
 		cmocka_unit_test_setup(a_receiver_that_stores_nothing_gives_up_no_copy, setup),
 		cmocka_unit_test_setup(a_receiver_with_a_lost_page_gives_up_no_copy, setup),
+		cmocka_unit_test_setup(a_lost_page_of_the_receiver_explains_no_contradiction, setup),
 	};
 
 	return cmocka_run_group_tests_name("rebuild/salvage", tests, NULL, NULL);

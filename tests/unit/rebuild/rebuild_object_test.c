@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The copy of an object whose source cannot read one dkey. The linker drops the rest of the file. */
+#include "rebuild/rebuild_object.c" /* NOLINT(bugprone-suspicious-include): the function under test is static */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <cmocka.h>
+
+#define DKEY_NR 5u
+
+static struct {
+	uint8_t  dkey;
+	unsigned copied_nr;
+	int      first_rc; /* of the first dkey */
+} w;
+
+int
+rebuild_list_next(struct rebuild_copy *copy, enum obj_opc opc, uint32_t flags, const daos_key_t *dkey, const daos_key_t *akey,
+		  daos_anchor_t *anchor, crt_rpc_t **ret_rpc)
+{
+	static crt_rpc_t dkeys = {.cr_output = &w}, akeys;
+
+	anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
+	*ret_rpc = opc == OBJ_OPC_ENUM_DKEY ? &dkeys : &akeys;
+	return 0;
+}
+
+bool
+rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *at, struct rebuild_key *ret_key, int *rc)
+{
+	static const uint64_t no_punch;
+
+	w.dkey = (uint8_t)at->nr;
+	*ret_key = (struct rebuild_key){.key = {&w.dkey, 1, 1}, .punches = &no_punch};
+	return at->nr++ < (out != NULL ? DKEY_NR : 1);
+}
+
+int
+rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key,
+		  const struct rebuild_punches *above)
+{
+	if (*(const uint8_t *)dkey->iov_buf == 0)
+		return w.first_rc;
+	w.copied_nr++;
+	return 0;
+}
+
+int
+ult_create(struct ult_xs *xs, enum ult_pool pool, ult_fn_t fn, void *arg, size_t stack_bytes, struct ult **ret_ult)
+{
+	fn(arg);
+	return 0;
+}
+
+void
+ult_mutex_lock(struct ult_mutex *m)
+{
+}
+
+void
+ult_mutex_unlock(struct ult_mutex *m)
+{
+}
+
+void
+ult_cond_broadcast(struct ult_cond *c)
+{
+}
+
+void
+ult_cond_wait(struct ult_cond *c, struct ult_mutex *m)
+{
+	fail(); /* Each ULT ends within ult_create(). */
+}
+
+struct rebuild_rights
+rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey)
+{
+	return (struct rebuild_rights){.copies = true};
+}
+
+int
+rebuild_punches_copy(struct rebuild_copy *copy, const struct rebuild_key *of, const daos_key_t *dkey, const daos_key_t *akey)
+{
+	return 0;
+}
+
+int
+rebuild_change_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey, daos_epoch_t newest)
+{
+	return 0;
+}
+
+int
+rebuild_keys_note(struct rebuild_array *marks, const struct rebuild_key *key)
+{
+	return -DER_NOSYS;
+}
+
+int
+rebuild_keys_prune(struct rebuild_copy *copy, const daos_key_t *dkey, struct rebuild_array *marks)
+{
+	return -DER_NOSYS;
+}
+
+void
+crt_req_decref(crt_rpc_t *rpc)
+{
+}
+
+/** Returns the number of other dkeys that were copied. */
+static unsigned
+copied_after(int first_rc, bool salvages)
+{
+	struct rebuild_round round = {.salvages = salvages};
+	struct rebuild_copy  copy = {.round = &round, .mode = REBUILD_UPDATE};
+
+	w.copied_nr = 0;
+	w.first_rc = first_rc;
+	assert_int_equal(dkeys_copy(&copy, NULL), first_rc);
+	return w.copied_nr;
+}
+
+/** Nobody asks for that object again, and its source erases it. */
+static void
+an_old_copy_supplies_all_readable_dkeys(void **state)
+{
+	assert_int_equal(copied_after(-DER_IO, true), DKEY_NR - 1);
+}
+
+static void
+a_copy_that_will_be_repeated_ends_at_once(void **state)
+{
+	assert_int_equal(copied_after(-DER_AGAIN, true), 0);
+	assert_int_equal(copied_after(-DER_IO, false), 0);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_old_copy_supplies_all_readable_dkeys),
+		cmocka_unit_test(a_copy_that_will_be_repeated_ends_at_once),
+	};
+
+	return cmocka_run_group_tests_name("rebuild/object", tests, NULL, NULL);
+}
