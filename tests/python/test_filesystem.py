@@ -116,7 +116,7 @@ def test_a_failed_text_file_is_not_published(daos, folder):
     assert daos.cat(f'{folder}/*') == {f'{folder}/f': b'old', f'{folder}/g': b'new', f'{folder}/h': 'ab'.encode('utf-8-sig')}
 
 
-@pytest.mark.parametrize('number', [errno.ENOMEM, errno.EAGAIN, errno.EBUSY, errno.EIO])
+@pytest.mark.parametrize('number', [errno.ENOMEM, errno.EAGAIN, errno.EBUSY, errno.EIO, errno.EINVAL, errno.EPERM])
 def test_a_recursive_copy_omits_no_directory(daos, folder, monkeypatch, number):
     def fail_below(self, path):
         if path.endswith('/sub'):
@@ -129,6 +129,15 @@ def test_a_recursive_copy_omits_no_directory(daos, folder, monkeypatch, number):
     with pytest.raises(OSError) as caught:
         daos.copy(f'{folder}/from', f'{folder}/to', recursive=True)
     assert caught.value.errno == number
+
+
+def test_a_walk_takes_no_unavailable_pool_for_empty(daos, pool, monkeypatch):
+    def time_out(*args):
+        raise OSError(errno.ETIMEDOUT, os.strerror(errno.ETIMEDOUT))
+
+    monkeypatch.setattr(Driver, 'pool_list', time_out)
+    with pytest.raises(TimeoutError):
+        list(daos.walk(pool))
 
 
 def test_a_failed_write_keeps_its_error(daos, folder, monkeypatch):

@@ -30,12 +30,17 @@ from ._file import CompressedFile, DaosFile, DaosTextFile, DaosTransaction, deta
 from ._open_file import current_umask
 
 _DIRECTORY = Stat(size=0, ino=0, mtime=0.0, mode=stat.S_IFDIR | 0o555, uid=0, gid=0)  # of pools, which store no attributes
-# These say that a path leads to no directory that the user may list. Any other error is a failure of the storage.
-_SKIPPED_BY_WALK = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG, errno.EINVAL, errno.EACCES, errno.EPERM)
 
 
 def _error(code: int, path: str, message: str | None = None) -> OSError:
     return OSError(code, message or os.strerror(code), f'daos://{path}')
+
+
+def _is_skipped_by_walk(path: str, error: OSError) -> bool:
+    """Does the path lead to no directory that the user may list? Any other error is a failure of the storage."""
+    if error.errno == errno.EPERM:  # the ACL of a pool or a container
+        return path.count('/') < 2
+    return error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG, errno.EACCES)
 
 
 def _ancestors(path: str) -> list[str]:
@@ -186,26 +191,29 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         path = self._strip_protocol(path)
         if not path:
             raise _error(errno.EINVAL, path, 'Name a pool, as in daos://tank. `daos pool list` shows them')
-        if '/' not in path:
-            found = [details_of(f'{path}/{cont}', _DIRECTORY) for cont in self._pool(path).driver().pool_list(path)]
-        else:
-            try:
-                found = [self._listed(f'{path}/{name}', st) for name, st in self._entries(path)]
-            except NotADirectoryError:
-                found = [self.info(path)]
-            except OSError as error:
+        try:
+            found = sorted(self._children(path), key=lambda details: str(details['name']))
+        except OSError as error:
+            if not _is_skipped_by_walk(path, error):
                 kwargs.get('_failures', []).append(error)
-                raise
-        found.sort(key=lambda details: str(details['name']))
+            raise
         return found if detail else [details['name'] for details in found]
+
+    def _children(self, path: str) -> list[dict[str, Any]]:
+        """A file is listed as itself."""
+        if '/' not in path:
+            return [details_of(f'{path}/{cont}', _DIRECTORY) for cont in self._pool(path).driver().pool_list(path)]
+        try:
+            return [self._listed(f'{path}/{name}', st) for name, st in self._entries(path)]
+        except NotADirectoryError:
+            return [self.info(path)]
 
     def walk(self, *args: Any, **kwargs: Any) -> Iterator[Any]:
         """fsspec's own method skips a directory that the storage cannot list, so a recursive copy would silently lack it."""
         failures: list[OSError] = []
         yield from super().walk(*args, **{**kwargs, '_failures': failures})
-        for error in failures:
-            if error.errno not in _SKIPPED_BY_WALK and 'on_error' not in kwargs:
-                raise error
+        if failures and 'on_error' not in kwargs:
+            raise failures[0]
 
     def _entries(self, path: str) -> list[tuple[str, Stat]]:
         return [entry for part in range(self._call('fs_parts', path)) for entry in self._call('fs_list', path, part)]
