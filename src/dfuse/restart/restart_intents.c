@@ -382,6 +382,8 @@ append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct
 
 	if (rc == ENOENT)
 		return false;
+	if (rc == 0)
+		rc = dfuse_pin_check(inode);
 	if (rc != 0 || bytes < in->size)
 		append_note_failure(run);
 	if (rc != 0) {
