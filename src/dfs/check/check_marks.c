@@ -200,9 +200,12 @@ check_mark_below_damaged(struct check *c)
 	int rc = 0;
 
 	while (rc == 0 && c->looked_nr < c->damaged_nr) {
+		uint64_t marked_nr = c->marked_nr;
+
 		rc = check_mark_below(c, c->damaged[c->looked_nr++]);
-		if (rc == EINVAL)
-			rc = 0; /* the number was damaged, too: there is no such object */
+		/* The ID may be damaged too, and name no directory. A walk that ends halfway would leave intact files unmarked. */
+		if (rc == EINVAL && c->marked_nr == marked_nr)
+			rc = 0;
 	}
 	return rc;
 }

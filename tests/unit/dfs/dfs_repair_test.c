@@ -351,6 +351,50 @@ damaged_entries_are_no_loss(void **state)
 	end();
 }
 
+/** The walk ends at a directory that does not open. The objects that it has not reached are not lost. */
+static void
+a_broken_walk_below_a_damaged_entry_removes_nothing(void **state)
+{
+	daos_obj_id_t nothing = {.lo = htole64(77), .hi = htole64(0x7fffffffffffffff)}, d;
+	daos_recx_t   recx;
+	dfs_sys_t    *sys;
+	dfs_obj_t    *obj;
+	dfs_t        *fs;
+	struct stat   st;
+	int           rc;
+
+	begin();
+	assert_int_equal(dfs_sys_mount(m.poh, coh, O_RDWR, 0, &sys), 0);
+	assert_int_equal(dfs_sys2base(sys, &fs), 0);
+	assert_int_equal(dfs_sys_mkdir(sys, "/d/intact", 0700, 0), 0);
+	assert_int_equal(dfs_sys_open(sys, "/d/intact/f", S_IFREG | 0600, O_CREAT | O_RDWR, 0, 0, NULL, &obj), 0);
+	assert_int_equal(dfs_sys_write(sys, obj, "data", 0, &(daos_size_t){4}, NULL), 0);
+	assert_int_equal(dfs_release(obj), 0);
+	assert_int_equal(dfs_lookup(fs, "/d", O_RDONLY, &obj, NULL, NULL), 0);
+	assert_int_equal(dfs_obj2id(obj, &d), 0);
+	assert_int_equal(dfs_release(obj), 0);
+	dfs_field_extent(DFS_F_OID, &recx);
+	for (int i = 0; i < 2; i++) { /* In either order of the walk, one of them comes before "intact". */
+		const char *path = i == 0 ? "/d/a" : "/d/z";
+
+		assert_int_equal(dfs_sys_mkdir(sys, path, 0700, 0), 0);
+		poke(d, path + strlen("/d/"), DFS_INODE_AKEY, &recx, &nothing, recx.rx_nr);
+	}
+	assert_int_equal(dfs_sys_umount(sys), 0);
+	poke_mode(roots.cr_oids[1], "d", 0750);
+
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+	rc = dfs_cont_check(m.poh, "sick", DFS_CHECK_REMOVE, NULL);
+	assert_int_equal(daos_cont_open(m.poh, "sick", DAOS_COO_RW, &coh, NULL, NULL), 0);
+	poke_mode(roots.cr_oids[1], "d", S_IFDIR | 0750);
+	assert_int_equal(dfs_sys_mount(m.poh, coh, O_RDWR, 0, &sys), 0);
+	assert_int_equal(dfs_sys_stat(sys, "/d/intact/f", 0, &st), 0);
+	assert_int_equal(st.st_size, 4);
+	assert_int_equal(rc, EINVAL);
+	assert_int_equal(dfs_sys_umount(sys), 0);
+	end();
+}
+
 static int
 count_files(dfs_t *fs, const struct dfs_tree_item *item, void *arg)
 {
@@ -518,6 +562,7 @@ main(void)
 		cmocka_unit_test(directories_in_a_loop),
 		cmocka_unit_test(a_file_with_hard_links_returns_with_its_own_entry),
 		cmocka_unit_test(object_lock_makes_mounts_read_only),
+		cmocka_unit_test(a_broken_walk_below_a_damaged_entry_removes_nothing),
 	};
 
 	return cmocka_run_group_tests_name("dfs repair", tests, mounted_start, mounted_stop);
