@@ -32,6 +32,7 @@ def after_a_loss():
         with open(c.roots['sparse'] / name, 'wb', buffering=0) as file:
             file.write(b'head')
             os.pwrite(file.fileno(), b'tail', (2 + n % 8) * CHUNK)
+    c.daos('cont', 'create-snap', 'tank', 'names', '--snap=whole', check=True)
     lose_two_disks_and_use_rank_3(c)
     return c
 
@@ -56,6 +57,21 @@ def test_a_sparse_file_is_whole_or_fails():
 def test_a_directory_is_whole_or_fails():
     sizes = outcomes('names', lambda path: len(os.listdir(path)))
     assert sizes == {1, 'EIO'}
+
+
+def test_an_undo_does_not_take_a_lost_name_for_a_new_one():
+    def undo(path, *more):
+        return c.daos('fs', 'undo', f'daos://tank/names/{path}', '--to=whole', *more)
+
+    c = after_a_loss()
+    root = c.roots['names']
+    by_loss = {outcome(os.listdir, root / name) == 'EIO': name for name in c.names}
+    lost, new = f'{by_loss[True]}/link', f'{by_loss[False]}/new'
+    for path in lost, new:
+        (root / path).symlink_to('later')
+    for r in undo(lost, '--remove'), undo(lost):
+        assert r.rc == 1 and 'did not exist then' not in r.err and (root / lost).is_symlink(), r
+    assert undo(new, '--remove').rc == 0 and not (root / new).is_symlink()
 
 
 def test_a_gateway_refuses_to_list_a_lost_folder():

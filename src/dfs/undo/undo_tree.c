@@ -310,6 +310,8 @@ path_open(struct tree_walk *w, dfs_t *past, char *path, bool recreates, struct u
 			break;
 		parent = *at;
 		rc = name_open(&parent, name, at);
+		if (rc == 0 && at->past.obj == NULL && parent.past.obj != NULL) /* The name may be lost rather than new. */
+			rc = dfs_loss_check_names(parent.past.obj);
 		parent.now.obj = parent.dir; /* at->dir stays open, and the directory above it is closed instead */
 		name_close(&parent);
 	}
