@@ -245,6 +245,17 @@ containers_list(ds3_t *ds3, struct daos_pool_cont_info **ret_conts, daos_size_t 
 	return 0;
 }
 
+/** May a list omit a container for this error? A busy or damaged container that is no bucket must not fail the list. */
+static bool
+may_omit(ds3_t *ds3, const char *name, int error)
+{
+	if (error == ENOENT || error == EINVAL || error == EPERM || error == EACCES)
+		return true;
+	if (error == ERANGE || error == ENOMEM || error == ETIMEDOUT)
+		return false;
+	return dfs_access(ds3->meta, ds3->dirs[DS3_MULTIPART], name, F_OK) == ENOENT; /* ds3_bucket_create() makes it. */
+}
+
 /** Fills @info for container @name. ENOENT: the container is not a bucket. ERANGE: the buffer is too small. */
 static int
 bucket_describe(ds3_t *ds3, const char *name, struct ds3_bucket_info *info)
@@ -252,12 +263,12 @@ bucket_describe(ds3_t *ds3, const char *name, struct ds3_bucket_info *info)
 	dfs_t *dfs;
 	int    rc = name[0] == '\0' || !is_bucket_name(name) ? ENOENT : bucket_mount(ds3, name, &dfs);
 
-	if (rc != 0)
-		return ENOENT;
-	rc = info_read(dfs, info->encoded, &info->encoded_length);
-	(void)dfs_disconnect(dfs);
-	snprintf(info->name, sizeof(info->name), "%s", name);
-	return rc == 0 || rc == ERANGE ? rc : ENOENT;
+	if (rc == 0) {
+		rc = info_read(dfs, info->encoded, &info->encoded_length);
+		(void)dfs_disconnect(dfs);
+		snprintf(info->name, sizeof(info->name), "%s", name);
+	}
+	return rc != 0 && may_omit(ds3, name, rc) ? ENOENT : rc;
 }
 
 int
@@ -304,9 +315,9 @@ struct list {
 	char                           last[DS3_MAX_KEY_BUFF];
 };
 
-/** True if "name[version]" is not the latest version. If no version is marked as the latest, none counts as old. */
-static bool
-is_old_version(const struct list *l, const char *name)
+/** "name[version]" is old if it is not the latest version. If no version is marked as the latest, none counts as old. */
+static int
+is_old_version(const struct list *l, const char *name, bool *ret_is_old)
 {
 	const char *bracket = strrchr(name, '[');
 	char        latest[DFS_MAX_NAME + sizeof(DS3_LATEST)], text[DFS_MAX_PATH];
@@ -314,15 +325,18 @@ is_old_version(const struct list *l, const char *name)
 	dfs_obj_t  *link;
 	int         rc;
 
+	*ret_is_old = false;
 	if (l->versions || bracket == NULL || name[strlen(name) - 1] != ']')
-		return false;
+		return 0;
 	snprintf(latest, sizeof(latest), "%.*s%s", (int)(bracket - name), name, DS3_LATEST);
-	if (strlen(latest) > DFS_MAX_NAME ||
-	    dfs_lookup_rel(l->b->dfs, l->dir, latest, O_RDONLY | O_NOFOLLOW, &link, NULL, NULL) != 0)
-		return false;
-	rc = dfs_get_symlink_value(link, text, &size);
+	if (strlen(latest) > DFS_MAX_NAME)
+		return 0;
+	rc = dfs_lookup_rel(l->b->dfs, l->dir, latest, O_RDONLY | O_NOFOLLOW, &link, NULL, NULL);
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	*ret_is_old = dfs_get_symlink_value(link, text, &size) == 0 && strcmp(text, name) != 0;
 	(void)dfs_release(link);
-	return rc == 0 && strcmp(text, name) != 0;
+	return 0;
 }
 
 static int
@@ -348,11 +362,11 @@ list_object(struct list *l, const char *name)
 static int
 list_name(struct list *l, const char *name)
 {
-	bool folder = name[strlen(name) - 1] == '/';
-	int  rc = 0;
+	bool folder = name[strlen(name) - 1] == '/', is_old = false;
+	int  rc = folder ? 0 : is_old_version(l, name, &is_old);
 
-	if (!folder && is_old_version(l, name))
-		return 0;
+	if (rc != 0 || is_old)
+		return rc;
 	if (!folder)
 		rc = list_object(l, name);
 	else if (l->cp_nr == l->cp_room)

@@ -16,6 +16,27 @@
 
 static struct testcluster *tc;
 static ds3_t              *ds3;
+static int                 next_attr_rc, latest_rc; /* the errors of the next read of an attribute, and of lookups of "[latest]" */
+
+typeof(daos_cont_get_attr) __real_daos_cont_get_attr, __wrap_daos_cont_get_attr;
+typeof(dfs_lookup_rel)     __real_dfs_lookup_rel, __wrap_dfs_lookup_rel;
+
+int
+__wrap_daos_cont_get_attr(daos_handle_t coh, int n, char const *const names[], void *const bufs[], size_t sizes[], daos_event_t *ev)
+{
+	int rc = next_attr_rc;
+
+	next_attr_rc = 0;
+	return rc ?: __real_daos_cont_get_attr(coh, n, names, bufs, sizes, ev);
+}
+
+int
+__wrap_dfs_lookup_rel(dfs_t *dfs, dfs_obj_t *dir, const char *name, int flags, dfs_obj_t **obj, mode_t *mode, struct stat *st)
+{
+	if (latest_rc != 0 && strstr(name, "[latest]") != NULL)
+		return latest_rc;
+	return __real_dfs_lookup_rel(dfs, dir, name, flags, obj, mode, st);
+}
 
 static int
 start(void **state)
@@ -167,6 +188,45 @@ buckets_are_listed_by_name(void **state)
 	assert_int_equal(ds3_bucket_destroy("aa", false, ds3, NULL), -ENOENT);
 }
 
+/** The number of buckets from "u" on, or the error. */
+static int
+count_buckets(void)
+{
+	struct ds3_bucket_info found[4] = {0};
+	char                   marker[DS3_MAX_BUCKET_NAME] = "u";
+	daos_size_t            nr = 4;
+	bool                   more;
+
+	return ds3_bucket_list(&nr, found, marker, &more, ds3, NULL) ?: (int)nr;
+}
+
+static void
+no_bucket_is_omitted_for_an_error(void **state)
+{
+	daos_handle_t poh, coh;
+
+	make_bucket("unwell");
+	next_attr_rc = -DER_TIMEDOUT;
+	assert_int_equal(count_buckets(), -ETIMEDOUT);
+	next_attr_rc = -DER_NO_PERM;
+	assert_int_equal(count_buckets(), 0);
+
+	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_open(poh, "unwell", DAOS_COO_EX, &coh, NULL, NULL), 0);
+	assert_int_equal(count_buckets(), -EBUSY);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+
+	assert_int_equal(daos_cont_create_with_label(poh, "unmountable", NULL, NULL, NULL), 0);
+	assert_int_equal(count_buckets(), 1);
+	assert_int_equal(daos_cont_open(poh, "unmountable", DAOS_COO_EX, &coh, NULL, NULL), 0);
+	assert_int_equal(count_buckets(), 1);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+
+	assert_int_equal(daos_cont_destroy(poh, "unmountable", 0, NULL), 0);
+	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
+	assert_int_equal(ds3_bucket_destroy("unwell", false, ds3, NULL), 0);
+}
+
 static void
 set_history(daos_handle_t coh, uint64_t seconds)
 {
@@ -304,6 +364,11 @@ objects_with_folders_and_versions(void **state)
 		list(b, "dir/s", page, false, "dir/sub/ ");
 	}
 	assert_int_equal(ds3_bucket_list_obj(&nr, NULL, &nr, NULL, "", "-", NULL, false, NULL, b), -EINVAL);
+	latest_rc = ETIMEDOUT;
+	assert_int_equal(
+		ds3_bucket_list_obj(&nr, &(struct ds3_object_info){0}, &(uint32_t){0}, NULL, "v", "/", NULL, false, &ended, b),
+		-ETIMEDOUT);
+	latest_rc = 0;
 
 	assert_int_equal(ds3_obj_open("z", &o, b), 0);
 	assert_int_equal(daos_event_init(&ev, DAOS_HDL_INVAL, NULL), 0);
@@ -416,7 +481,7 @@ main(void)
 		cmocka_unit_test(connections_are_counted),         cmocka_unit_test(users_have_names_emails_and_keys),
 		cmocka_unit_test(buckets_are_listed_by_name),      cmocka_unit_test(past_states_keep_a_bucket),
 		cmocka_unit_test(an_evicted_handle_is_not_shared), cmocka_unit_test(objects_with_folders_and_versions),
-		cmocka_unit_test(uploads_and_their_parts),
+		cmocka_unit_test(uploads_and_their_parts),         cmocka_unit_test(no_bucket_is_omitted_for_an_error),
 	};
 
 	return cmocka_run_group_tests_name("ds3", tests, start, stop);

@@ -44,7 +44,8 @@ if is_variable('testcluster_dep')
         link_args: '-Wl,--wrap=dc_req_create' + more), suite: 'dfs', protocol: 'exitcode', timeout: 300)
   endforeach
   test('dfs/ds3',
-    executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
+    executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
+      link_args: '-Wl,--wrap=daos_cont_get_attr,--wrap=dfs_lookup_rel'),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
   test('dfs/quota',
     executable('dfs_quota_test', 'dfs_quota_test.c', 'dfs_mounted.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
