@@ -449,6 +449,22 @@ parse_and_run(const struct cli_program *program, int argc, char **argv, void *da
 	return rc == CLI_OK ? leaf->run(&cli) : rc;
 }
 
+/**
+ * Jansson's parser drops bytes when it gets no memory, or calls the text invalid. A program would then store a document that lacks
+ * a part, or take the retention of an object for absent. A crash loses nothing that was acknowledged.
+ */
+static void *
+json_alloc_or_abort(size_t bytes)
+{
+	void *made = malloc(bytes);
+
+	if (made == NULL) {
+		(void)fputs("ERROR: out of memory\n", stderr);
+		abort();
+	}
+	return made;
+}
+
 int
 cli_main(const struct cli_program *program, int argc, char **argv, void *data)
 {
@@ -458,6 +474,7 @@ cli_main(const struct cli_program *program, int argc, char **argv, void *data)
 		fprintf(stderr, "ERROR: %s: %s\n", program->name, D_COMPAT_INVALID);
 		return CLI_USAGE;
 	}
+	json_set_alloc_funcs(json_alloc_or_abort, free);
 	rc = parse_and_run(program, argc, argv, data);
 	err = fflush(stdout) == 0 ? 0 : errno;
 

@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
 #include <cmocka.h>
 
 #include "base/util.h"
@@ -513,31 +516,52 @@ more_words_than_fit(void **state)
 	assert_non_null(strstr(err_text, "too many options"));
 }
 
+static void
+no_document_is_cut_short_for_want_of_memory(void **state)
+{
+	json_malloc_t allocate;
+	int           status;
+	pid_t         pid;
+
+	assert_int_equal(go("pool create -z 1 tank"), CLI_OK);
+	json_get_alloc_funcs(&allocate, NULL);
+	pid = fork();
+	if (pid == 0) {
+		(void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+		(void)close(STDERR_FILENO);
+		_exit(allocate(SIZE_MAX / 2) == NULL ? 0 : 2);
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_true(WIFSIGNALED(status) ||
+		    (WEXITSTATUS(status) != 0 && WEXITSTATUS(status) != 2)); /* A sanitizer exits by itself. */
+}
+
 #define CASE(fn) cmocka_unit_test_teardown(fn, clean)
 
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    CASE(commands_and_aliases),
-	    CASE(options_before_and_after_commands),
-	    CASE(short_options),
-	    CASE(long_options),
-	    CASE(abbreviations),
-	    CASE(two_dashes_end_the_options),
-	    CASE(the_last_of_several_values_counts),
-	    CASE(what_a_command_can_ask),
-	    CASE(arguments_missing_and_extra),
-	    CASE(required_options),
-	    CASE(a_command_is_wanted),
-	    CASE(a_default_command),
-	    CASE(help_on_every_level),
-	    CASE(exit_codes),
-	    CASE(json_success),
-	    CASE(json_failure),
-	    CASE(json_usage_errors),
-	    CASE(json_after_two_dashes_is_an_argument),
-	    CASE(more_words_than_fit),
+		CASE(commands_and_aliases),
+		CASE(options_before_and_after_commands),
+		CASE(short_options),
+		CASE(long_options),
+		CASE(abbreviations),
+		CASE(two_dashes_end_the_options),
+		CASE(the_last_of_several_values_counts),
+		CASE(what_a_command_can_ask),
+		CASE(arguments_missing_and_extra),
+		CASE(required_options),
+		CASE(a_command_is_wanted),
+		CASE(a_default_command),
+		CASE(help_on_every_level),
+		CASE(exit_codes),
+		CASE(json_success),
+		CASE(json_failure),
+		CASE(json_usage_errors),
+		CASE(json_after_two_dashes_is_an_argument),
+		CASE(more_words_than_fit),
+		CASE(no_document_is_cut_short_for_want_of_memory),
 	};
 
 	return cmocka_run_group_tests_name("control/cli", tests, NULL, NULL);
