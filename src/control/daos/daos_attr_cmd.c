@@ -46,58 +46,6 @@ split(struct attr_list *l, const char *text, bool with_values)
 	return l->nr > 0 ? 0 : -DER_INVAL;
 }
 
-/** All names, one after the other, each ended by NUL; taken, free(). */
-static int
-list_names(const struct attr_ops *ops, daos_handle_t hdl, char **ret_names, size_t *ret_bytes)
-{
-	size_t bytes = 0, cap;
-	char  *names = NULL;
-	int    rc;
-
-	do {
-		rc = ops->list(hdl, NULL, &bytes, NULL);
-		if (rc != 0)
-			break;
-		cap = bytes + 256;
-		free(names);
-		names = calloc(1, cap);
-		if (names == NULL)
-			return -DER_NOMEM;
-		bytes = cap;
-		rc = ops->list(hdl, names, &bytes, NULL);
-	} while (rc == 0 && bytes > cap);
-	if (rc != 0) {
-		free(names);
-		return rc;
-	}
-	*ret_names = names;
-	*ret_bytes = bytes;
-	return 0;
-}
-
-static int
-get_value(const struct attr_ops *ops, daos_handle_t hdl, const char *name, char **ret_value, size_t *ret_bytes)
-{
-	const char *const names[] = {name};
-	void             *bufs[] = {NULL};
-	size_t            sizes[] = {0};
-	int               rc = ops->get(hdl, 1, names, bufs, sizes, NULL);
-
-	if (rc != 0)
-		return rc;
-	bufs[0] = calloc(1, sizes[0] + 1);
-	if (bufs[0] == NULL)
-		return -DER_NOMEM;
-	rc = ops->get(hdl, 1, names, bufs, sizes, NULL);
-	if (rc != 0) {
-		free(bufs[0]);
-		return rc;
-	}
-	*ret_value = bufs[0];
-	*ret_bytes = sizes[0];
-	return 0;
-}
-
 /** A value is in base64, as in public DAOS, because it may be any bytes. "text" has it in readable form, if it is text. */
 static json_t *
 attr_json(const char *name, const char *value, size_t bytes)
@@ -156,7 +104,7 @@ show(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, const char 
 		size_t bytes = 0;
 
 		if (values)
-			rc = get_value(ops, hdl, names[i], &value, &bytes);
+			rc = attr_get_value(ops, hdl, names[i], &value, &bytes);
 		if (rc != 0)
 			break;
 		text_table_row(t, (const char *[]){names[i], value});
@@ -182,7 +130,7 @@ show_all(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, enum at
 	const char **ptrs;
 	char        *names;
 	size_t       bytes;
-	int          nr = 0, rc = list_names(ops, hdl, &names, &bytes);
+	int          nr = 0, rc = attr_list_names(ops, hdl, &names, &bytes);
 
 	if (rc != 0)
 		return daos_cli_error(cli, "attributes of", name, rc);

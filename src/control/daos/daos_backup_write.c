@@ -403,9 +403,11 @@ write_snapshot(struct writing *w)
 	struct export_args export = {.poh = args->poh, .coh = args->coh, .epoch = w->epoch, .sink_arg = w};
 	struct export_counts counts = {0};
 	uint64_t             layout = 0, examined = 0;
-	bool                 is_incomplete = table_may_lack_objects(args->coh), has_open_loss = false;
-	int                  rc = settings_read(args->coh, w->desc, &layout) ?: check_losses(w, &examined);
+	bool                 is_incomplete, has_open_loss = false;
+	int                  rc = table_may_lack_objects(args->coh, &is_incomplete);
 
+	if (rc == 0)
+		rc = settings_read(args->coh, w->desc, &layout) ?: check_losses(w, &examined);
 	export.worker_nr = args->worker_nr;
 	w->has_files = layout == DAOS_PROP_CO_LAYOUT_POSIX;
 	json_object_set_new(w->desc, "time", json_integer((json_int_t)time(NULL)));
@@ -424,8 +426,10 @@ write_snapshot(struct writing *w)
 	w->stats->obj_nr += (uint64_t)counts.added_nr;
 	if (rc == 0) /* ranks may have failed while the objects were read */
 		rc = check_losses(w, &examined) ?: salvage_doubts_source(args->coh, w->epoch, &has_open_loss);
+	if (rc == 0 && !is_incomplete)
+		rc = table_may_lack_objects(args->coh, &is_incomplete);
 	if (rc == 0)
-		rc = describe_backup(w, is_incomplete || table_may_lack_objects(args->coh), has_open_loss);
+		rc = describe_backup(w, is_incomplete, has_open_loss);
 	return rc != 0 ? rc : publish_backup(w);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/errno_map.h"
 #include "base/prop_table.h"
+#include "control/daos/daos_attr.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_like.h"
@@ -58,16 +59,13 @@ create(struct end *src, struct end *dst, uuid_t ret_uuid)
 static int
 copy_attr(daos_handle_t from, daos_handle_t to, const char *name)
 {
-	size_t bytes = 0;
-	void  *value = NULL;
-	int    rc = daos_cont_get_attr(from, 1, &name, &value, &bytes, NULL);
+	size_t bytes;
+	char  *value;
+	int    rc = attr_get_value(&attr_ops_of_cont, from, name, &value, &bytes);
 
-	if (rc == 0 && (value = malloc(bytes + 1)) == NULL)
-		rc = -DER_NOMEM;
-	if (rc == 0)
-		rc = daos_cont_get_attr(from, 1, &name, &value, &bytes, NULL);
-	if (rc == 0)
-		rc = daos_cont_set_attr(to, 1, &name, (const void *const *)&value, &bytes, NULL);
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
+	rc = daos_cont_set_attr(to, 1, &name, (const void *const *)&value, &bytes, NULL);
 	free(value);
 	return rc;
 }
@@ -75,17 +73,12 @@ copy_attr(daos_handle_t from, daos_handle_t to, const char *name)
 static int
 copy_attrs(daos_handle_t from, daos_handle_t to)
 {
-	size_t bytes = 0, room;
-	char  *names, *p;
-	int    rc = daos_cont_list_attr(from, NULL, &bytes, NULL);
+	size_t bytes = 0;
+	char  *names = NULL;
+	int    rc = attr_list_names(&attr_ops_of_cont, from, &names, &bytes);
 
-	if (rc != 0 || bytes == 0)
-		return rc;
-	room = bytes;
-	names = calloc(1, room + 1);
-	rc = names == NULL ? -DER_NOMEM : daos_cont_list_attr(from, names, &bytes, NULL);
-	for (p = names; rc == 0 && p < names + room && *p != '\0'; p += strlen(p) + 1)
-		rc = copy_attr(from, to, p);
+	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
+		rc = copy_attr(from, to, names + at);
 	free(names);
 	return rc;
 }
@@ -217,14 +210,15 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 	if (err == -DER_RF)
 		return unfinished_explain(cli, src->poh, src->attr.da_pool, src->attr.da_cont);
 	if (err == 0)
-		err = table_open(src->coh, 0, &t);
+		err = table_may_lack_objects(src->coh, &incomplete) ?: table_open(src->coh, 0, &t);
 	if (err != 0)
 		return daos_cli_error(cli, "source", cli_get(cli, "src"), err);
 	json_decref(fs_warn_of_stalled(src->coh));
-	incomplete = table_may_lack_objects(src->coh);
 	rc = copy_to_new(cli, src, dst, &t, uuid, &has_open_loss);
 	if (rc == CLI_OK && !incomplete) /* ranks may have failed while the objects were read */
-		incomplete = table_may_lack_objects(src->coh);
+		err = table_may_lack_objects(src->coh, &incomplete);
+	if (err != 0)
+		rc = daos_cli_error(cli, "the copy was written, but it may lack objects. Query of", cli_get(cli, "src"), err);
 	err = table_close(&t);
 	if (rc != CLI_OK)
 		return rc;

@@ -182,7 +182,6 @@ parse_create(struct cli *cli, struct create_args *a)
 static int
 set_create_attrs(struct cli *cli, const char *cont)
 {
-	static const struct attr_ops ops = {daos_cont_list_attr, daos_cont_get_attr, daos_cont_set_attr, daos_cont_del_attr};
 	struct daos_cli             *s = cli->data;
 	bool                         json = cli->json;
 	int                          rc;
@@ -193,7 +192,7 @@ set_create_attrs(struct cli *cli, const char *cont)
 	if (rc != 0)
 		return daos_cli_error(cli, "container", cont, rc);
 	cli->json = false; /* the one document to print is that of the container */
-	rc = attr_run_text(cli, ATTR_SET, &ops, s->coh, "container", cont, cli_get(cli, "attrs"));
+	rc = attr_run_text(cli, ATTR_SET, &attr_ops_of_cont, s->coh, "container", cont, cli_get(cli, "attrs"));
 	cli->json = json;
 	return rc;
 }
@@ -641,7 +640,6 @@ run_destroy(struct cli *cli)
 static int
 run_attr(struct cli *cli)
 {
-	static const struct attr_ops ops = {daos_cont_list_attr, daos_cont_get_attr, daos_cont_set_attr, daos_cont_del_attr};
 	enum attr_verb               verb = cli->path[cli->depth - 1]->data;
 	bool                         write = verb == ATTR_SET || verb == ATTR_DEL;
 	struct daos_cli             *s = cli->data;
@@ -649,7 +647,7 @@ run_attr(struct cli *cli)
 
 	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, write ? DAOS_PC_RW : DAOS_PC_RO, write ? DAOS_COO_RW : DAOS_COO_RO);
 	if (rc == CLI_OK)
-		rc = attr_run(cli, verb, &ops, s->coh, "container", s->cont);
+		rc = attr_run(cli, verb, &attr_ops_of_cont, s->coh, "container", s->cont);
 	daos_cli_close(cli);
 	return rc;
 }

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dfs/dfs_format.h"
+
 #define BUF_BYTES (8u << 20)
 #define DEPTH_MAX 1024
 
@@ -102,17 +104,33 @@ mode_of_copy(struct copy *c, const char *dst, const struct stat *st)
 	return mode & ~(mode_t)((made.st_uid != st->st_uid ? S_ISUID : 0) | (made.st_gid != st->st_gid ? S_ISGID : 0));
 }
 
+/** EINVAL: @dst is the source, which opening it for writing would empty. A damaged file has no stat, but a copy may replace it. */
+static int
+check_target(struct copy *c, const char *src, const char *dst, const struct stat *st, bool *ret_exists)
+{
+	struct stat   there;
+	daos_obj_id_t of_src, of_dst;
+	int           rc = place_stat_target(c->dst, dst, &there);
+
+	*ret_exists = rc != ENOENT;
+	if (rc == 0)
+		return is_same_file(c, st, &there) ? EINVAL : 0;
+	if (rc == ENOENT || uuid_compare(c->src->cont_uuid, c->dst->cont_uuid) != 0)
+		return 0;
+	if (c->dst->sys != NULL)
+		rc = place_object_id(c->src, src, 0, &of_src) ?: place_object_id(c->dst, dst, 0, &of_dst);
+	return rc ?: (dfs_same_oid(of_src, of_dst) ? EINVAL : 0);
+}
+
 static int
 copy_file(struct copy *c, const char *src, const char *dst, const struct stat *st)
 {
 	struct place_file from, to;
-	struct stat       there;
-	bool              existed = place_stat_target(c->dst, dst, &there) == 0, is_object = false;
-	int               rc, rc_close;
+	bool              existed, is_object = false;
+	int               rc_close, rc = note(c, dst, check_target(c, src, dst, st, &existed));
 
-	if (existed && is_same_file(c, st, &there))
-		return note(c, dst, EINVAL); /* opening it for writing would empty the source */
-	rc = note(c, src, place_file_open(c->src, src, false, 0, &from));
+	if (rc == 0)
+		rc = note(c, src, place_file_open(c->src, src, false, 0, &from));
 	if (rc != 0)
 		return rc;
 	rc = note(c, dst, place_file_open(c->dst, dst, true, 0600, &to));

@@ -3,11 +3,13 @@
 
 #include <daos/dfs_lib_int.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/errno_map.h"
+#include "dfs/dfs_format.h"
 
 #define OBJECT_XATTR   "user.s3" /* the other attributes of the gateway begin with this name and a dot */
 #define SETTINGS_XATTR "user.s3.bucket"
@@ -74,33 +76,48 @@ settings_of_container(struct copy_s3 *s, const struct place *p, json_t **ret_set
 	return *ret_settings == NULL ? ENOMEM : 0;
 }
 
-static bool
-is_container_root(struct place *p, const char *path)
+static int
+is_container_root(struct place *p, const char *path, bool *ret_is_root)
 {
-	struct stat st, root;
+	daos_obj_id_t oid, root;
+	int rc = p->sys == NULL ? ENOENT : place_object_id(p, path, O_NOFOLLOW, &oid) ?: place_object_id(p, "/", 0, &root);
 
-	return p->sys != NULL && place_stat(p, path, &st) == 0 && place_stat(p, "/", &root) == 0 && st.st_ino == root.st_ino;
+	*ret_is_root = rc == 0 && dfs_same_oid(oid, root);
+	return rc == ENOENT ? 0 : rc;
+}
+
+/** ENODATA: the directory is no copy of a bucket. */
+static int
+settings_of_directory(struct copy_s3 *s, const char *path)
+{
+	size_t bytes = DFS_MAX_XATTR_LEN;
+	int    rc = place_xattr_get(s->src, path, SETTINGS_XATTR, s->value, &bytes);
+
+	if (rc != 0)
+		return rc == ENOTSUP ? ENODATA : rc;
+	s->is_whole = true;
+	s->settings = settings_parse(s->value, bytes);
+	if (s->settings == NULL)
+		return ENOMEM;
+	bytes = sizeof(s->origin) - 1;
+	rc = place_xattr_get(s->src, path, ORIGIN_XATTR, s->origin, &bytes);
+	if (rc != 0)
+		s->origin[0] = '\0';
+	return rc == ENODATA || rc == ERANGE ? 0 : rc;
 }
 
 static int
 settings_of_source(struct copy_s3 *s, const char *path)
 {
 	struct stat st;
-	size_t      bytes = DFS_MAX_XATTR_LEN;
 	dfs_t      *dfs;
-	int         rc = place_stat(s->src, path, &st);
+	int         rc = place_stat(s->src, path, &st) ?: is_container_root(s->src, path, &s->is_whole);
 
 	if (rc != 0)
 		return rc;
-	s->is_whole = is_container_root(s->src, path);
-	if (!s->is_whole && S_ISDIR(st.st_mode) && place_xattr_get(s->src, path, SETTINGS_XATTR, s->value, &bytes) == 0) {
-		s->is_whole = true;
-		s->settings = settings_parse(s->value, bytes);
-		bytes = sizeof(s->origin) - 1;
-		if (place_xattr_get(s->src, path, ORIGIN_XATTR, s->origin, &bytes) != 0)
-			s->origin[0] = '\0';
-		return s->settings == NULL ? ENOMEM : 0;
-	}
+	rc = !s->is_whole && S_ISDIR(st.st_mode) ? settings_of_directory(s, path) : ENODATA;
+	if (rc != ENODATA)
+		return rc;
 	uuid_unparse_lower(s->src->cont_uuid, s->origin);
 	rc = settings_of_container(s, s->src, &s->settings);
 	if (rc == 0 && s->settings != NULL && dfs_sys2base(s->src->sys, &dfs) == 0 && dfs_has_object_lock(dfs))
@@ -226,7 +243,8 @@ copy_s3_begin(struct copy_s3 *s, struct place *src, const char *src_path, struct
 
 	*s = (struct copy_s3){.src = src, .dst = dst, .value = malloc(VALUE_BYTES)};
 	rc = s->value == NULL ? ENOMEM : settings_of_source(s, src_path);
-	s->fills_root = s->is_whole && is_container_root(dst, dst_path);
+	if (rc == 0 && s->is_whole)
+		rc = is_container_root(dst, dst_path, &s->fills_root);
 	return rc != 0 || dst->sys == NULL ? rc : prepare_container(s);
 }
 

@@ -179,10 +179,12 @@ damage_list_run(struct cli *cli, struct damage_list *list)
 	oid_list_sort(&list->lost);
 	if (err == 0)
 		err = unnamed_objects_add(list);
+	if (err == 0 && !cli->json && !list->may_lack_objects)
+		err = table_may_lack_objects(s->coh, &list->may_lack_objects);
 	if (err != 0)
 		return daos_cli_error(cli, "objects of container", s->cont, err);
 	if (!cli->json)
-		summary_print(list, is_posix, list->may_lack_objects || table_may_lack_objects(s->coh));
+		summary_print(list, is_posix, list->may_lack_objects);
 	if (fflush(stdout) != 0 || ferror(stdout))
 		return cli_fail(cli, CLI_FAILED, -DER_IO, "the list could not be written completely: %m");
 	return daos_cli_verdict(cli,

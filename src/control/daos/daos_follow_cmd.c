@@ -263,8 +263,11 @@ send_objects(struct follower *f, daos_epoch_t epoch, bool has_files)
 static int
 check_source(struct follower *f)
 {
-	if (!table_may_lack_objects(f->coh))
-		return 0;
+	bool may_lack;
+	int  rc = table_may_lack_objects(f->coh, &may_lack);
+
+	if (!may_lack)
+		return rc;
 	return fail_with(f, -DER_RF, "more ranks of the source have failed than its weakest objects survive");
 }
 

@@ -134,6 +134,20 @@ place_stat_target(struct place *p, const char *path, struct stat *st)
 }
 
 int
+place_object_id(struct place *p, const char *path, int flags, daos_obj_id_t *ret_oid)
+{
+	dfs_obj_t *obj;
+	dfs_t     *dfs;
+	int        rc = dfs_sys2base(p->sys, &dfs) ?: dfs_lookup(dfs, path, O_RDONLY | flags, &obj, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_obj2id(obj, ret_oid);
+	(void)dfs_release(obj);
+	return rc;
+}
+
+int
 place_mkdir(struct place *p, const char *path, mode_t mode)
 {
 	return p->sys != NULL ? dfs_sys_mkdir(p->sys, path, mode, 0) : OR_ERRNO(mkdir(path, mode));

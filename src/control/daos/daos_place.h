@@ -32,6 +32,8 @@ int place_container(const struct place *p, daos_handle_t *ret_coh) MUST_CHECK;
 
 int place_stat(struct place *p, const char *path, struct stat *ret_st) MUST_CHECK; /**< a link itself */
 int place_stat_target(struct place *p, const char *path, struct stat *ret_st) MUST_CHECK; /**< what a link points to */
+/** Only in a container. It needs neither size nor times, so it also works for a damaged file. @param flags  0 or O_NOFOLLOW */
+int place_object_id(struct place *p, const char *path, int flags, daos_obj_id_t *ret_oid) MUST_CHECK;
 int place_mkdir(struct place *p, const char *path, mode_t mode) MUST_CHECK;
 int place_chmod(struct place *p, const char *path, mode_t mode) MUST_CHECK;
 /** @param ret_text  [PATH_MAX] */

@@ -225,14 +225,15 @@ commit_transfer(struct receiver *r, json_t *commit)
 	daos_epoch_t snapshot = r->copy.state.snapshot;
 	json_int_t   epoch;
 	json_t      *settings;
+	bool         may_lack;
 	int          rc = json_unpack(commit, "{s:I, s:o}", "epoch", &epoch, "settings", &settings) == 0 ? 0 : -DER_PROTO;
 
 	if (rc == 0 && r->phase == PHASE_WRITING)
 		rc = standby_import_end(&r->importer, 0) ?: standby_snapshot(&r->copy, &snapshot);
 	if (rc == 0 && !json_equal(settings, r->settings))
 		rc = settings_update(r->copy.coh, settings);
-	if (rc == 0 && table_may_lack_objects(r->copy.coh))
-		rc = -DER_RF;
+	if (rc == 0)
+		rc = table_may_lack_objects(r->copy.coh, &may_lack) ?: (may_lack ? -DER_RF : 0);
 	if (rc != 0)
 		return rc;
 	r->phase = PHASE_CLEAN;

@@ -7,6 +7,7 @@
 
 #include "base/prop_table.h"
 #include "container/cont_copy.h"
+#include "control/daos/daos_attr.h"
 #include "control/daos/daos_like.h"
 
 static json_t *
@@ -46,35 +47,28 @@ props_read(daos_handle_t coh, json_t **ret_text, uint64_t *ret_layout)
 static int
 attr_read(daos_handle_t coh, const char *name, json_t *attrs)
 {
-	size_t bytes = 0;
-	void  *value = NULL;
-	int    rc = daos_cont_get_attr(coh, 1, &name, NULL, &bytes, NULL);
+	size_t bytes;
+	char  *value;
+	int    rc = attr_get_value(&attr_ops_of_cont, coh, name, &value, &bytes);
 
-	if (rc == 0)
-		value = malloc(bytes + 1);
-	if (rc == 0)
-		rc = value == NULL ? -DER_NOMEM : daos_cont_get_attr(coh, 1, &name, &value, &bytes, NULL);
-	if (rc == 0)
-		json_array_append_new(attrs, json_pack("[o, o]", to_base64(name, strlen(name)), to_base64(value, bytes)));
+	if (rc != 0)
+		return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
+	if (json_array_append_new(attrs, json_pack("[o, o]", to_base64(name, strlen(name)), to_base64(value, bytes))) != 0)
+		rc = -DER_NOMEM;
 	free(value);
-	return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
+	return rc;
 }
 
 static int
 attrs_read(daos_handle_t coh, json_t *attrs)
 {
-	size_t bytes = 0, room;
-	char  *names;
-	int    rc = daos_cont_list_attr(coh, NULL, &bytes, NULL);
+	size_t bytes = 0;
+	char  *names = NULL;
+	int    rc = attr_list_names(&attr_ops_of_cont, coh, &names, &bytes);
 
-	if (rc != 0 || bytes == 0)
-		return rc;
-	room = bytes;
-	names = calloc(1, room + 1);
-	rc = names == NULL ? -DER_NOMEM : daos_cont_list_attr(coh, names, &bytes, NULL);
-	for (char *p = names; rc == 0 && p < names + room && *p != '\0'; p += strlen(p) + 1)
-		if (strcmp(p, CONT_ATTR_COPY) != 0)
-			rc = attr_read(coh, p, attrs);
+	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
+		if (strcmp(names + at, CONT_ATTR_COPY) != 0)
+			rc = attr_read(coh, names + at, attrs);
 	free(names);
 	return rc;
 }

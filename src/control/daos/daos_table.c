@@ -124,17 +124,21 @@ table_close(struct obj_table *t)
 	return rc;
 }
 
-bool
-table_may_lack_objects(daos_handle_t coh)
+int
+table_may_lack_objects(daos_handle_t coh, bool *ret_may_lack)
 {
 	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_STATUS};
 	struct daos_co_status  status = {0};
-	enum daos_damage       damage;
+	enum daos_damage       damage = DAOS_DAMAGE_NONE;
+	int                    rc = daos_cont_query_damage(coh, &damage);
 
-	if (daos_cont_query_damage(coh, &damage) == 0 && damage != DAOS_DAMAGE_NONE)
-		return true;
-	if (daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL) != 0)
-		return false; /* the user may not see the status */
+	*ret_may_lack = damage != DAOS_DAMAGE_NONE;
+	if (rc != 0 || *ret_may_lack)
+		return rc;
+	rc = daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL);
+	if (rc != 0)
+		return rc == -DER_NO_PERM ? 0 : rc; /* The user need not have the right to see the status. */
 	daos_prop_val_2_co_status(entry.dpe_val, &status);
-	return status.dcs_status == DAOS_PROP_CO_UNCLEAN;
+	*ret_may_lack = status.dcs_status == DAOS_PROP_CO_UNCLEAN;
+	return 0;
 }

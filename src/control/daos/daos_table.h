@@ -39,4 +39,4 @@ int table_each(struct obj_table *t, int (*cb)(daos_obj_id_t oid, void *arg), voi
 int table_close(struct obj_table *t);
 
 /** Have more ranks failed than the container's weakest objects survive? Then a list may lack objects. */
-bool table_may_lack_objects(daos_handle_t coh);
+int table_may_lack_objects(daos_handle_t coh, bool *ret_may_lack) MUST_CHECK;

@@ -6,7 +6,7 @@ backup_dep = declare_dependency(sources: backup_sources, dependencies: [sealer_d
   compile_args: microhttpd_dep.found() ? ['-DHAS_MICROHTTPD'] : [])
 executable('daos', 'daos_main.c', 'daos_pool_cmd.c', 'daos_cont_cmd.c', 'daos_cont_user.c',
   'daos_cont_prop_cmd.c', 'daos_moment.c', 'daos_undo_cmd.c',
-  'daos_attr_cmd.c', 'daos_obj_copy.c', 'daos_object_cmd.c', 'daos_objects_cmd.c', 'daos_kv_cmd.c', 'daos_reach.c', 'daos_snap_cmd.c', 'daos_system_cmd.c',
+  'daos_attr.c', 'daos_attr_cmd.c', 'daos_obj_copy.c', 'daos_object_cmd.c', 'daos_objects_cmd.c', 'daos_kv_cmd.c', 'daos_reach.c', 'daos_snap_cmd.c', 'daos_system_cmd.c',
   'daos_backup.c', 'daos_settings.c', 'daos_backup_cmd.c', 'daos_like.c', 'daos_restore.c', 'daos_store.c', 'daos_stream.c', 'daos_times.c',
   'daos_damage_cmd.c', '../../client/client_reader.c',
   'daos_history_text.c', 'daos_rollback_cmd.c', 'daos_unfinished.c',

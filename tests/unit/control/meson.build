@@ -34,3 +34,16 @@ foreach name, sources : control_tests
     c_args: ['-DSOURCE_DIR="' + meson.project_source_root() + '"'])
   test('control/' + name, exe, suite: 'control', protocol: 'exitcode', timeout: 120)
 endforeach
+
+if is_variable('testcluster_dep')
+  copy_sources = []
+  foreach name : ['attr', 'copy', 'copy_s3', 'like', 'place', 'settings', 'table']
+    copy_sources += f'../../../src/control/daos/daos_@name@.c'
+  endforeach
+  test('control/copy',
+    executable('control_copy_test', 'control_copy_test.c', '../dfs/dfs_mounted.c', copy_sources, include_directories: inc,
+      dependencies: [ctl_common_dep, dfs_dep, testcluster_dep],
+      link_args: ['-Wl,--wrap=dfs_sys_stat,--wrap=dfs_sys_getxattr,--wrap=daos_cont_list_attr,--wrap=daos_cont_get_attr',
+                  '-Wl,--wrap=daos_cont_query,--wrap=daos_cont_query_damage']),
+    suite: 'control', protocol: 'exitcode', timeout: 120)
+endif
