@@ -146,7 +146,7 @@ dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 	if (rc == 0 && copy->mode == REBUILD_COMPARE)
 		rc = rebuild_keys_prune(copy, NULL, &marks);
 	free(marks.v);
-	return rc ?: copy->skipped_rc;
+	return rc == 0 || rebuild_is_unusable(rc) ? copy->skipped_rc ?: rc : rc;
 }
 
 /* ---- the object ---- */

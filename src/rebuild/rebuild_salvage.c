@@ -79,14 +79,6 @@ is_outdated(struct rebuild_round *round, const struct rebuild_item *item, bool *
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
-/** An old copy that is damaged, or that contradicts another one, must not hold up the pool. */
-static bool
-is_unusable(int rc)
-{
-	return rc == -DER_CSUM || rc == -DER_IO || rc == -DER_DF_INVAL || rc == -DER_DATA_LOSS || rc == -DER_INVAL ||
-	       rc == -DER_NO_PERM || rc == -DER_MISMATCH;
-}
-
 MAY_YIELD static int
 item_salvage(struct rebuild_round *round, const struct rebuild_item *item)
 {
@@ -98,7 +90,7 @@ item_salvage(struct rebuild_round *round, const struct rebuild_item *item)
 		rc = is_outdated(round, item, &skips);
 	if (rc == 0 && !skips)
 		rc = rebuild_item_copy(round, item);
-	if (!is_unusable(rc))
+	if (!rebuild_is_unusable(rc))
 		return rc;
 	/* The error can be this shard's own. The source would then erase an intact copy that nobody has collected. */
 	if ((rc == -DER_IO || rc == -DER_DF_INVAL) && (round->child->spc_damaged || vos_pool_probe(round->child->spc_vos) != 0))

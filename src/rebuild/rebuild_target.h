@@ -175,3 +175,11 @@ int rebuild_next_cont(struct ds_pool_child *child, uuid_t at, struct vos_cont **
 /* rebuild_job.c */
 /** ds_pool_rebuild_ops.job, on xstream 0. */
 MAY_YIELD int rebuild_job_serve(crt_rpc_t *rpc);
+
+/** An old copy that is damaged, or that contradicts another one, must not hold up the pool. */
+static inline bool
+rebuild_is_unusable(int rc)
+{
+	return rc == -DER_CSUM || rc == -DER_IO || rc == -DER_DF_INVAL || rc == -DER_DATA_LOSS || rc == -DER_INVAL ||
+	       rc == -DER_NO_PERM || rc == -DER_MISMATCH;
+}

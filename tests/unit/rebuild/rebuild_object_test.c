@@ -11,7 +11,7 @@
 static struct {
 	uint8_t  dkey;
 	unsigned copied_nr;
-	int      first_rc; /* of the first dkey */
+	int      first_rc, other_rc; /* of the dkeys */
 } w;
 
 int
@@ -42,7 +42,7 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	if (*(const uint8_t *)dkey->iov_buf == 0)
 		return w.first_rc;
 	w.copied_nr++;
-	return 0;
+	return w.other_rc;
 }
 
 int
@@ -135,12 +135,27 @@ a_copy_that_will_be_repeated_ends_at_once(void **state)
 	assert_int_equal(copied_after(-DER_IO, false), 0);
 }
 
+/** The caller tests its own shard only after IO. It would give the object up for the later error. */
+static void
+no_other_flaw_of_an_old_copy_hides_a_failed_read(void **state)
+{
+	struct rebuild_round round = {.salvages = true};
+
+	w.first_rc = -DER_IO;
+	w.other_rc = -DER_CSUM;
+	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
+	w.other_rc = -DER_NOSPACE;
+	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_NOSPACE);
+	w.other_rc = 0;
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_old_copy_supplies_all_readable_dkeys),
 		cmocka_unit_test(a_copy_that_will_be_repeated_ends_at_once),
+		cmocka_unit_test(no_other_flaw_of_an_old_copy_hides_a_failed_read),
 	};
 
 	return cmocka_run_group_tests_name("rebuild/object", tests, NULL, NULL);
