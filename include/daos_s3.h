@@ -108,7 +108,7 @@ ds3_user_get_by_key(const char *key, struct ds3_user_info *info, ds3_t *ds3, dao
 /**
  * List buckets by name. Containers that were not made by ds3_bucket_create() are none.
  * @param nbuck   [in] room in @buf [out] buckets in it
- * @param buf     [*nbuck]; encoded NULL: not wanted
+ * @param buf     [*nbuck]; encoded NULL: not wanted. A bucket that is busy or damaged gets an encoded_length of 0.
  * @param marker  [in] list those after this name, "": all [out] the last one; of DS3_MAX_BUCKET_NAME bytes
  */
 int

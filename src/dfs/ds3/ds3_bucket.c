@@ -245,15 +245,15 @@ containers_list(ds3_t *ds3, struct daos_pool_cont_info **ret_conts, daos_size_t 
 	return 0;
 }
 
-/** May a list omit a container for this error? A busy or damaged container that is no bucket must not fail the list. */
-static bool
-may_omit(ds3_t *ds3, const char *name, int error)
+/** A busy or damaged container must not fail the list. Returns 0 if it is a bucket, which is then listed without its info. */
+static int
+classify_unreadable(ds3_t *ds3, const char *name, int error)
 {
 	if (error == ENOENT || error == EINVAL || error == EPERM || error == EACCES)
-		return true;
+		return ENOENT;
 	if (error == ERANGE || error == ENOMEM || error == ETIMEDOUT)
-		return false;
-	return dfs_access(ds3->meta, ds3->dirs[DS3_MULTIPART], name, F_OK) == ENOENT; /* ds3_bucket_create() makes it. */
+		return error;
+	return dfs_access(ds3->meta, ds3->dirs[DS3_MULTIPART], name, F_OK); /* ds3_bucket_create() makes this directory. */
 }
 
 /** Fills @info for container @name. ENOENT: the container is not a bucket. ERANGE: the buffer is too small. */
@@ -266,9 +266,12 @@ bucket_describe(ds3_t *ds3, const char *name, struct ds3_bucket_info *info)
 	if (rc == 0) {
 		rc = info_read(dfs, info->encoded, &info->encoded_length);
 		(void)dfs_disconnect(dfs);
-		snprintf(info->name, sizeof(info->name), "%s", name);
 	}
-	return rc != 0 && may_omit(ds3, name, rc) ? ENOENT : rc;
+	if (rc != 0 && (rc = classify_unreadable(ds3, name, rc)) == 0)
+		info->encoded_length = 0;
+	if (rc != ENOENT)
+		snprintf(info->name, sizeof(info->name), "%s", name);
+	return rc;
 }
 
 int

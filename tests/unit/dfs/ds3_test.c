@@ -200,12 +200,24 @@ count_buckets(void)
 	return ds3_bucket_list(&nr, found, marker, &more, ds3, NULL) ?: (int)nr;
 }
 
+static size_t
+info_bytes_of_first(void)
+{
+	char                   encoded[64], marker[DS3_MAX_BUCKET_NAME] = "u";
+	struct ds3_bucket_info found = {.encoded = encoded, .encoded_length = sizeof(encoded)};
+
+	assert_int_equal(ds3_bucket_list(&(daos_size_t){1}, &found, marker, &(bool){false}, ds3, NULL), 0);
+	assert_string_equal(found.name, "unwell");
+	return found.encoded_length;
+}
+
 static void
 no_bucket_is_omitted_for_an_error(void **state)
 {
 	daos_handle_t poh, coh;
 
 	make_bucket("unwell");
+	assert_int_not_equal(info_bytes_of_first(), 0);
 	next_attr_rc = -DER_TIMEDOUT;
 	assert_int_equal(count_buckets(), -ETIMEDOUT);
 	next_attr_rc = -DER_NO_PERM;
@@ -213,7 +225,8 @@ no_bucket_is_omitted_for_an_error(void **state)
 
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(daos_cont_open(poh, "unwell", DAOS_COO_EX, &coh, NULL, NULL), 0);
-	assert_int_equal(count_buckets(), -EBUSY);
+	assert_int_equal(count_buckets(), 1);
+	assert_int_equal(info_bytes_of_first(), 0);
 	assert_int_equal(daos_cont_close(coh, NULL), 0);
 
 	assert_int_equal(daos_cont_create_with_label(poh, "unmountable", NULL, NULL, NULL), 0);
