@@ -103,6 +103,30 @@ def test_copies_in_out_and_between():
     c.umount(m)
 
 
+def test_a_copy_onto_another_path_of_its_source_keeps_it():
+    c = system()
+    c.cont('tank', 'twins')
+    whole = c.mount('tank', 'twins', name='twins')
+    (whole / 'sub').mkdir()
+    (whole / 'sub/f').write_bytes(data := os.urandom(9 << 20))
+    os.setxattr(whole / 'sub/f', 'user.s3', b'{}')
+    c.daos('cont', 'create-snap', 'tank', 'twins', '--snap=then', check=True)
+    part, links = c.mount('tank', 'twins', '-o', 'subdir=sub', name='part'), c.dir / 'links/sub'
+    links.mkdir(parents=True)
+    (links / 'f').symlink_to(whole / 'sub/f')
+    for src, dst in ('daos://tank/twins/sub/f', part / 'f'), (part / 'f', 'daos://tank/twins/sub/f'), (whole / 'sub', links.parent):
+        fs(c, 'copy', '--src', src, '--dst', dst, check=True)
+        assert (whole / 'sub/f').read_bytes() == data and os.getxattr(whole / 'sub/f', 'user.s3') == b'{}', (src, dst)
+    assert fs(c, 'copy', '--src', links, '--dst', whole).rc == 1, 'a link replaces its own target'
+    assert (whole / 'sub/f').read_bytes() == data
+    for changed in data[:-1] + bytes([data[-1] ^ 1]), data[:-1], data + b'more':  # A snapshot has the inode numbers of the present.
+        (whole / 'sub/f').write_bytes(changed)
+        fs(c, 'copy', '--src', whole / '.snapshots/then/sub/f', '--dst', 'daos://tank/twins/sub/f', check=True)
+        assert (whole / 'sub/f').read_bytes() == data
+    c.umount(part)
+    c.umount(whole)
+
+
 def test_scan_counts_files():
     c = system()
     c.cont('tank', 'counted')

@@ -10,6 +10,7 @@
 
 #define BUF_BYTES (8u << 20)
 #define DEPTH_MAX 1024
+#define OBJECT_INO_MASK ((UINT64_C(1) << 48) - 1) /* A mount changes the other bits of an inode number. */
 
 /** One directory of the tree, on the stack of copy_dir(). */
 struct copy_level {
@@ -104,43 +105,112 @@ mode_of_copy(struct copy *c, const char *dst, const struct stat *st)
 	return mode & ~(mode_t)((made.st_uid != st->st_uid ? S_ISUID : 0) | (made.st_gid != st->st_gid ? S_ISGID : 0));
 }
 
+/** A local path can lead into a container, through a link or the mount of a subdirectory. Such a mount does not name its container. */
+static bool
+may_be_same_file(const struct copy *c, const struct stat *of_src, const struct stat *of_dst)
+{
+	return (c->src->sys == NULL || c->dst->sys == NULL) && S_ISREG(of_dst->st_mode) &&
+	       ((of_src->st_ino ^ of_dst->st_ino) & OBJECT_INO_MASK) == 0;
+}
+
+static int
+compare_data(struct copy *c, struct place_file *from, struct place_file *to, bool *ret_is_equal)
+{
+	char  *other = c->buf + BUF_BYTES / 2;
+	size_t bytes, other_bytes;
+
+	for (uint64_t off = 0;; off += MIN_OF(bytes, other_bytes)) {
+		int rc;
+
+		bytes = other_bytes = BUF_BYTES / 2;
+		rc = place_file_read(c->src, from, c->buf, off, &bytes) ?: place_file_read(c->dst, to, other, off, &other_bytes);
+		if (rc != 0)
+			return rc;
+		*ret_is_equal = (bytes == 0) == (other_bytes == 0) && memcmp(c->buf, other, MIN_OF(bytes, other_bytes)) == 0;
+		if (!*ret_is_equal || bytes == 0)
+			return 0;
+	}
+}
+
+enum target {
+	TARGET_NEW,
+	TARGET_OTHER,
+	TARGET_EQUAL, /**< It has the bytes of the source, and may be that file. */
+};
+
+/** Different bytes prove that these are two files, unless the source has changed meanwhile: EBUSY. */
+static int
+compare_target(struct copy *c, struct place_file *from, const char *src, const char *dst, const struct stat *st,
+	       enum target *ret_target)
+{
+	struct place_file to;
+	struct stat       now;
+	bool              is_equal = false;
+	int               rc = place_file_open(c->dst, dst, false, 0, &to);
+
+	if (rc != 0)
+		return rc;
+	rc = compare_data(c, from, &to, &is_equal);
+	(void)!place_file_close(c->dst, &to);
+	*ret_target = is_equal ? TARGET_EQUAL : TARGET_OTHER;
+	if (rc != 0 || is_equal)
+		return rc;
+	rc = place_stat(c->src, src, &now);
+	if (rc == 0 &&
+	    (now.st_size != st->st_size || now.st_mtim.tv_sec != st->st_mtim.tv_sec || now.st_mtim.tv_nsec != st->st_mtim.tv_nsec))
+		rc = EBUSY;
+	return rc;
+}
+
 /** EINVAL: @dst is the source, which opening it for writing would empty. A damaged file has no stat, but a copy may replace it. */
 static int
-check_target(struct copy *c, const char *src, const char *dst, const struct stat *st, bool *ret_exists)
+check_target(struct copy *c, struct place_file *from, const char *src, const char *dst, const struct stat *st,
+	     enum target *ret_target)
 {
 	struct stat   there;
 	daos_obj_id_t of_src, of_dst;
 	int           rc = place_stat_target(c->dst, dst, &there);
 
-	*ret_exists = rc != ENOENT;
+	*ret_target = rc == ENOENT ? TARGET_NEW : TARGET_OTHER;
+	if (rc == 0 && is_same_file(c, st, &there))
+		return EINVAL;
 	if (rc == 0)
-		return is_same_file(c, st, &there) ? EINVAL : 0;
-	if (rc == ENOENT || uuid_compare(c->src->cont_uuid, c->dst->cont_uuid) != 0)
+		return may_be_same_file(c, st, &there) ? compare_target(c, from, src, dst, st, ret_target) : 0;
+	if (rc == ENOENT || c->dst->sys == NULL)
+		return rc == ENOENT ? 0 : rc;
+	if (uuid_compare(c->src->cont_uuid, c->dst->cont_uuid) != 0)
 		return 0;
-	if (c->dst->sys != NULL)
-		rc = place_object_id(c->src, src, 0, &of_src) ?: place_object_id(c->dst, dst, 0, &of_dst);
+	rc = place_object_id(c->src, src, 0, &of_src) ?: place_object_id(c->dst, dst, 0, &of_dst);
 	return rc ?: (dfs_same_oid(of_src, of_dst) ? EINVAL : 0);
+}
+
+static int
+write_target(struct copy *c, struct place_file *from, const char *src, const char *dst, enum target target, bool *ret_is_object)
+{
+	struct place_file to;
+	int               rc, rc_close;
+
+	if (target == TARGET_EQUAL)
+		return copy_s3_attrs(&c->s3, src, dst, false, ret_is_object);
+	rc = place_file_open(c->dst, dst, true, 0600, &to);
+	if (rc != 0)
+		return rc;
+	rc = copy_s3_attrs(&c->s3, src, dst, target == TARGET_OTHER, ret_is_object) ?: copy_data(c, from, &to, src, dst);
+	rc_close = place_file_close(c->dst, &to);
+	return rc ?: rc_close;
 }
 
 static int
 copy_file(struct copy *c, const char *src, const char *dst, const struct stat *st)
 {
-	struct place_file from, to;
-	bool              existed, is_object = false;
-	int               rc_close, rc = note(c, dst, check_target(c, src, dst, st, &existed));
+	struct place_file from;
+	enum target       target;
+	bool              is_object = false;
+	int               rc = note(c, src, place_file_open(c->src, src, false, 0, &from));
 
-	if (rc == 0)
-		rc = note(c, src, place_file_open(c->src, src, false, 0, &from));
 	if (rc != 0)
 		return rc;
-	rc = note(c, dst, place_file_open(c->dst, dst, true, 0600, &to));
-	if (rc == 0) {
-		rc = note(c, dst, copy_s3_attrs(&c->s3, src, dst, existed, &is_object));
-		if (rc == 0)
-			rc = copy_data(c, &from, &to, src, dst);
-		rc_close = note(c, dst, place_file_close(c->dst, &to));
-		rc = rc != 0 ? rc : rc_close;
-	}
+	rc = note(c, dst, check_target(c, &from, src, dst, st, &target) ?: write_target(c, &from, src, dst, target, &is_object));
 	(void)!place_file_close(c->src, &from);
 	if (rc == 0 && is_object)
 		rc = note(c, dst, copy_s3_mtime(&c->s3, dst, st->st_mtim));
@@ -148,6 +218,19 @@ copy_file(struct copy *c, const char *src, const char *dst, const struct stat *s
 		rc = copy_mode(c, dst, mode_of_copy(c, dst, st));
 	c->stats.file_nr += rc == 0;
 	return rc;
+}
+
+/** EINVAL: the link @src leads to @dst, which it would replace. */
+static int
+remove_for_link(struct copy *c, const char *src, const char *dst)
+{
+	struct stat of_target, there;
+	int         rc = place_stat(c->dst, dst, &there);
+
+	if (rc == 0 && !S_ISLNK(there.st_mode) && place_stat_target(c->src, src, &of_target) == 0 &&
+	    (is_same_file(c, &of_target, &there) || may_be_same_file(c, &of_target, &there)))
+		return EINVAL;
+	return rc ?: (place_remove(c->dst, dst) == 0 ? 0 : EEXIST);
 }
 
 static int
@@ -158,8 +241,8 @@ copy_link(struct copy *c, const char *src, const char *dst)
 
 	if (rc == 0)
 		rc = place_symlink(c->dst, text, dst);
-	if (rc == EEXIST && place_remove(c->dst, dst) == 0)
-		rc = place_symlink(c->dst, text, dst);
+	if (rc == EEXIST)
+		rc = remove_for_link(c, src, dst) ?: place_symlink(c->dst, text, dst);
 	c->stats.link_nr += rc == 0;
 	return note(c, dst, rc);
 }
