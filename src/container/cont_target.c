@@ -627,10 +627,11 @@ ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **
 	if (rc != 0)
 		return rc;
 	cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
-	rc = cont_child_is_informed(cc) ? 0 : cont_child_refresh(cc);
+	if (!cont_child_is_informed(cc))
+		(void)!cont_child_refresh(cc); /* Its NONEXIST can also say that no replica of the service runs. */
 	if (!cont_child_is_informed(cc)) {
 		ds_cont_hdl_put(hdl);
-		return rc == -DER_NONEXIST ? rc : -DER_AGAIN;
+		return -DER_AGAIN;
 	}
 	*ret_hdl = hdl;
 	return 0;

@@ -613,7 +613,9 @@ run_returned(void)
 	ds_cont_returned(&child, returned);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_int_equal(vos.conts[0].hae, 0);
-	asked_nr = 0;
+	svc_rc = -DER_NONEXIST; /* No replica of the service runs. A rebuild must not take the local bytes for absent. */
+	assert_int_equal(ds_cont_hdl_informed(pool.sp_uuid, box, &hdl), -DER_AGAIN);
+	svc_rc = asked_nr = 0;
 	hdl = hdl_of(known);
 	assert_int_equal(asked_nr, 1);
 	ds_cont_returned(&child, returned); /* it is filled once more */
