@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands about hosts: configurations that are generated, logs that are collected, disks and their drivers, the system database."""
-import json, os, pathlib, shutil, tarfile
+import json, os, pathlib, shutil, tarfile, uuid
 import cluster
 from cluster import Cluster, wait_until
+from test_check import write_database
 
 
 @cluster.shared
@@ -156,6 +157,18 @@ def test_leds_and_drivers_of_running_servers():
         assert r.rc == 1 and 'not an NVMe controller' in r.err, r
 
 
+def test_no_database_is_restored_under_a_server_that_listens_on_one_interface():
+    with Cluster() as c:
+        c.server_yml(0).write_text('control_iface: eth0\n' + c.server_config(0).replace('localhost', '10.0.0.1').replace(': lo\n', ': eth0\n'))
+        script = f'''ip link set lo up; ip link add eth0 type bridge; ip addr add 10.0.0.1/24 dev eth0; ip link set eth0 up
+            exec daos_server start -o {c.server_yml(0)}'''
+        server = c.start('server0', 'unshare', '--net', 'sh', '-ec', script)
+        wait_until('the server listens', lambda: 'listening on' in c.console('server0'))
+        r = c.run('nsenter', '--net', '--target', str(server.pid), 'daos_server', 'ms', 'restore', '--force', '--path', c.dir / 'backup',
+                  '-o', c.server_yml(0))
+        assert r.rc == 1 and 'stop it first' in r.err, r
+
+
 def test_the_system_database_moves():
     with Cluster() as c:
         c.up()
@@ -172,6 +185,9 @@ def test_the_system_database_moves():
         status = c.run('daos_server', '-j', 'ms', 'status', *conf, check=True).json['response']
         assert status['ranks'] == '0' and status['pools'] == ['tank'], status
         shutil.copy(status['path'], c.dir / 'backup')
+        erased = {**json.loads((c.dir / 'backup').read_text())['db'], 'uuid': str(uuid.uuid4()), 'map_version': 1000, 'pools': []}
+        write_database(pathlib.Path(status['path']).with_suffix('.copy.json'), erased)
+        assert c.run('daos_server', '-j', 'ms', 'recover', '--force', *conf, check=True).json['response']['pools'] == ['tank']
         pathlib.Path(status['path']).write_text('damaged')
         r = c.run('daos_server', 'ms', 'status', *conf)
         assert r.rc == 1 and 'damaged' in r.err, r

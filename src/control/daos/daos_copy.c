@@ -105,7 +105,7 @@ mode_of_copy(struct copy *c, const char *dst, const struct stat *st)
 	return mode & ~(mode_t)((made.st_uid != st->st_uid ? S_ISUID : 0) | (made.st_gid != st->st_gid ? S_ISGID : 0));
 }
 
-/** A local path can lead into a container, through a link or the mount of a subdirectory. Such a mount does not name its container. */
+/** A local path can lead into a container, through a link or the mount of a subdirectory. That mount names no container. */
 static bool
 may_be_same_file(const struct copy *c, const struct stat *of_src, const struct stat *of_dst)
 {

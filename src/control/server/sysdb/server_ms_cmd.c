@@ -19,9 +19,22 @@
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/host/server_host_cmd.h"
 #include "control/server/sysdb/server_log.h"
+#include "control/server/sysdb/server_own_system.h"
 #include "control/server/sysdb/server_replica_set.h"
 #include "control/server/sysdb/server_replicas.h"
 #include "platform/platform.h"
+
+/** Counts a port as open if it cannot be tried. */
+static bool
+is_open(const void *addr, socklen_t addr_bytes)
+{
+	int  fd = socket(((const struct sockaddr *)addr)->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool listens = fd < 0 || connect(fd, addr, addr_bytes) == 0;
+
+	if (fd >= 0)
+		close(fd);
+	return listens;
+}
 
 /** A server that runs has its own copy, and would write it over ours. */
 static int
@@ -29,13 +42,12 @@ check_stopped(struct cli *cli, const struct server_config *cfg)
 {
 	struct sockaddr_in at = {
 		.sin_family = AF_INET, .sin_port = htons((uint16_t)cfg->port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	int                fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool               runs = fd >= 0 && connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0;
+	struct sockaddr_storage of_iface;
 
-	if (fd >= 0)
-		close(fd);
-	return runs ? cli_fail(cli, CLI_FAILED, -DER_BUSY, "daos_server is running on this host: stop it first, on all hosts")
-		    : CLI_OK;
+	if (is_open(&at, sizeof(at)) || (cfg->control_iface != NULL && server_listen_addr(cfg, cfg->port, &of_iface) == 0 &&
+					 is_open(&of_iface, sizeof(of_iface))))
+		return cli_fail(cli, CLI_FAILED, -DER_BUSY, "daos_server is running on this host: stop it first, on all hosts");
+	return CLI_OK;
 }
 
 /** The database of a file: without what replicas add to it. */
@@ -130,6 +142,15 @@ db_path(const struct server_config *cfg, char *buf, size_t bytes)
 	snprintf(buf, bytes, "%s/daos_system.json", server_db_dir(cfg));
 }
 
+/** A file can be left from a system that was erased. Its versions then say nothing. */
+static bool
+is_preferred(const struct server_config *cfg, const json_t *copy, const json_t *db)
+{
+	bool is_copy_own = server_own_system_is(cfg, copy);
+
+	return is_copy_own != server_own_system_is(cfg, db) && db != NULL ? is_copy_own : server_db_is_newer(copy, db);
+}
+
 /** Reads the newer of this host's database and its copy. @ret_path names that file. Errors: as copy_read() of the database. */
 static int
 newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200], char *errors, size_t errors_bytes)
@@ -142,7 +163,7 @@ newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200]
 	rc = copy_read(c, ret_path, errors, errors_bytes);
 	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(cfg));
 	if ((rc != 0 && rc != -DER_NONEXIST) || copy_read(&kept, path, ignored, sizeof(ignored)) != 0 ||
-	    !server_db_is_newer(kept.db, rc == 0 ? c->db : NULL)) {
+	    !is_preferred(cfg, kept.db, rc == 0 ? c->db : NULL)) {
 		server_log_free(&kept.log);
 		return rc;
 	}

@@ -27,6 +27,21 @@ server_own_system_load(struct server *srv)
 	ctl_http_set_system_uuid(db_str(srv->ms->own_system, "uuid"));
 }
 
+bool
+server_own_system_is(const struct server_config *cfg, const json_t *db)
+{
+	char    path[4200], errors[4600];
+	json_t *doc;
+	bool    is_own;
+
+	snprintf(path, sizeof(path), "%s/" ID_FILE_NAME, server_db_dir(cfg));
+	if (server_file_read(path, &doc, errors, sizeof(errors)) != 0)
+		return false;
+	is_own = json_equal(json_object_get(doc, "uuid"), json_object_get(db, "uuid"));
+	json_decref(doc);
+	return is_own;
+}
+
 /** Takes @doc. A full disk must not stop the host, which learns the same again at each join. With ms->lock. */
 static void
 remember(struct server *srv, json_t *doc)

@@ -8,6 +8,8 @@
 #include "control/server/server.h"
 
 void server_own_system_load(struct server *srv);
+/** Does the file name the system of the database @db? This needs no running server. */
+bool server_own_system_is(const struct server_config *cfg, const json_t *db);
 /** Remembers @uuid unless it is empty. Puts the @names, which may be NULL, before the known ones. With or without the lock. */
 void server_own_system_learn(struct server *srv, const char *uuid, const json_t *names);
 /** Forgets the system once no engine of this host has a rank. Without the lock. */
