@@ -167,7 +167,7 @@ damage_list_run(struct cli *cli, struct damage_list *list)
 	struct daos_cli       *s = cli->data;
 	struct daos_prop_entry layout = {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE};
 	int                    err = daos_cont_query(s->coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &layout}, NULL);
-	bool                   is_posix = layout.dpe_val == DAOS_PROP_CO_LAYOUT_POSIX;
+	bool                   is_posix = layout.dpe_val == DAOS_PROP_CO_LAYOUT_POSIX, is_unclean = false;
 
 	if (err != 0)
 		return daos_cli_error(cli, "query of container", s->cont, err);
@@ -180,11 +180,11 @@ damage_list_run(struct cli *cli, struct damage_list *list)
 	if (err == 0)
 		err = unnamed_objects_add(list);
 	if (err == 0 && !cli->json && !list->may_lack_objects)
-		err = table_may_lack_objects(s->coh, &list->may_lack_objects);
+		err = table_may_lack_objects(s->coh, &is_unclean);
 	if (err != 0)
 		return daos_cli_error(cli, "objects of container", s->cont, err);
 	if (!cli->json)
-		summary_print(list, is_posix, list->may_lack_objects);
+		summary_print(list, is_posix, list->may_lack_objects || is_unclean);
 	if (fflush(stdout) != 0 || ferror(stdout))
 		return cli_fail(cli, CLI_FAILED, -DER_IO, "the list could not be written completely: %m");
 	return daos_cli_verdict(cli,
