@@ -264,6 +264,10 @@ def test_containers_linked_at_paths():
     (mnt / 'plain').mkdir()
     got = c.daos('cont', 'destroy', '-f', f'--path={mnt}/plain')
     assert got.rc != 0 and 'not a link to a container' in got.err, got
+    got = c.daos('cont', 'destroy', '-f', '--path=daos://sxb/inner/f')
+    assert got.rc != 0 and 'not a link to a container' in got.err and (mnt / 'link/f').read_text() == '1', got
+    c.cont('sxb', 'named')
+    c.daos('cont', 'destroy', '--path=daos://sxb/named/', check=True)
     got = c.daos('cont', 'destroy', f'--path={mnt}/link')
     assert got.rc != 0 and 'in use' in got.err, got
     for link in ('link', 'link2'):

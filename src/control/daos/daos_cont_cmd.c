@@ -599,6 +599,12 @@ run_query(struct cli *cli)
 
 /* ---- destroy, attributes ---- */
 
+static bool
+is_uri(const char *path)
+{
+	return strncmp(path, "daos:", strlen("daos:")) == 0;
+}
+
 /** The path itself stands for a container; it does not just lie in one. */
 static int
 check_link(const char *path)
@@ -606,6 +612,8 @@ check_link(const char *path)
 	struct duns_attr_t attr = {.da_flags = DUNS_NO_REVERSE_LOOKUP};
 	int                rc   = duns_resolve_path(path, &attr);
 
+	if (rc == 0 && is_uri(path) && attr.da_rel_path != NULL && attr.da_rel_path[strspn(attr.da_rel_path, "/")] != '\0')
+		rc = EINVAL; /* The flag does not apply to a URI. */
 	duns_destroy_attr(&attr);
 	return daos_errno_to_der(rc);
 }
@@ -624,7 +632,8 @@ run_destroy(struct cli *cli)
 	if (rc == CLI_OK) {
 		int err = daos_cont_destroy(s->poh, s->cont, cli_has(cli, "force"), NULL);
 
-		if (err == 0 && s->path != NULL && remove(s->path) != 0) /* in a mount it is shown as an empty directory now */
+		/* A mount shows the link as an empty directory now. */
+		if (err == 0 && s->path != NULL && !is_uri(s->path) && remove(s->path) != 0)
 			err = daos_errno_to_der(errno);
 		if (err != 0)
 			rc = history_explain_error(cli, "destroy container", err);
