@@ -5,9 +5,7 @@
 #include <daos_fs.h>
 #include <sys/statvfs.h>
 #include "base/util.h"
-
-/** Number of a file: unique in its container, 1 for the root. */
-ino_t dfs_oid2ino(daos_obj_id_t oid);
+#include "dfs/dfs_format.h"
 
 /**
  * As dfs_open(), with the owner of what is created, and its attributes.

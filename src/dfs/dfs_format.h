@@ -78,6 +78,13 @@ struct dfs_entry {
 	bool             is_pointer; /**< only a name: the entry of @oid is in its table, and no other member is set */
 };
 
+/** The number of a file: unique in its container, 1 for the root. */
+static inline ino_t
+dfs_oid2ino(daos_obj_id_t oid)
+{
+	return (ino_t)((oid.lo << 32) | (uint32_t)oid.hi);
+}
+
 static inline bool
 dfs_same_oid(daos_obj_id_t a, daos_obj_id_t b)
 {

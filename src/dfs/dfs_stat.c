@@ -37,12 +37,6 @@ dfs_ctime_at(dfs_t *dfs, struct timespec now)
 	return client_latest_time(dfs->coh, now);
 }
 
-ino_t
-dfs_oid2ino(daos_obj_id_t oid)
-{
-	return (ino_t)((oid.lo << 32) | (uint32_t)oid.hi);
-}
-
 /** What @oh is an open handle of: size, newest epoch, how much of it is there. */
 static int
 data_stat(dfs_t *dfs, mode_t mode, daos_handle_t oh, struct client_array_usage *ret_data)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands of `daos filesystem`: each is judged by what it changed, seen through a mount."""
-import os, stat, sys
+import os, shutil, stat, sys
 import pytest
 import cluster
 from cluster import tree
@@ -117,14 +117,42 @@ def test_a_copy_onto_another_path_of_its_source_keeps_it():
     for src, dst in ('daos://tank/twins/sub/f', part / 'f'), (part / 'f', 'daos://tank/twins/sub/f'), (whole / 'sub', links.parent):
         fs(c, 'copy', '--src', src, '--dst', dst, check=True)
         assert (whole / 'sub/f').read_bytes() == data and os.getxattr(whole / 'sub/f', 'user.s3') == b'{}', (src, dst)
-    assert fs(c, 'copy', '--src', links, '--dst', whole).rc == 1, 'a link replaces its own target'
-    assert (whole / 'sub/f').read_bytes() == data
+    shutil.copytree(links, whole / 'links/sub', symlinks=True)
+    for src in links, whole / 'links/sub':
+        assert fs(c, 'copy', '--src', src, '--dst', whole).rc == 1, 'a link replaces its own target'
+        assert (whole / 'sub/f').read_bytes() == data
     for changed in data[:-1] + bytes([data[-1] ^ 1]), data[:-1], data + b'more':  # A snapshot has the inode numbers of the present.
         (whole / 'sub/f').write_bytes(changed)
         fs(c, 'copy', '--src', whole / '.snapshots/then/sub/f', '--dst', 'daos://tank/twins/sub/f', check=True)
         assert (whole / 'sub/f').read_bytes() == data
     c.umount(part)
     c.umount(whole)
+
+
+def test_a_copy_of_the_parent_stays_in_its_destination():
+    c = system()
+    for name in 'up/src/below', 'up/dst/backup':
+        (c.dir / name).mkdir(parents=True)
+    (c.dir / 'up/src/f').write_text('new')
+    (c.dir / 'up/dst/f').write_text('old')
+    fs(c, 'copy', '--src', c.dir / 'up/src/below/..', '--dst', c.dir / 'up/dst/backup', check=True)
+    assert (c.dir / 'up/dst/f').read_text() == 'old' and (c.dir / 'up/dst/backup/f').read_text() == 'new'
+
+
+def test_a_copy_names_the_linked_containers_that_it_omits():
+    c = system()
+    c.cont('tank', 'linking')
+    mnt, plain = c.mount('tank', 'linking', name='linking'), c.dir / 'plain/scratch'
+    c.daos('cont', 'create', 'tank', 'linked', '--type', 'POSIX', f'--path={mnt}/scratch', check=True)
+    (mnt / 'own').write_text('own')
+    plain.mkdir(parents=True)
+    (plain / 'hidden').touch()
+    for src, dst in (mnt, c.dir / 'out'), (plain, mnt):
+        r = fs(c, 'copy', '--src', src, '--dst', dst)
+        assert r.rc == 1 and '/scratch is a link to another container' in r.err, r
+    assert (c.dir / 'out/own').read_text() == 'own' and (c.dir / 'out/scratch').is_dir()
+    fs(c, 'copy', '--ignore-unsupported', '--src', mnt, '--dst', c.dir / 'out', check=True)
+    c.umount(mnt)
 
 
 def test_scan_counts_files():

@@ -105,14 +105,21 @@ mode_of_copy(struct copy *c, const char *dst, const struct stat *st)
 	return mode & ~(mode_t)((made.st_uid != st->st_uid ? S_ISUID : 0) | (made.st_gid != st->st_gid ? S_ISGID : 0));
 }
 
+static bool
+may_be_same_object(ino_t a, ino_t b)
+{
+	return ((a ^ b) & OBJECT_INO_MASK) == 0;
+}
+
 /** A local path can lead into a container, through a link or the mount of a subdirectory. That mount names no container. */
 static bool
 may_be_same_file(const struct copy *c, const struct stat *of_src, const struct stat *of_dst)
 {
 	return (c->src->sys == NULL || c->dst->sys == NULL) && S_ISREG(of_dst->st_mode) &&
-	       ((of_src->st_ino ^ of_dst->st_ino) & OBJECT_INO_MASK) == 0;
+	       may_be_same_object(of_src->st_ino, of_dst->st_ino);
 }
 
+/** A target that is damaged where the source can be read differs from it. */
 static int
 compare_data(struct copy *c, struct place_file *from, struct place_file *to, bool *ret_is_equal)
 {
@@ -123,9 +130,13 @@ compare_data(struct copy *c, struct place_file *from, struct place_file *to, boo
 		int rc;
 
 		bytes = other_bytes = BUF_BYTES / 2;
-		rc = place_file_read(c->src, from, c->buf, off, &bytes) ?: place_file_read(c->dst, to, other, off, &other_bytes);
+		*ret_is_equal = false;
+		rc = place_file_read(c->src, from, c->buf, off, &bytes);
 		if (rc != 0)
 			return rc;
+		rc = place_file_read(c->dst, to, other, off, &other_bytes);
+		if (rc != 0)
+			return rc == EIO ? 0 : rc;
 		*ret_is_equal = (bytes == 0) == (other_bytes == 0) && memcmp(c->buf, other, MIN_OF(bytes, other_bytes)) == 0;
 		if (!*ret_is_equal || bytes == 0)
 			return 0;
@@ -168,7 +179,7 @@ check_target(struct copy *c, struct place_file *from, const char *src, const cha
 	     enum target *ret_target)
 {
 	struct stat   there;
-	daos_obj_id_t of_src, of_dst;
+	daos_obj_id_t of_dst;
 	int           rc = place_stat_target(c->dst, dst, &there);
 
 	*ret_target = rc == ENOENT ? TARGET_NEW : TARGET_OTHER;
@@ -178,10 +189,12 @@ check_target(struct copy *c, struct place_file *from, const char *src, const cha
 		return may_be_same_file(c, st, &there) ? compare_target(c, from, src, dst, st, ret_target) : 0;
 	if (rc == ENOENT || c->dst->sys == NULL)
 		return rc == ENOENT ? 0 : rc;
-	if (uuid_compare(c->src->cont_uuid, c->dst->cont_uuid) != 0)
+	if (c->src->sys != NULL && uuid_compare(c->src->cont_uuid, c->dst->cont_uuid) != 0)
 		return 0;
-	rc = place_object_id(c->src, src, 0, &of_src) ?: place_object_id(c->dst, dst, 0, &of_dst);
-	return rc ?: (dfs_same_oid(of_src, of_dst) ? EINVAL : 0);
+	rc = place_object_id(c->dst, dst, 0, &of_dst);
+	if (rc != 0 || !may_be_same_object(st->st_ino, dfs_oid2ino(of_dst)))
+		return rc;
+	return c->src->sys == NULL ? compare_target(c, from, src, dst, st, ret_target) : EINVAL;
 }
 
 static int
@@ -220,17 +233,22 @@ copy_file(struct copy *c, const char *src, const char *dst, const struct stat *s
 	return rc;
 }
 
-/** EINVAL: the link @src leads to @dst, which it would replace. */
+/** EINVAL: the link @src with the @text leads to @dst, which it would replace. */
 static int
-remove_for_link(struct copy *c, const char *src, const char *dst)
+check_link_target(struct copy *c, const char *src, const char *text, const char *dst)
 {
 	struct stat of_target, there;
 	int         rc = place_stat(c->dst, dst, &there);
 
-	if (rc == 0 && !S_ISLNK(there.st_mode) && place_stat_target(c->src, src, &of_target) == 0 &&
-	    (is_same_file(c, &of_target, &there) || may_be_same_file(c, &of_target, &there)))
+	if (rc != 0 || S_ISLNK(there.st_mode))
+		return rc;
+	/* On a mount, an absolute link leaves its container. */
+	if (text[0] == '/' && stat(text, &of_target) == 0 && may_be_same_object(of_target.st_ino, there.st_ino))
 		return EINVAL;
-	return rc ?: (place_remove(c->dst, dst) == 0 ? 0 : EEXIST);
+	rc = place_stat_target(c->src, src, &of_target);
+	if (rc == 0)
+		return is_same_file(c, &of_target, &there) || may_be_same_file(c, &of_target, &there) ? EINVAL : 0;
+	return rc == ENOENT || rc == ENOTDIR || rc == ELOOP || rc == EINVAL || rc == EACCES ? 0 : rc;
 }
 
 static int
@@ -241,8 +259,8 @@ copy_link(struct copy *c, const char *src, const char *dst)
 
 	if (rc == 0)
 		rc = place_symlink(c->dst, text, dst);
-	if (rc == EEXIST)
-		rc = remove_for_link(c, src, dst) ?: place_symlink(c->dst, text, dst);
+	if (rc == EEXIST && (rc = check_link_target(c, src, text, dst)) == 0)
+		rc = place_remove(c->dst, dst) == 0 ? place_symlink(c->dst, text, dst) : EEXIST;
 	c->stats.link_nr += rc == 0;
 	return note(c, dst, rc);
 }
@@ -265,13 +283,29 @@ copy_child(const char *name, void *arg)
 	return note(l->c, name, rc);
 }
 
+/** Only a mount crosses a link to another container. A copy would take it for empty, or hide files below it. */
+static int
+find_container_link(struct copy *c, struct place *p, const char *path, bool *is_link)
+{
+	char   value[DUNS_MAX_XATTR_LEN];
+	size_t bytes = sizeof(value);
+	int    rc = p->sys == NULL || *is_link ? ENODATA : place_xattr_get(p, path, DUNS_XATTR_NAME, value, &bytes);
+
+	if (rc != 0)
+		return rc == ENODATA || rc == ERANGE ? 0 : note(c, path, rc);
+	fprintf(stderr, "Not copied: %s is a link to another container. Copy to or from that container by itself\n", path);
+	c->stats.container_nr++;
+	*is_link = true;
+	return 0;
+}
+
 static int
 copy_dir(struct copy *c, char *src, char *dst, int depth, const struct stat *st)
 {
 	struct copy_level level = {.c = c, .src = src, .dst = dst, .depth = depth};
 	struct stat       there;
 	int               rc = place_mkdir(c->dst, dst, 0700); /* until all is in it */
-	bool              is_new = rc == 0, is_object;
+	bool              is_new = rc == 0, is_object, is_link = false;
 
 	if (rc == EEXIST && place_stat(c->dst, dst, &there) == 0 && S_ISDIR(there.st_mode))
 		rc = 0;
@@ -284,7 +318,11 @@ copy_dir(struct copy *c, char *src, char *dst, int depth, const struct stat *st)
 	if (rc == 0 && depth == 0)
 		rc = copy_s3_top(&c->s3, dst);
 	rc = note(c, dst, rc);
-	if (rc == 0)
+	if (rc == 0 && depth > 0)
+		rc = find_container_link(c, c->src, src, &is_link);
+	if (rc == 0 && !is_new)
+		rc = find_container_link(c, c->dst, dst, &is_link);
+	if (rc == 0 && !is_link)
 		rc = note(c, src, place_list(c->src, src, copy_child, &level));
 	if (rc == 0)
 		rc = copy_mode(c, dst, st->st_mode);
@@ -316,14 +354,14 @@ into_dir(const char *src, char *dst)
 {
 	char   name[PATH_MAX];
 	size_t len;
-	char  *slash;
+	char  *last;
 
 	snprintf(name, sizeof(name), "%s", src);
 	len = strlen(name);
 	while (len > 0 && name[len - 1] == '/')
 		name[--len] = '\0';
-	slash = strrchr(name, '/');
-	return len == 0 ? 0 : path_push(dst, slash != NULL ? slash + 1 : name, &len); /* of a root its contents go there */
+	last = strrchr(name, '/') != NULL ? strrchr(name, '/') + 1 : name;
+	return len == 0 || strcmp(last, "..") == 0 ? 0 : path_push(dst, last, &len); /* Without a name, the contents go there. */
 }
 
 static bool

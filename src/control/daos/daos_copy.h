@@ -8,6 +8,7 @@ struct copy_stats {
 	uint64_t dir_nr, file_nr, link_nr;
 	uint64_t mode_lost_nr; /**< whose permissions the destination cannot store */
 	uint64_t skipped_nr;   /**< neither file, directory nor link */
+	uint64_t container_nr; /**< links to other containers, which were not entered */
 };
 
 struct copy {

@@ -30,6 +30,10 @@ print(struct cli *cli, const struct copy *c)
 	int                      rc;
 
 	copy_s3_warn(&c->s3);
+	if (n->container_nr > 0 && !cli_has(cli, "ignore-unsupported"))
+		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
+				"the contents of %llu linked containers were not copied; --ignore-unsupported accepts that",
+				(unsigned long long)n->container_nr);
 	if (n->skipped_nr > 0 && !cli_has(cli, "ignore-unsupported"))
 		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
 				"%llu FIFOs, sockets or devices were not copied, but everything else was; "
