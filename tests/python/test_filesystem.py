@@ -131,6 +131,21 @@ def test_a_recursive_copy_omits_no_directory(daos, folder, monkeypatch, number):
     assert caught.value.errno == number
 
 
+def test_a_recursive_copy_to_a_missing_container_fails(daos, folder, pool):
+    if pool == 'local':
+        pytest.skip('an embedded system creates the container')
+    daos.pipe(f'{folder}/d/f', b'data')
+    with pytest.raises(FileNotFoundError, match='no container'):
+        daos.cp(f'{folder}/d', f'{pool}/mistyped/d', recursive=True)
+
+
+def test_a_download_of_nothing_keeps_its_destination(daos, folder, tmp_path):
+    (tmp_path / 'f').write_text('kept')
+    with pytest.raises(FileNotFoundError):
+        daos.get_file(f'{folder}/missing', str(tmp_path / 'f'))
+    assert (tmp_path / 'f').read_text() == 'kept'
+
+
 def test_a_walk_takes_no_unavailable_pool_for_empty(daos, pool, monkeypatch):
     def time_out(*args):
         raise OSError(errno.ETIMEDOUT, os.strerror(errno.ETIMEDOUT))

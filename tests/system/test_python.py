@@ -273,6 +273,17 @@ def test_wheel_on_an_embedded_system():
     run_package_tests(c, install_wheel(c), {'PYTHONPATH': '', 'LD_LIBRARY_PATH': '', 'DAOS_AGENT_DRPC_DIR': str(c.dir / 'nowhere')})
 
 
+def test_a_download_onto_a_mount_of_its_source_keeps_it():
+    c = system()
+    c.cont('tank', 'itself')
+    m = c.mount('tank', 'itself')
+    (m / 'f').write_text('kept')
+    (m / 'f').chmod(0o640)
+    c.run(DATA_PYTHON, '-c', f"import fsspec; fsspec.filesystem('daos').get('tank/itself/f', '{m}/f')", check=True)
+    assert os.listdir(m) == ['f'] and (m / 'f').read_text() == 'kept' and (m / 'f').stat().st_mode & 0o777 == 0o640
+    c.umount(m)
+
+
 def test_files_of_fsspec_on_a_mount():
     c = system()
     c.cont('tank', 'shared')

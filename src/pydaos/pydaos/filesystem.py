@@ -16,6 +16,7 @@ import posixpath
 import re
 import shutil
 import stat
+import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -41,6 +42,11 @@ def _is_skipped_by_walk(path: str, error: OSError) -> bool:
     if error.errno == errno.EPERM:  # the ACL of a pool or a container
         return path.count('/') < 2
     return error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG, errno.EACCES)
+
+
+def _may_be_same_file(ino: int, local: str) -> bool:
+    """A mount changes the 16 highest bits of an inode number."""
+    return os.path.isfile(local) and (os.stat(local).st_ino ^ ino) % (1 << 48) == 0
 
 
 def _ancestors(path: str) -> list[str]:
@@ -448,9 +454,33 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             raise failures[0]
         return {one: data for one, data in contents.items() if on_error == 'return' or not isinstance(data, OSError)}
 
+    def copy(self, *args: Any, **kwargs: Any) -> None:
+        """For a recursive copy, fsspec's own method ignores a missing destination as it ignores a source that has vanished."""
+        failures: list[OSError] = []
+        super().copy(*args, **{**kwargs, '_failures': failures})
+        if failures and kwargs.get('on_error') is None:
+            raise failures[0]
+
     def cp_file(self, path1: str, path2: str, **kwargs: Any) -> None:
-        if self.isdir(path1):
-            self.makedirs(path2, exist_ok=True)
-            return
-        with self.open(path1, 'rb', cache_type='none') as source, self.open(path2, 'wb') as target:
-            shutil.copyfileobj(source, target, DaosFile.DEFAULT_BLOCK_SIZE)
+        try:
+            if self.isdir(path1):
+                self.makedirs(path2, exist_ok=True)
+                return
+            with self.open(path1, 'rb', cache_type='none') as source, self.open(path2, 'wb') as target:
+                shutil.copyfileobj(source, target, DaosFile.DEFAULT_BLOCK_SIZE)
+        except FileNotFoundError as error:
+            if self.exists(path1):
+                kwargs.get('_failures', []).append(error)
+            raise
+
+    def get_file(self, rpath: str, lpath: Any, *args: Any, **kwargs: Any) -> None:
+        """fsspec's own method empties the local file before it opens the source. On a mount, that can be the source itself."""
+        if isinstance(lpath, (str, os.PathLike)) and os.path.exists(lpath) and not self.isdir(rpath):
+            self.open(rpath, 'rb').close()
+            if _may_be_same_file(self.info(rpath)['ino'], target := os.path.realpath(lpath)):
+                with tempfile.TemporaryDirectory(dir=os.path.dirname(target)) as folder:
+                    super().get_file(rpath, f'{folder}/new', *args, **kwargs)
+                    shutil.copymode(target, f'{folder}/new')
+                    os.replace(f'{folder}/new', target)
+                return
+        super().get_file(rpath, lpath, *args, **kwargs)
