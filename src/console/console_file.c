@@ -161,14 +161,11 @@ static int
 rename_to(dfs_t *dfs, const struct con_path *from, const char *to)
 {
 	struct con_path new;
-	struct stat st;
 	int         err = con_path_open(dfs, to, &new);
 
 	if (err != 0)
 		return err;
-	err = dfs_stat(dfs, new.parent, new.name, &st) == 0 ? EEXIST : 0;
-	if (err == 0)
-		err = dfs_move(dfs, from->parent, from->name, new.parent, new.name, NULL);
+	err = con_path_rename_new(dfs, from, &new);
 	con_path_close(&new);
 	return err;
 }

@@ -327,7 +327,8 @@ finish_upload(const struct con_req *r, struct upload *u, bool replace)
 		return err;
 	memcpy(part.name, u->part, sizeof(part.name));
 	con_path_own(u->place.dfs, &part, r->session->user);
-	err = dfs_move(u->place.dfs, u->to.parent, u->part, u->to.parent, u->to.name, NULL);
+	err = replace ? dfs_move(u->place.dfs, u->to.parent, u->part, u->to.parent, u->to.name, NULL)
+		      : con_path_rename_new(u->place.dfs, &part, &u->to);
 	if (err == 0)
 		u->part[0] = '\0';
 	return err;

@@ -6,6 +6,7 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include "dfs/dfs_ext.h"
 
 int
 con_path_open(dfs_t *dfs, const char *path, struct con_path *ret)
@@ -51,4 +52,13 @@ con_path_own(dfs_t *dfs, const struct con_path *p, const char *user)
 
 	if (getpwnam_r(user, &pw, buf, sizeof(buf), &found) == 0 && found != NULL)
 		(void)dfs_chown(dfs, p->parent, p->name, found->pw_uid, found->pw_gid, O_NOFOLLOW);
+}
+
+int
+con_path_rename_new(dfs_t *dfs, const struct con_path *from, const struct con_path *to)
+{
+	struct dfs_gone nothing;
+	daos_obj_id_t   moved;
+
+	return dfs_rename(dfs, from->parent, from->name, to->parent, to->name, RENAME_NOREPLACE, &moved, &nothing);
 }

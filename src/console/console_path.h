@@ -16,3 +16,5 @@ int  con_path_open(dfs_t *dfs, const char *path, struct con_path *ret) MUST_CHEC
 void con_path_close(struct con_path *p);
 /** What was made belongs to the user, if this host knows them; else to who runs the console. */
 void con_path_own(dfs_t *dfs, const struct con_path *p, const char *user);
+/** Renames @from, and replaces nothing. Errors: EEXIST */
+int con_path_rename_new(dfs_t *dfs, const struct con_path *from, const struct con_path *to) MUST_CHECK;
