@@ -8,6 +8,7 @@
 
 #define DS3_META_BUCKET "_METADATA"
 #define DS3_LATEST      "[" DS3_LATEST_INSTANCE "]"
+#define DS3_TEMPORARY_BYTES 48
 /* These attribute names are those of public DAOS, so that its programs can read our data. */
 #define DS3_BUCKET_ATTR "rgw_info"
 #define DS3_ENTRY_XATTR "rgw_entry"
@@ -46,3 +47,7 @@ int ds3_info_get(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *encoded, si
 int ds3_info_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *encoded, size_t length);
 /** Opens the directory of @key, and returns the last name of the key. @param create  create missing directories */
 int ds3_parent_open(dfs_t *dfs, const char *key, bool create, dfs_obj_t **ret_dir, const char **ret_name);
+/** Creates or replaces a symbolic link in one step. After a failure, the old one stays. */
+int ds3_link_replace(dfs_t *dfs, dfs_obj_t *dir, const char *name, const char *text);
+/** Returns a name that no other client uses. */
+void ds3_temporary_name(char ret_name[DS3_TEMPORARY_BYTES]);

@@ -142,12 +142,39 @@ ds3_obj_destroy(const char *key, ds3_bucket_t *ds3b)
 	return -rc;
 }
 
+void
+ds3_temporary_name(char ret_name[DS3_TEMPORARY_BYTES])
+{
+	char   text[DAOS_UUID_STR_SIZE];
+	uuid_t id;
+
+	uuid_generate_random(id);
+	uuid_unparse_lower(id, text);
+	snprintf(ret_name, DS3_TEMPORARY_BYTES, ".ds3-%s", text);
+}
+
+int
+ds3_link_replace(dfs_t *dfs, dfs_obj_t *dir, const char *name, const char *text)
+{
+	char       temporary[DS3_TEMPORARY_BYTES];
+	dfs_obj_t *link;
+	int        rc = dfs_open(dfs, dir, name, S_IFLNK | 0777, O_RDWR | O_CREAT | O_EXCL, 0, 0, text, &link);
+
+	if (rc != EEXIST)
+		return rc ?: dfs_release(link);
+	ds3_temporary_name(temporary);
+	rc = dfs_open(dfs, dir, temporary, S_IFLNK | 0777, O_RDWR | O_CREAT | O_EXCL, 0, 0, text, &link);
+	if (rc == 0 && (rc = dfs_release(link) ?: dfs_move(dfs, dir, temporary, dir, name, NULL)) != 0)
+		(void)dfs_remove(dfs, dir, temporary, false, NULL);
+	return rc;
+}
+
 int
 ds3_obj_mark_latest(const char *key, ds3_bucket_t *ds3b)
 {
 	char        link_name[DFS_MAX_NAME + sizeof(DS3_LATEST)];
 	const char *name, *bracket;
-	dfs_obj_t  *dir, *link;
+	dfs_obj_t  *dir;
 	int         rc = ds3b == NULL ? EINVAL : check_key(key);
 
 	if (rc == 0 && is_latest(key))
@@ -159,11 +186,7 @@ ds3_obj_mark_latest(const char *key, ds3_bucket_t *ds3b)
 	bracket = strrchr(name, '[');
 	snprintf(link_name, sizeof(link_name), "%.*s%s",
 		 bracket == NULL ? (int)MIN_OF(strlen(name), (size_t)DFS_MAX_NAME) : (int)(bracket - name), name, DS3_LATEST);
-	rc = dfs_remove(ds3b->dfs, dir, link_name, false, NULL);
-	if (rc == 0 || rc == ENOENT)
-		rc = dfs_open(ds3b->dfs, dir, link_name, S_IFLNK | 0777, O_RDWR | O_CREAT | O_EXCL, 0, 0, name, &link);
-	if (rc == 0)
-		rc = dfs_release(link);
+	rc = ds3_link_replace(ds3b->dfs, dir, link_name, name);
 	if (dir != NULL)
 		(void)dfs_release(dir);
 	return -rc;

@@ -27,41 +27,56 @@ name_remove(ds3_t *ds3, enum ds3_dir dir, const char *name)
 static int
 index_add(ds3_t *ds3, enum ds3_dir dir, const char *name, const char *user)
 {
-	char       text[DS3_MAX_USER_NAME + 16];
-	dfs_obj_t *link;
-	int        rc = name_remove(ds3, dir, name);
+	char text[DS3_MAX_USER_NAME + 16];
 
 	snprintf(text, sizeof(text), "../users/%s", user);
-	if (rc == 0)
-		rc = dfs_open(ds3->meta, ds3->dirs[dir], name, S_IFLNK | 0777, O_RDWR | O_CREAT | O_EXCL, 0, 0, text, &link);
-	return rc != 0 ? rc : dfs_release(link);
+	return ds3_link_replace(ds3->meta, ds3->dirs[dir], name, text);
 }
 
+static bool
+has_access_id(const struct ds3_user_info *info, const char *id)
+{
+	for (size_t i = 0; i < info->access_ids_nr; i++)
+		if (strcmp(info->access_ids[i], id) == 0)
+			return true;
+	return false;
+}
+
+/** Removes the entries of @info that @kept does not have. */
 static int
-indexes_remove(ds3_t *ds3, const struct ds3_user_info *info)
+indexes_remove(ds3_t *ds3, const struct ds3_user_info *info, const struct ds3_user_info *kept)
 {
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < info->access_ids_nr; i++)
-		rc = name_remove(ds3, DS3_ACCESS_KEYS, info->access_ids[i]);
-	if (rc == 0 && info->email != NULL && info->email[0] != '\0')
+		if (!has_access_id(kept, info->access_ids[i]))
+			rc = name_remove(ds3, DS3_ACCESS_KEYS, info->access_ids[i]);
+	if (rc == 0 && info->email != NULL && info->email[0] != '\0' &&
+	    (kept->email == NULL || strcmp(kept->email, info->email) != 0))
 		rc = name_remove(ds3, DS3_EMAILS, info->email);
 	return rc;
 }
 
+/** The file is written in the root, where no list of users finds it. So a failure keeps the old record. */
 static int
 user_store(ds3_t *ds3, const char *name, struct ds3_user_info *info)
 {
+	char        temporary[DS3_TEMPORARY_BYTES];
 	daos_size_t size = info->encoded_length;
 	dfs_obj_t  *file;
 	int         rc;
 
-	rc = dfs_open(ds3->meta, ds3->dirs[DS3_USERS], name, S_IFREG | 0600, O_RDWR | O_CREAT | O_TRUNC, 0, 0, NULL, &file);
+	ds3_temporary_name(temporary);
+	rc = dfs_open(ds3->meta, NULL, temporary, S_IFREG | 0600, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, &file);
 	if (rc != 0)
 		return rc;
 	if (size > 0)
 		rc = ds3_io(ds3->meta, file, info->encoded, 0, &size, true, NULL);
 	(void)dfs_release(file);
+	if (rc == 0)
+		rc = dfs_move(ds3->meta, NULL, temporary, ds3->dirs[DS3_USERS], name, NULL);
+	if (rc != 0)
+		(void)dfs_remove(ds3->meta, NULL, temporary, false, NULL);
 	return rc;
 }
 
@@ -70,14 +85,14 @@ ds3_user_set(const char *name, struct ds3_user_info *info, struct ds3_user_info 
 {
 	int rc = user_check(name, info, ds3);
 
-	if (rc == 0 && old_info != NULL)
-		rc = indexes_remove(ds3, old_info);
 	if (rc == 0)
 		rc = user_store(ds3, name, info);
 	for (size_t i = 0; rc == 0 && i < info->access_ids_nr; i++)
 		rc = index_add(ds3, DS3_ACCESS_KEYS, info->access_ids[i], name);
 	if (rc == 0 && info->email != NULL && info->email[0] != '\0')
 		rc = index_add(ds3, DS3_EMAILS, info->email, name);
+	if (rc == 0 && old_info != NULL)
+		rc = indexes_remove(ds3, old_info, info);
 	return ds3_done(rc, ev);
 }
 
@@ -87,7 +102,7 @@ ds3_user_remove(const char *name, struct ds3_user_info *info, ds3_t *ds3, daos_e
 	int rc = user_check(name, info, ds3);
 
 	if (rc == 0)
-		rc = indexes_remove(ds3, info);
+		rc = indexes_remove(ds3, info, &(struct ds3_user_info){0});
 	if (rc == 0)
 		rc = name_remove(ds3, DS3_USERS, name);
 	return ds3_done(rc, ev);

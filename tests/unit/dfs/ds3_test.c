@@ -16,10 +16,26 @@
 
 static struct testcluster *tc;
 static ds3_t              *ds3;
+static bool                is_full;                 /* Writes and new links fail. */
 static int                 next_attr_rc, latest_rc; /* the errors of the next read of an attribute, and of lookups of "[latest]" */
 
 typeof(daos_cont_get_attr) __real_daos_cont_get_attr, __wrap_daos_cont_get_attr;
 typeof(dfs_lookup_rel)     __real_dfs_lookup_rel, __wrap_dfs_lookup_rel;
+typeof(dfs_open)           __real_dfs_open, __wrap_dfs_open;
+typeof(dfs_write)          __real_dfs_write, __wrap_dfs_write;
+
+int
+__wrap_dfs_open(dfs_t *dfs, dfs_obj_t *dir, const char *name, mode_t mode, int flags, daos_oclass_id_t class,
+		daos_size_t chunk_bytes, const char *text, dfs_obj_t **obj)
+{
+	return is_full && S_ISLNK(mode) ? ENOSPC : __real_dfs_open(dfs, dir, name, mode, flags, class, chunk_bytes, text, obj);
+}
+
+int
+__wrap_dfs_write(dfs_t *dfs, dfs_obj_t *file, d_sg_list_t *sgl, daos_off_t off, daos_event_t *ev)
+{
+	return is_full ? ENOSPC : __real_dfs_write(dfs, file, sgl, off, ev);
+}
 
 int
 __wrap_daos_cont_get_attr(daos_handle_t coh, int n, char const *const names[], void *const bufs[], size_t sizes[], daos_event_t *ev)
@@ -116,6 +132,14 @@ users_have_names_emails_and_keys(void **state)
 	assert_int_equal(ds3_user_get("ann", &small, ds3, NULL), -ERANGE);
 	assert_int_equal(small.encoded_length, 6);
 	check_user(ds3_user_get, "../access_keys/id1", NULL);
+
+	is_full = true;
+	assert_int_equal(ds3_user_set("ann", &moved, &ann, ds3, NULL), -ENOSPC);
+	is_full = false;
+	check_user(ds3_user_get_by_key, "id2", "of ann");
+	assert_int_equal(ds3_user_set("ann", &ann, &ann, ds3, NULL), 0);
+	check_user(ds3_user_get_by_key, "id2", "of ann");
+	check_user(ds3_user_get_by_email, "ann@home", "of ann");
 
 	assert_int_equal(ds3_user_set("ann", &moved, &ann, ds3, NULL), 0);
 	check_user(ds3_user_get, "ann", "ann");
@@ -363,6 +387,11 @@ objects_with_folders_and_versions(void **state)
 		put(b, (const char *[]){"dir/a", "dir-a", "dir/sub/b", "z", "v[1]", "v[2]"}[i]);
 	check_object(b, "dir/sub/b", "dir/sub/b");
 	check_object(b, "/dir/a", "dir/a");
+	assert_int_equal(ds3_obj_mark_latest("v[1]", b), 0);
+	is_full = true;
+	assert_int_equal(ds3_obj_mark_latest("v[2]", b), -ENOSPC);
+	is_full = false;
+	check_object(b, "v[latest]", "v[1]");
 	assert_int_equal(ds3_obj_mark_latest("v[2]", b), 0);
 	check_object(b, "v[latest]", "v[2]");
 	check_object(b, "z[latest]", "z");

@@ -45,7 +45,7 @@ if is_variable('testcluster_dep')
   endforeach
   test('dfs/ds3',
     executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=daos_cont_get_attr,--wrap=dfs_lookup_rel'),
+      link_args: '-Wl,--wrap=daos_cont_get_attr,--wrap=dfs_lookup_rel,--wrap=dfs_open,--wrap=dfs_write'),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
   test('dfs/quota',
     executable('dfs_quota_test', 'dfs_quota_test.c', 'dfs_mounted.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
