@@ -638,6 +638,7 @@ create_container(struct s3_connection *conn, void *arg)
 	daos_handle_t    coh;
 	uuid_t           uuid;
 	dfs_t           *dfs;
+	bool             is_unused;
 
 	c->error = dfs_cont_create_sorted(conn->poh, &uuid, &coh, &dfs);
 	if (c->error != 0)
@@ -646,10 +647,13 @@ create_container(struct s3_connection *conn, void *arg)
 	if (c->error == 0 && c->with_object_lock)
 		c->error = dfs_add_feature(dfs, DFS_FEATURE_OBJECT_LOCK);
 	(void)dfs_umount(dfs);
-	if (c->error == 0)
+	is_unused = c->error != 0;
+	if (c->error == 0) {
 		c->error = set_label(coh, c->name);
+		is_unused = c->error == EEXIST || c->error == ENOSPC; /* After a lost reply, other gateways may serve the bucket. */
+	}
 	(void)daos_cont_close(coh, NULL);
-	if (c->error != 0) {
+	if (is_unused) {
 		uuid_unparse_lower(uuid, id);
 		(void)daos_cont_destroy(conn->poh, id, 0, NULL);
 	}
