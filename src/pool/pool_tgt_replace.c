@@ -79,6 +79,23 @@ check_service(const struct mgmt_pool *pool)
 	return rc == -DER_NONEXIST ? -DER_NOTREPLICA : rc;
 }
 
+/** A replica that has not started can be the only one. Errors: those of check_service() */
+MAY_YIELD static int
+check_stopped_replica(struct ds_pool *pool, uint32_t idx)
+{
+	struct mgmt_pool named = {0};
+	int              rc;
+
+	if (rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid) != NULL ||
+	    bio_dev_fault(dss_self()->dx_store.devs[idx]) == BIO_FAULT_ABSENT ||
+	    !dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, BIO_TGT_SYS))
+		return 0;
+	uuid_copy(named.uuid.b, pool->sp_uuid);
+	rc = ds_pool_svc_ranks(pool, &named.svc_ranks) ?: check_service(&named);
+	d_rank_list_free(named.svc_ranks);
+	return rc;
+}
+
 /** The service refuses a target that its map lacks, so this tries fewer and fewer. In the end, the rank is not in the pool. */
 MAY_YIELD static int
 note_all_lost(const struct mgmt_pool *pool, struct crt_u32_array tgts)
@@ -312,6 +329,8 @@ give_up(struct engine *eng, uint32_t idx, const struct pools *pools)
 	struct bio_dev *dev = dss_self()->dx_store.devs[idx];
 	int             rc = bio_dev_fault(dev) == BIO_FAULT_ABSENT ? note_unknown_lost(eng) : 0;
 
+	for (uint32_t i = 0; i < pools->nr && rc == 0; i++)
+		rc = check_stopped_replica(pools->v[i], idx);
 	for (uint32_t i = 0; i < pools->nr && rc == 0; i++)
 		rc = has_only_replica_on(pools->v[i], idx) ? -DER_BUSY : note_lost(pools->v[i], idx);
 	return rc;

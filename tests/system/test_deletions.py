@@ -261,11 +261,34 @@ def test_a_pool_that_does_not_open_is_not_taken_for_empty():
         assert has_data(c, 'serviceless') and has_data(c, 'closed')
 
 
-def test_a_mark_of_unfinished_shards_erases_no_unreadable_shard_of_another_disk():
-    class TwoDisks(Cluster):
-        def server_config(self, i):
-            return super().server_config(i).replace(f'{self.dir}/disk0', f'{self.dir}/disk0, {self.dir}/second')
+class TwoDisks(Cluster):
+    def server_config(self, i):
+        return super().server_config(i).replace(f'{self.dir}/disk0', f'{self.dir}/disk0, {self.dir}/second')
 
+
+def test_the_disk_of_a_service_that_does_not_start_is_kept():
+    def invert():
+        c.dmg('system', 'stop', '--force', check=True)
+        invert_metadata(c.dir / 'disk0', pool, SERVICE)
+        c.dmg('system', 'start', check=True)
+
+    with TwoDisks(targets=1) as c:
+        c.up()
+        c.pool('filler', '100MB')
+        pool = pool_with_data(c, 'tank')
+        c.dmg('pool', 'destroy', 'filler', check=True)
+        assert {target for target, _ in blobs_of(c.dir / 'disk0', pool)} == {SERVICE}
+        invert()
+        [host] = c.dmg('-j', 'storage', 'query', 'list-devices', check=True).json['response']['host_responses'].values()
+        [disk] = (d['uuid'] for d in host['bdevs'] if d['path'].endswith('disk0'))
+        c.dmg('storage', 'set', 'nvme-faulty', '--force', '-l', 'localhost:10001', '--uuid', disk, check=True)
+        result = c.dmg('storage', 'remove', 'disk', '-l', 'localhost:10001', disk)
+        assert result.rc == 1 and 'last copy of a whole pool' in result.err, result
+        invert()
+        assert has_data(c, 'tank')
+
+
+def test_a_mark_of_unfinished_shards_erases_no_unreadable_shard_of_another_disk():
     with TwoDisks(targets=1, disk='512MiB') as c:
         c.up()
         unfinished, used = c.pool('unfinished', '100MB')['uuid'], pool_with_data(c, 'used')
