@@ -116,6 +116,18 @@ def test_the_checker_does_not_act_on_an_old_report():
         assert has_data(c, 'tank')
 
 
+def test_the_checker_discards_only_the_pools_that_were_named():
+    with Cluster() as c:
+        c.up()
+        junk, kept = (pool_with_data(c, label) for label in ('junk', 'kept'))
+        c.dmg('check', 'enable', check=True)
+        with edited(c) as db:
+            db['pools'].clear()
+        assert c.dmg('check', 'start', '-p', 'POOL_NONEXIST_ON_MS:DISCARD', '').rc == 2
+        check_pools(c, '--find-orphans', '-p', 'POOL_NONEXIST_ON_MS:DISCARD', 'junk')
+        assert pools_on_disks(c) == {kept} != {junk}
+
+
 def test_a_pool_without_its_service_is_not_taken_for_empty():
     with Cluster(engines=2) as c:
         c.up()
@@ -184,6 +196,18 @@ def test_a_format_spares_the_engines_that_are_merely_stopped():
         (c.dir / 'disk0').unlink()
         assert erased_by('--replace', rc=1) == [0]
         assert erased_by() == [0, 1]
+
+
+def test_a_format_spares_a_disk_that_has_taken_the_name_of_another_engines():
+    with TwoEngines(targets=1, disk='256MiB') as c:
+        c.start_server()
+        c.dmg('storage', 'format', check=True)
+        c.dmg('system', 'stop', check=True)
+        before = c.identities()
+        (c.dir / 'disk1').rename(c.dir / 'disk0')
+        refused = c.dmg('storage', 'format', '--force', '--replace', '--engines', '0')
+        assert refused.rc == 1 and 'data of engine 1' in refused.out + refused.err, refused
+        assert c.dmg('storage', 'format', '--force', '--replace').rc == 1 and c.identities() == before
 
 
 def test_a_format_spares_an_engine_that_lacks_one_of_its_disks():
@@ -323,5 +347,9 @@ def test_a_forced_format_needs_a_host_while_the_management_service_is_away():
         c.stop('server0')
         identity = (c.dir / 'engine2/superblock.json').read_text()
         refused = c.dmg('storage', 'format', '--force')
+        assert (c.dir / 'engine2/superblock.json').read_text() == identity
+        assert refused.rc == 1 and 'Name the host with -l' in refused.err, refused
+        (c.dir / 'dmg.yml').write_text(f'hostlist: [localhost:10003]\ndiscover_hosts: true\n{c.transport("admin")}\n')
+        refused = c.dmg('storage', 'format', '--force', '--replace')
         assert (c.dir / 'engine2/superblock.json').read_text() == identity
         assert refused.rc == 1 and 'Name the host with -l' in refused.err, refused

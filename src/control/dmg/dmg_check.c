@@ -95,6 +95,8 @@ run_start(struct cli *cli)
 	int     rc = put_policies(cli, cli_get(cli, "policies"), req);
 
 	put_args(cli, req, "pools");
+	if (rc == CLI_OK && cli->arg_nr > 0 && json_array_size(json_object_get(req, "pools")) == 0)
+		rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "the name of the pool is empty; to check all pools, omit the argument");
 	if (rc == CLI_OK)
 		rc = put_switch(cli, "failout", req);
 	if (rc == CLI_OK)

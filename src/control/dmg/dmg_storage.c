@@ -764,7 +764,11 @@ check_hosts_are_named(struct cli *cli)
 		return rc;
 	answers = json_object_get(resp, "host_responses");
 	errors = json_object_get(resp, "host_errors");
-	json_object_del(errors, "discover_hosts"); /* That is no host. */
+	if (json_object_get(errors, "discover_hosts") != NULL) {
+		json_decref(resp);
+		return cli_fail(cli, CLI_FAILED, -DER_BUSY,
+				"the management service does not list the hosts. Nothing was formatted. Name the host with -l");
+	}
 	host_nr = json_object_size(answers) + json_object_size(errors);
 	is_in_use |= json_object_size(errors) > 0;
 	json_object_foreach(answers, host, one)

@@ -228,6 +228,20 @@ method_check_get_policy(struct server *srv, json_t *req, struct answer *a)
 
 /* ---- reports ---- */
 
+/** Is the pool among those named? */
+static bool
+is_named(const json_t *named, const char *uuid, const char *label)
+{
+	json_t *one;
+	size_t  i;
+
+	json_array_foreach(named, i, one)
+		if (json_is_string(one) &&
+		    (strcasecmp(json_string_value(one), uuid) == 0 || strcmp(json_string_value(one), label) == 0))
+			return true;
+	return json_array_size(named) == 0;
+}
+
 /** What the policy says: a choice of the class, or CHECK_INTERACT. */
 static enum check_action
 decide(const struct check *check, const struct check_found *found)
@@ -236,6 +250,10 @@ decide(const struct check *check, const struct check_found *found)
 
 	if (action == CHECK_DEFAULT)
 		action = found->instead != CHECK_DEFAULT ? found->instead : check_choice(found->class, 0)->action;
+	/* --find-orphans also finds pools that the administrator has not named. */
+	if (action == CHECK_DISCARD && found->class == CHECK_POOL_NONEXIST_ON_MS &&
+	    !is_named(check->pools, found->pool, found->label ?: ""))
+		action = CHECK_INTERACT;
 	return action == CHECK_INTERACT && check->automatic ? CHECK_IGNORE : action;
 }
 
@@ -377,20 +395,6 @@ check_report(struct check *check, const struct check_found *found, const char *f
 }
 
 /* ---- a check ---- */
-
-/** Is the pool among those named? */
-static bool
-is_named(const json_t *named, const char *uuid, const char *label)
-{
-	json_t *one;
-	size_t  i;
-
-	json_array_foreach(named, i, one)
-		if (json_is_string(one) &&
-		    (strcasecmp(json_string_value(one), uuid) == 0 || strcmp(json_string_value(one), label) == 0))
-			return true;
-	return json_array_size(named) == 0;
-}
 
 /** Forgets earlier reports of the pools. */
 static void

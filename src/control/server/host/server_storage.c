@@ -304,20 +304,32 @@ has_intact_disks(const struct server_engine *eng)
 	return intact;
 }
 
-/** An engine serves with any of its disks. */
+/** Has a path in the configuration of @at a disk of @owner, or of any engine if that is NULL? A boot can change the names of disks. */
 static bool
-has_any_disk(const struct server_engine *eng)
+has_disk_of(const struct server_engine *at, const struct server_engine *owner)
 {
-	json_t          *devs = engine_devices(eng), *dev;
+	json_t          *devs = engine_devices(at), *dev;
 	bool             has = false;
 	struct bio_probe probe;
 	size_t           i;
 
 	json_array_foreach(devs, i, dev) {
 		bio_probe_content(db_str(dev, "path"), &probe);
-		has = has || (probe.content == BIO_CONTENT_OURS && !uuid_is_null(probe.owner));
+		has = has || (probe.content == BIO_CONTENT_OURS && !uuid_is_null(probe.owner) &&
+			      (owner == NULL || uuid_compare(probe.owner, owner->uuid) == 0));
 	}
 	json_decref(devs);
+	return has;
+}
+
+/** An engine serves with any of its disks. */
+static bool
+has_any_disk(const struct server_engine *eng)
+{
+	bool has = has_disk_of(eng, NULL);
+
+	for (uint32_t i = 0; i < eng->srv->cfg->engines_count && !has; i++)
+		has = has_disk_of(&eng->srv->engines[i], eng);
 	return has;
 }
 
@@ -345,25 +357,28 @@ hold_stopped(struct server_engine *eng, bool force, bool *ret_wanted)
 	return is_held && (!force || server_engine_wait(eng, false, JOIN_TIMEOUT_S) == 0);
 }
 
+static int
+refuse_running(struct server_engine *eng, char *error, size_t error_bytes)
+{
+	pthread_mutex_lock(&eng->srv->lock);
+	snprintf(error, error_bytes,
+		 "the engine is running (%s) and cannot be formatted; to replace its storage, first stop it with `dmg system stop "
+		 "--ranks RANK`",
+		 engine_state_name(eng->state));
+	pthread_mutex_unlock(&eng->srv->lock);
+	return -DER_BUSY;
+}
+
 /** Formatted, the engine starts. 0, or why not. */
 static int
 format_engine(struct server_engine *eng, bool force, bool replace, char *error, size_t error_bytes)
 {
-	struct server    *srv = eng->srv;
-	enum engine_state state;
-	bool              wanted, runs = !hold_stopped(eng, force, &wanted);
-	int               rc;
+	struct server *srv = eng->srv;
+	bool           wanted;
+	int            rc;
 
-	pthread_mutex_lock(&srv->lock);
-	state = eng->state;
-	pthread_mutex_unlock(&srv->lock);
-	if (runs) {
-		snprintf(error, error_bytes,
-			 "the engine is running (%s) and cannot be formatted; to replace its storage, first stop it with `dmg "
-			 "system stop --ranks RANK`",
-			 engine_state_name(state));
-		return -DER_BUSY;
-	}
+	if (!hold_stopped(eng, force, &wanted))
+		return refuse_running(eng, error, error_bytes);
 	rc = server_engine_format(eng, force, replace, error, error_bytes);
 	pthread_mutex_lock(&srv->lock);
 	if (rc != 0) {
@@ -433,8 +448,12 @@ spare_intact(struct server *srv, bool replace, struct format *formats)
 	uint32_t nr = srv->cfg->engines_count, intact_nr = 0;
 
 	for (uint32_t i = 0; i < nr; i++) {
-		if (srv->engines[i].pid != 0 || !has_any_disk(&srv->engines[i]))
+		if (!has_any_disk(&srv->engines[i]))
 			continue;
+		if (srv->engines[i].pid != 0) { /* It may end while another engine is formatted. */
+			formats[i].rc = refuse_running(&srv->engines[i], formats[i].error, sizeof(formats[i].error));
+			continue;
+		}
 		intact_nr += has_intact_disks(&srv->engines[i]);
 		formats[i].rc = -DER_EXIST;
 		snprintf(
@@ -444,6 +463,26 @@ spare_intact(struct server *srv, bool replace, struct format *formats)
 	}
 	for (uint32_t i = 0; i < nr && intact_nr == nr && !replace; i++)
 		formats[i].rc = 0;
+}
+
+/** A format erases the paths of its engine. It must not reach a disk of an engine that is to keep its data. */
+static void
+spare_others_disks(struct server *srv, struct format *formats)
+{
+	uint32_t nr = srv->cfg->engines_count;
+
+	for (uint32_t round = 0; round < nr; round++) /* An engine that is spared now can have a disk at the path of a third. */
+		for (uint32_t i = 0; i < nr; i++)
+			for (uint32_t kept = 0; kept < nr && formats[i].is_chosen && formats[i].rc == 0; kept++) {
+				if ((formats[kept].is_chosen && formats[kept].rc == 0) ||
+				    !has_disk_of(&srv->engines[i], &srv->engines[kept]))
+					continue;
+				formats[i].rc = -DER_EXIST;
+				snprintf(formats[i].error, sizeof(formats[i].error),
+					 "a disk in its bdev_list holds data of engine %u, so it was not formatted; correct the "
+					 "names in bdev_list",
+					 kept);
+			}
 }
 
 static int
@@ -481,6 +520,8 @@ method_storage_format(struct server *srv, json_t *req, struct answer *a)
 	}
 	if (force && named == NULL && nr > 1)
 		spare_intact(srv, replace, done);
+	if (force)
+		spare_others_disks(srv, done);
 	for (i = 0; i < nr; i++)
 		if (done[i].is_chosen && done[i].rc == 0)
 			done[i].rc = format_engine(&srv->engines[i], force, replace, done[i].error, sizeof(done[i].error));
