@@ -77,6 +77,7 @@ def test_in_a_file():
     with Auto() as c:
         image = c.dir / 'disk.img'
         image.write_bytes(b'my thesis')
+        c.refused('--storage is empty', '--storage', '')
         c.refused('smaller than 256 MiB', '--storage', image)
         subprocess.run(['truncate', '-s', '1G', image], check=True)
         c.refused('is not empty', '--storage', image)

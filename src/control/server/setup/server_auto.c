@@ -230,6 +230,8 @@ plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t by
 	char        whole[PATH_MAX - 64], device[PATH_MAX];
 	int         rc = 0;
 
+	if (path[0] == '\0')
+		return fail(error, bytes, -DER_INVAL, "--storage is empty; name a folder or a disk");
 	if (path[0] != '/') {
 		char cwd[PATH_MAX];
 
