@@ -18,6 +18,8 @@ alive() {
 	stat=${stat##*) }
 	[ "${stat:0:1}" != Z ]
 }
+# is_ours PID: after a boot, another program can have a PID that was recorded before.
+is_ours() { alive "$1" && grep -qsazE '(^|/)(daos_server|daos_agent|daos_s3|dfuse)$' "/proc/$1/cmdline"; }
 pid_of() { cat "$state/pid/$1" 2>/dev/null || true; }
 # By the table of mounts: a mount whose dfuse has died cannot be examined, but has to be unmounted.
 mounted() { grep -qsF " ${mnt// /\\040} " /proc/self/mounts; }
@@ -36,7 +38,7 @@ start() {
 end() {
 	local pid tries
 	pid=$(pid_of "$1")
-	if alive "$pid"; then
+	if is_ours "$pid"; then
 		kill "$pid" 2>/dev/null
 		for ((tries = 0; tries < 1500; tries++)); do
 			alive "$pid" || break

@@ -9,6 +9,7 @@ import pathlib
 import re
 import shutil
 import signal
+import subprocess
 
 import cluster
 import copier as copies
@@ -64,6 +65,15 @@ def goes_on(copier):
     n = len(copier.synced)
     wait_until('more files', lambda: len(copier.synced) > n + 10 or copier.error, 120)
     assert not copier.error, f'the program saw {copier.error}'
+
+
+def test_a_stop_spares_a_program_that_has_got_a_recorded_pid():
+    with cluster.Cluster() as c, subprocess.Popen(['cat'], stdin=subprocess.PIPE) as stranger:
+        run = Run(c)
+        (run.state / 'pid').mkdir(parents=True)
+        (run.state / 'pid/server0').write_text(f'{stranger.pid}\n')
+        c.run(cluster.top / 'scripts/stop', env=run.env, check=True)
+        assert stranger.poll() is None
 
 
 def test_the_first_server_may_be_lost():
