@@ -146,6 +146,59 @@ def test_a_download_of_nothing_keeps_its_destination(daos, folder, tmp_path):
     assert (tmp_path / 'f').read_text() == 'kept'
 
 
+def test_two_lists_keep_their_pairs(daos, folder, tmp_path):
+    def named(top, prefix):
+        return [f'{top}/{prefix}{n}' for n in (2, 10)]
+
+    for path in named(tmp_path, 'part'):
+        with open(path, 'w') as file:
+            file.write(path)
+    daos.put(named(tmp_path, 'part'), named(folder, 'put'))
+    daos.cp(named(folder, 'put'), named(folder, 'copied'))
+    daos.get(named(folder, 'copied'), named(tmp_path, 'got'))
+    for got in (tmp_path / 'got2').read_bytes(), daos.cat(f'{folder}/put2'), daos.cat(f'{folder}/copied2'):
+        assert got.endswith(b'part2')
+
+
+def test_no_move_of_a_list_replaces_another(daos, folder):
+    a, b, x = (f'{folder}/{name}' for name in 'abx')
+    daos.pipe({a: b'a', b: b'b'})
+    for targets in [x, x], [b, a]:
+        with pytest.raises(FileExistsError):
+            daos.mv([a, b], targets)
+    daos.mv([b, a], [x, b])
+    assert daos.cat(f'{folder}/*') == {b: b'a', x: b'b'}
+
+
+def test_a_copy_takes_no_name_for_a_pattern(daos, folder, tmp_path):
+    daos.pipe({f'{folder}/d/b[1]': b'meant', f'{folder}/d/b1': b'other', f'{folder}/d/run[1]/f': b'below'})
+    daos.get(f'{folder}/d/b[1]', str(tmp_path / 'b[1]'))
+    assert (tmp_path / 'b[1]').read_bytes() == b'meant'
+    assert f'{folder}/d/run[1]/f' in daos.expand_path(f'{folder}/d/*', recursive=True)
+    (tmp_path / 'b1').write_bytes(b'other')
+    with pytest.raises(ValueError, match='put_file'):
+        daos.put(str(tmp_path / 'b[1]'), f'{folder}/put')
+
+
+def test_an_upload_into_a_new_directory(daos, folder, tmp_path):
+    for name in 'ab':
+        (tmp_path / name).write_text(name)
+        daos.put(str(tmp_path / name), f'{folder}/new/')
+    assert daos.cat(f'{folder}/new/*') == {f'{folder}/new/a': b'a', f'{folder}/new/b': b'b'}
+
+
+def test_an_upload_omits_no_unreadable_directory(daos, folder, tmp_path, monkeypatch):
+    def scandir(path, real=os.scandir):
+        if str(path).endswith('/closed'):
+            raise PermissionError(errno.EACCES, 'closed')
+        return real(path)
+
+    (tmp_path / 'closed').mkdir()
+    with monkeypatch.context() as patch, pytest.raises(PermissionError):
+        patch.setattr(os, 'scandir', scandir)
+        daos.put(str(tmp_path), f'{folder}/up', recursive=True)
+
+
 def test_a_walk_takes_no_unavailable_pool_for_empty(daos, pool, monkeypatch):
     def time_out(*args):
         raise OSError(errno.ETIMEDOUT, os.strerror(errno.ETIMEDOUT))

@@ -162,6 +162,24 @@ def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
     expect_right('good' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the good file is replaced')
 
 
+@pytest.mark.known_defect('python-copy-empties-a-link')
+def test_python_copies_a_link_to_a_directory(c):
+    program = '''if True:
+        import fsspec
+        fs = fsspec.filesystem('daos')
+        fs.cp('tank/linking/from', 'tank/linking/to', recursive=True)
+        print(fs.exists('tank/linking/to/lib/f'), fs.exists('tank/linking/to/lib64/f'))'''
+    c.cont('tank', 'linking')
+    mnt = c.mount('tank', 'linking', name='linking')
+    (mnt / 'from/lib').mkdir(parents=True)
+    (mnt / 'from/lib/f').touch()
+    (mnt / 'from/lib64').symlink_to('lib')
+    c.umount(mnt)
+    has_file, has_it_by_link = c.run('/usr/bin/python3', '-c', program, check=True).out.split()
+    assert has_file == 'True'
+    expect_right(has_it_by_link == 'True', 'the link has become an empty directory')
+
+
 def test_a_link_is_not_moved_if_its_file_changes_during_the_copy(c):
     program = '''if True:
         import sys, fsspec, pydaos._driver

@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import datetime
 import errno
+import filecmp
 import glob
 import os
 import posixpath
@@ -47,6 +48,33 @@ def _is_skipped_by_walk(path: str, error: OSError) -> bool:
 def _may_be_same_file(ino: int, local: str) -> bool:
     """A mount changes the 16 highest bits of an inode number."""
     return os.path.isfile(local) and (os.stat(local).st_ino ^ ino) % (1 << 48) == 0
+
+
+def _are_pairs(sources: Any, targets: Any) -> bool:
+    """fsspec's own methods sort a list of sources, but not their targets."""
+    return isinstance(sources, list) and isinstance(targets, list) and len(sources) == len(targets)
+
+
+def _check_local_source(path: str, recursive: bool) -> None:
+    """fsspec would upload the files that match a name with brackets, and omit a directory that it cannot list."""
+    def fail(error: OSError) -> None:
+        raise error
+
+    if glob.has_magic(path) and os.path.lexists(path):
+        raise ValueError(f"put() takes the name '{path}' for a pattern. Upload its files with put_file()")
+    if recursive and os.path.isdir(path):
+        for _ in os.walk(path, onerror=fail):
+            pass
+
+
+def _check_order(moves: list[tuple[str, str]]) -> None:
+    """No move may replace what an earlier one has brought, or what a later one is to take."""
+    needed = {source for source, _ in moves}
+    for source, target in moves:
+        needed.discard(source)
+        if target in needed:
+            raise _error(errno.EEXIST, target, 'Two sources would have the same name, so one would replace the other')
+        needed.add(target)
 
 
 def _ancestors(path: str) -> list[str]:
@@ -301,6 +329,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             moves = list(zip(self._strip_protocol(list(path1)), self._strip_protocol(list(path2))))
         else:
             moves = self._plan_moves(path1, path2, recursive)
+        _check_order(moves)
         moves = [(source, target) for source, target in moves if source != target]
         for source, target in moves:
             if target.startswith(source + '/'):
@@ -322,8 +351,6 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             if not matches:
                 raise _error(errno.ENOENT, pattern)
             moves.update({name: target + name[len(base):] for name in sorted(matches) if not matches.intersection(_ancestors(name))})
-        if len(set(moves.values())) < len(moves):
-            raise _error(errno.EEXIST, target, 'Two sources have the same name, so one would replace the other')
         return list(moves.items())
 
     def _move_one(self, source: str, target: str) -> None:
@@ -454,10 +481,35 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             raise failures[0]
         return {one: data for one, data in contents.items() if on_error == 'return' or not isinstance(data, OSError)}
 
-    def copy(self, *args: Any, **kwargs: Any) -> None:
+    # ---- copying ----
+
+    def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> list[str]:
+        """As for rm(), a name that exists is no pattern."""
+        patterns = self._strip_protocol(list(path) if isinstance(path, (list, tuple, set)) else [path])
+        if not any(glob.has_magic(pattern) for pattern in patterns):
+            return list(super().expand_path(path, recursive, maxdepth, **kwargs))
+        names = {name for one in patterns for name in (self.glob(one) if glob.has_magic(one) and not self.exists(one) else [one])}
+        if not names:
+            raise FileNotFoundError(path)
+        below = [name for top in names if recursive and self.isdir(top) for name in self.find(top, maxdepth, withdirs=True)]
+        return sorted(names.union(below))
+
+    def put(self, lpath: Any, rpath: Any, recursive: bool = False, *args: Any, **kwargs: Any) -> None:
+        for source, target in zip(lpath, rpath) if _are_pairs(lpath, rpath) else [(lpath, rpath)]:
+            for one in source if isinstance(source, list) else [source]:
+                _check_local_source(os.fspath(one), recursive)
+            is_into_directory = isinstance(target, str) and target.endswith('/') and not isinstance(source, list) and os.path.isfile(source)
+            super().put(source, target + os.path.basename(source) if is_into_directory else target, recursive, *args, **kwargs)
+
+    def get(self, rpath: Any, lpath: Any, *args: Any, **kwargs: Any) -> None:
+        for source, target in zip(rpath, lpath) if _are_pairs(rpath, lpath) else [(rpath, lpath)]:
+            super().get(source, target, *args, **kwargs)
+
+    def copy(self, path1: Any, path2: Any, *args: Any, **kwargs: Any) -> None:
         """For a recursive copy, fsspec's own method ignores a missing destination as it ignores a source that has vanished."""
         failures: list[OSError] = []
-        super().copy(*args, **{**kwargs, '_failures': failures})
+        for source, target in zip(path1, path2) if _are_pairs(path1, path2) else [(path1, path2)]:
+            super().copy(source, target, *args, **{**kwargs, '_failures': failures})
         if failures and kwargs.get('on_error') is None:
             raise failures[0]
 
@@ -477,10 +529,10 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """fsspec's own method empties the local file before it opens the source. On a mount, that can be the source itself."""
         if isinstance(lpath, (str, os.PathLike)) and os.path.exists(lpath) and not self.isdir(rpath):
             self.open(rpath, 'rb').close()
-            if _may_be_same_file(self.info(rpath)['ino'], target := os.path.realpath(lpath)):
-                with tempfile.TemporaryDirectory(dir=os.path.dirname(target)) as folder:
-                    super().get_file(rpath, f'{folder}/new', *args, **kwargs)
-                    shutil.copymode(target, f'{folder}/new')
-                    os.replace(f'{folder}/new', target)
+            if _may_be_same_file(self.info(rpath)['ino'], os.fspath(lpath)):
+                with tempfile.NamedTemporaryFile() as copy:
+                    super().get_file(rpath, copy.name, *args, **kwargs)
+                    if not filecmp.cmp(copy.name, lpath, shallow=False):
+                        shutil.copyfile(copy.name, lpath)
                 return
         super().get_file(rpath, lpath, *args, **kwargs)
