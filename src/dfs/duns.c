@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 #include <daos.h>
@@ -43,6 +44,15 @@ set_rel_path(struct duns_attr_t *attr, const char *rel)
 	return attr->da_rel_path == NULL ? ENOMEM : 0;
 }
 
+/** Sends a mount no request for attributes, which fails for a damaged file. */
+static dev_t
+device_of(const char *path, dev_t if_unknown)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &st) == 0 ? makedev(st.stx_dev_major, st.stx_dev_minor) : if_unknown;
+}
+
 /** Look at @path, then at its parents; what was cut off is the path in the container. */
 static int
 resolve_upwards(char *path, struct duns_attr_t *attr)
@@ -51,9 +61,12 @@ resolve_upwards(char *path, struct duns_attr_t *attr)
 	size_t len   = strlen(path);
 	bool   found = false;
 	int    rc    = full == NULL ? ENOMEM : ENODATA;
+	dev_t  first = device_of(path, 0);
 
 	while (rc == ENODATA && len > 0) {
 		path[len] = '\0';
+		if (first != 0 && device_of(path, first) != first)
+			break; /* The path lies in a file system that covers a part of this one. */
 		rc        = link_read(path, attr);
 		if (rc == 0)
 			found = true;
@@ -301,9 +314,11 @@ duns_destroy_path(daos_handle_t poh, const char *path)
 	int                rc;
 
 	rc = duns_resolve_path(path, &attr);
+	if (rc == 0 && attr.da_rel_path != NULL && attr.da_rel_path[strspn(attr.da_rel_path, "/")] != '\0')
+		rc = EINVAL; /* A URI can name a file within the container. */
 	if (rc == 0)
 		rc = daos_der2errno(daos_cont_destroy(poh, attr.da_cont, 0, NULL));
-	if (rc == 0)
+	if (rc == 0 && !duns_is_uri(path))
 		rc = path_unmake(path);
 	duns_destroy_attr(&attr);
 	return rc;

@@ -266,6 +266,10 @@ def test_containers_linked_at_paths():
     assert got.rc != 0 and 'not a link to a container' in got.err, got
     got = c.daos('cont', 'destroy', '-f', '--path=daos://sxb/inner/f')
     assert got.rc != 0 and 'not a link to a container' in got.err and (mnt / 'link/f').read_text() == '1', got
+    c.daos('cont', 'create-snap', f'--path={mnt}/plain', '--snap=s', check=True)
+    for command in ('rollback', f'--path={mnt}/plain', '--snap=s', '--evict'), ('destroy-snap', f'--path={mnt}/mistyped', '--snap=s'):
+        got = c.daos('cont', *command)
+        assert got.rc == 1 and f'path {command[1][7:]}' in got.err, got
     c.cont('sxb', 'named')
     c.daos('cont', 'destroy', '--path=daos://sxb/named/', check=True)
     got = c.daos('cont', 'destroy', f'--path={mnt}/link')

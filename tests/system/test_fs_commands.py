@@ -147,12 +147,24 @@ def test_a_copy_names_the_linked_containers_that_it_omits():
     (mnt / 'own').write_text('own')
     plain.mkdir(parents=True)
     (plain / 'hidden').touch()
-    for src, dst in (mnt, c.dir / 'out'), (plain, mnt):
+    link = 'daos://tank/linking/scratch'
+    for src, dst in (mnt, c.dir / 'out'), (plain, mnt), (link, c.dir / 'out'), (plain / 'hidden', link):
         r = fs(c, 'copy', '--src', src, '--dst', dst)
         assert r.rc == 1 and '/scratch is a link to another container' in r.err, r
     assert (c.dir / 'out/own').read_text() == 'own' and (c.dir / 'out/scratch').is_dir()
     fs(c, 'copy', '--ignore-unsupported', '--src', mnt, '--dst', c.dir / 'out', check=True)
     c.umount(mnt)
+
+
+def test_a_copy_sees_a_file_system_that_is_mounted_within_a_container():
+    c = system()
+    covered = c.mounts[0] / 'covered'
+    covered.mkdir()
+    c.run('mount', '-t', 'tmpfs', 'none', covered, check=True)
+    (covered / 'f').write_text('above')
+    result = fs(c, 'copy', '--src', covered, '--dst', c.dir / 'uncovered')
+    c.run('umount', covered, check=True)
+    assert result.rc == 0 and (c.dir / 'uncovered/f').read_text() == 'above', result
 
 
 def test_scan_counts_files():

@@ -20,7 +20,13 @@ struct daos_cli {
 };
 
 /** WANT_NEW_PATH: --path is where a container is to be linked; it names the pool only if nothing else does. */
-enum { WANT_POOL = 1, WANT_CONT = 2, WANT_NEW_PATH = 4, WANT_NAMED = 8 /**< the caller has set pool and cont */ };
+enum {
+	WANT_POOL = 1,
+	WANT_CONT = 2,
+	WANT_NEW_PATH = 4,
+	WANT_NAMED = 8,  /**< the caller has set pool and cont */
+	WANT_WHOLE = 16, /**< --path must name the container itself, and no part of it */
+};
 
 extern const struct cli_cmd daos_pool_cmds[], daos_cont_cmds[], daos_system_cmds[],
 	daos_object_cmds[], daos_kv_cmds[], daos_fs_cmds[];

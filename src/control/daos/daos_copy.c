@@ -318,7 +318,7 @@ copy_dir(struct copy *c, char *src, char *dst, int depth, const struct stat *st)
 	if (rc == 0 && depth == 0)
 		rc = copy_s3_top(&c->s3, dst);
 	rc = note(c, dst, rc);
-	if (rc == 0 && depth > 0)
+	if (rc == 0)
 		rc = find_container_link(c, c->src, src, &is_link);
 	if (rc == 0 && !is_new)
 		rc = find_container_link(c, c->dst, dst, &is_link);
@@ -381,6 +381,7 @@ copy_run(struct copy *c)
 {
 	char        src[PATH_MAX], dst[PATH_MAX];
 	struct stat st, there;
+	bool        is_link = false;
 	int         rc;
 
 	snprintf(src, sizeof(src), "%s", c->src->path);
@@ -390,14 +391,14 @@ copy_run(struct copy *c)
 		return rc;
 	rc = place_stat(c->dst, dst, &there);
 	if (rc == 0 && S_ISDIR(there.st_mode))
-		rc = into_dir(src, dst);
+		rc = find_container_link(c, c->dst, dst, &is_link) ?: into_dir(src, dst);
 	else if (rc == 0 && S_ISDIR(st.st_mode))
 		rc = ENOTDIR;
 	else if (rc == ENOENT)
 		rc = 0;
 	if (rc == 0 && is_below(c, src, dst))
 		rc = EINVAL;
-	if (rc != 0)
+	if (rc != 0 || is_link)
 		return note(c, dst, rc);
 	c->buf = malloc(BUF_BYTES);
 	if (c->buf == NULL)

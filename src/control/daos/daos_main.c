@@ -106,7 +106,9 @@ resolve_path(struct cli *cli, const char *path, int want)
 {
 	struct daos_cli   *s = state(cli);
 	struct duns_attr_t attr = {0};
-	int                rc = place_resolve(path, &attr);
+	/* A mistyped link to a container must not stand for the container around it. */
+	bool must_exist = (want & WANT_CONT) && strcmp(cli->path[0]->name, "container") == 0;
+	int  rc = must_exist ? duns_resolve_path(path, &attr) : place_resolve(path, &attr);
 
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "path %s: %s; it does not name a container", path, strerror(rc));
@@ -118,6 +120,11 @@ resolve_path(struct cli *cli, const char *path, int want)
 	s->pool = s->pool_buf;
 	s->cont = s->cont_buf;
 	s->path = path;
+	if ((want & WANT_WHOLE) && s->rel_path[strspn(s->rel_path, "/")] != '\0')
+		return cli_fail(
+			cli, CLI_FAILED, -DER_INVAL,
+			"path %s is only a part of container %s. Name that container, or use `daos filesystem undo` for the path",
+			path, s->cont);
 	return CLI_OK;
 }
 

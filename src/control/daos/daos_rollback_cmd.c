@@ -180,7 +180,8 @@ cont_run_rollback(struct cli *cli)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "specify one of --snap, --epc, --to and --abandon");
 	if (abandons && (cli_has(cli, "evict") || cli_has(cli, "force")))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--abandon cannot be combined with --evict or --force");
-	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, (abandons ? DAOS_COO_EX : DAOS_COO_RW) | DAOS_COO_FORCE);
+	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT | WANT_WHOLE, DAOS_PC_RW,
+			   (abandons ? DAOS_COO_EX : DAOS_COO_RW) | DAOS_COO_FORCE);
 	if (rc == CLI_OK)
 		rc = abandons ? run_abandon(cli) : run_rollback(cli);
 	daos_cli_close(cli);

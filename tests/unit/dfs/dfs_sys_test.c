@@ -273,6 +273,7 @@ mounts_by_name(void **state)
 static void
 paths_that_stand_for_containers(void **state)
 {
+	char              *uri;
 	char               dir[] = "/tmp/duns_test_XXXXXX", made[64], linked[64];
 	struct duns_attr_t attr = {.da_type = DAOS_PROP_CO_LAYOUT_POSIX}, found = {0};
 	int                rc;
@@ -300,6 +301,9 @@ paths_that_stand_for_containers(void **state)
 	assert_int_equal(rmdir(linked), 0);
 	*strrchr(linked, '/') = '\0';
 	assert_int_equal(duns_destroy_path(poh, dir), ENODATA);
+	assert_true(asprintf(&uri, "daos://pool/%s/old", attr.da_cont) > 0);
+	assert_int_equal(duns_destroy_path(poh, uri), EINVAL);
+	free(uri);
 	assert_int_equal(duns_destroy_path(poh, made), 0);
 	assert_int_equal(access(made, F_OK), -1);
 	assert_int_equal(duns_destroy_path(poh, linked), ENOENT); /* its container is gone */
