@@ -304,7 +304,7 @@ has_intact_disks(const struct server_engine *eng)
 	return intact;
 }
 
-/** Has a path in the configuration of @at a disk of @owner, or of any engine if that is NULL? A boot can change the names of disks. */
+/** Does the bdev_list of @at name a disk of @owner, or of any engine if that is NULL? A boot can change the names of disks. */
 static bool
 has_disk_of(const struct server_engine *at, const struct server_engine *owner)
 {
@@ -314,7 +314,7 @@ has_disk_of(const struct server_engine *at, const struct server_engine *owner)
 	size_t           i;
 
 	json_array_foreach(devs, i, dev) {
-		bio_probe_content(db_str(dev, "path"), &probe);
+		(void)server_probe_disk(bio_probe_content, db_str(dev, "path"), &probe);
 		has = has || (probe.content == BIO_CONTENT_OURS && !uuid_is_null(probe.owner) &&
 			      (owner == NULL || uuid_compare(probe.owner, owner->uuid) == 0));
 	}
@@ -448,7 +448,7 @@ spare_intact(struct server *srv, bool replace, struct format *formats)
 	uint32_t nr = srv->cfg->engines_count, intact_nr = 0;
 
 	for (uint32_t i = 0; i < nr; i++) {
-		if (!has_any_disk(&srv->engines[i]))
+		if (srv->engines[i].state != ENGINE_JOINED && !has_any_disk(&srv->engines[i]))
 			continue;
 		if (srv->engines[i].pid != 0) { /* It may end while another engine is formatted. */
 			formats[i].rc = refuse_running(&srv->engines[i], formats[i].error, sizeof(formats[i].error));
