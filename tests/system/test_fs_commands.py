@@ -152,6 +152,7 @@ def test_a_copy_names_the_linked_containers_that_it_omits():
         r = fs(c, 'copy', '--src', src, '--dst', dst)
         assert r.rc == 1 and '/scratch is a link to another container' in r.err, r
     assert (c.dir / 'out/own').read_text() == 'own' and (c.dir / 'out/scratch').is_dir()
+    assert fs(c, 'copy', '--ignore-unsupported', '--src', plain / 'hidden', '--dst', link).rc == 1
     fs(c, 'copy', '--ignore-unsupported', '--src', mnt, '--dst', c.dir / 'out', check=True)
     c.umount(mnt)
 

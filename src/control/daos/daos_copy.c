@@ -399,7 +399,7 @@ copy_run(struct copy *c)
 	if (rc == 0 && is_below(c, src, dst))
 		rc = EINVAL;
 	if (rc != 0 || is_link)
-		return note(c, dst, rc);
+		return note(c, dst, rc ?: EXDEV);
 	c->buf = malloc(BUF_BYTES);
 	if (c->buf == NULL)
 		return ENOMEM;
