@@ -155,7 +155,7 @@ def test_two_lists_keep_their_pairs(daos, folder, tmp_path):
             file.write(path)
     daos.put(named(tmp_path, 'part'), named(folder, 'put'))
     daos.cp(named(folder, 'put'), named(folder, 'copied'))
-    daos.get(named(folder, 'copied'), named(tmp_path, 'got'))
+    daos.get(named(folder, 'copied'), [tmp_path / 'got2', tmp_path / 'got10'])
     for got in (tmp_path / 'got2').read_bytes(), daos.cat(f'{folder}/put2'), daos.cat(f'{folder}/copied2'):
         assert got.endswith(b'part2')
 
@@ -166,13 +166,13 @@ def test_no_move_of_a_list_replaces_another(daos, folder):
     for targets in [x, x], [b, a]:
         with pytest.raises(FileExistsError):
             daos.mv([a, b], targets)
-    daos.mv([b, a], [x, b])
-    assert daos.cat(f'{folder}/*') == {b: b'a', x: b'b'}
+    daos.mv([a, b, x], [x, a, b])
+    assert daos.cat(f'{folder}/*') == {a: b'b', b: b'a'}
 
 
 def test_a_copy_takes_no_name_for_a_pattern(daos, folder, tmp_path):
     daos.pipe({f'{folder}/d/b[1]': b'meant', f'{folder}/d/b1': b'other', f'{folder}/d/run[1]/f': b'below'})
-    daos.get(f'{folder}/d/b[1]', str(tmp_path / 'b[1]'))
+    daos.get([f'{folder}/d/b[1]'], [str(tmp_path / 'b[1]')])
     assert (tmp_path / 'b[1]').read_bytes() == b'meant'
     assert f'{folder}/d/run[1]/f' in daos.expand_path(f'{folder}/d/*', recursive=True)
     (tmp_path / 'b1').write_bytes(b'other')

@@ -10,20 +10,19 @@ from __future__ import annotations
 import contextlib
 import datetime
 import errno
-import filecmp
 import glob
 import os
 import posixpath
 import re
 import shutil
 import stat
-import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from fsspec.compression import compr  # type: ignore[import]
 from fsspec.core import get_compression  # type: ignore[import]
+from fsspec.implementations.local import make_path_posix  # type: ignore[import]
 from fsspec.spec import AbstractFileSystem  # type: ignore[import]
 
 from ._client import Pool
@@ -51,8 +50,15 @@ def _may_be_same_file(ino: int, local: str) -> bool:
 
 
 def _are_pairs(sources: Any, targets: Any) -> bool:
-    """fsspec's own methods sort a list of sources, but not their targets."""
     return isinstance(sources, list) and isinstance(targets, list) and len(sources) == len(targets)
+
+
+def _sort_pairs(sources: Any, targets: Any, key: Callable[[str], str]) -> tuple[Any, Any]:
+    """Before 2023.9, fsspec sorts a list of sources, but not their targets."""
+    if not _are_pairs(sources, targets):
+        return sources, targets
+    order = sorted(range(len(sources)), key=lambda i: key(os.fspath(sources[i])))
+    return [sources[i] for i in order], [targets[i] for i in order]
 
 
 def _check_local_source(path: str, recursive: bool) -> None:
@@ -60,21 +66,11 @@ def _check_local_source(path: str, recursive: bool) -> None:
     def fail(error: OSError) -> None:
         raise error
 
-    if glob.has_magic(path) and os.path.lexists(path):
+    if glob.has_magic(path) and os.path.lexists(path) and glob.glob(path) not in ([], [path]):
         raise ValueError(f"put() takes the name '{path}' for a pattern. Upload its files with put_file()")
     if recursive and os.path.isdir(path):
         for _ in os.walk(path, onerror=fail):
             pass
-
-
-def _check_order(moves: list[tuple[str, str]]) -> None:
-    """No move may replace what an earlier one has brought, or what a later one is to take."""
-    needed = {source for source, _ in moves}
-    for source, target in moves:
-        needed.discard(source)
-        if target in needed:
-            raise _error(errno.EEXIST, target, 'Two sources would have the same name, so one would replace the other')
-        needed.add(target)
 
 
 def _ancestors(path: str) -> list[str]:
@@ -329,13 +325,23 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             moves = list(zip(self._strip_protocol(list(path1)), self._strip_protocol(list(path2))))
         else:
             moves = self._plan_moves(path1, path2, recursive)
-        _check_order(moves)
+        self._check_order(moves)
         moves = [(source, target) for source, target in moves if source != target]
         for source, target in moves:
             if target.startswith(source + '/'):
                 raise _error(errno.EINVAL, source, 'A directory cannot be moved into itself')
         for source, target in moves:
             self._move_one(source, target)
+
+    def _check_order(self, moves: list[tuple[str, str]]) -> None:
+        """No move may replace what an earlier one has brought, or what a later one is to take."""
+        waiting, brought = {source for source, _ in moves}, set[str]()
+        for source, target in moves:
+            waiting.discard(source)
+            brought.discard(source)
+            if target in brought or (target in waiting and self.exists(target)):
+                raise _error(errno.EEXIST, target, 'Two sources would have the same name, so one would replace the other')
+            brought.add(target)
 
     def _plan_moves(self, sources: Any, destination: Any, recursive: bool) -> list[tuple[str, str]]:
         """Pairs of source and target. What a pattern matches keeps its path below the pattern's last plain directory."""
@@ -486,30 +492,32 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> list[str]:
         """As for rm(), a name that exists is no pattern."""
         patterns = self._strip_protocol(list(path) if isinstance(path, (list, tuple, set)) else [path])
-        if not any(glob.has_magic(pattern) for pattern in patterns):
+        if maxdepth is not None or not any(glob.has_magic(pattern) for pattern in patterns):
             return list(super().expand_path(path, recursive, maxdepth, **kwargs))
         names = {name for one in patterns for name in (self.glob(one) if glob.has_magic(one) and not self.exists(one) else [one])}
         if not names:
             raise FileNotFoundError(path)
-        below = [name for top in names if recursive and self.isdir(top) for name in self.find(top, maxdepth, withdirs=True)]
+        below = [name for top in names if recursive and self.isdir(top) for name in self.find(top, withdirs=True)]
         return sorted(names.union(below))
 
     def put(self, lpath: Any, rpath: Any, recursive: bool = False, *args: Any, **kwargs: Any) -> None:
-        for source, target in zip(lpath, rpath) if _are_pairs(lpath, rpath) else [(lpath, rpath)]:
-            for one in source if isinstance(source, list) else [source]:
-                _check_local_source(os.fspath(one), recursive)
-            is_into_directory = isinstance(target, str) and target.endswith('/') and not isinstance(source, list) and os.path.isfile(source)
-            super().put(source, target + os.path.basename(source) if is_into_directory else target, recursive, *args, **kwargs)
+        for source in lpath if isinstance(lpath, list) else [lpath]:
+            _check_local_source(os.fspath(source), recursive)
+        if isinstance(lpath, str) and isinstance(rpath, str) and rpath.endswith('/') and os.path.isfile(lpath) and not glob.has_magic(lpath):
+            rpath += os.path.basename(lpath)  # Before 2023.9, fsspec gives the file the name of the directory.
+        super().put(*_sort_pairs(lpath, rpath, make_path_posix), recursive, *args, **kwargs)
 
     def get(self, rpath: Any, lpath: Any, *args: Any, **kwargs: Any) -> None:
-        for source, target in zip(rpath, lpath) if _are_pairs(rpath, lpath) else [(rpath, lpath)]:
-            super().get(source, target, *args, **kwargs)
+        super().get(*_sort_pairs(rpath, lpath, self._strip_protocol), *args, **kwargs)
 
     def copy(self, path1: Any, path2: Any, *args: Any, **kwargs: Any) -> None:
         """For a recursive copy, fsspec's own method ignores a missing destination as it ignores a source that has vanished."""
+        if _are_pairs(path1, path2) and not args and not kwargs:  # A target can be the source of an earlier pair.
+            for source, target in zip(path1, path2):
+                self.cp_file(source, target)
+            return
         failures: list[OSError] = []
-        for source, target in zip(path1, path2) if _are_pairs(path1, path2) else [(path1, path2)]:
-            super().copy(source, target, *args, **{**kwargs, '_failures': failures})
+        super().copy(*_sort_pairs(path1, path2, self._strip_protocol), *args, **{**kwargs, '_failures': failures})
         if failures and kwargs.get('on_error') is None:
             raise failures[0]
 
@@ -528,11 +536,20 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def get_file(self, rpath: str, lpath: Any, *args: Any, **kwargs: Any) -> None:
         """fsspec's own method empties the local file before it opens the source. On a mount, that can be the source itself."""
         if isinstance(lpath, (str, os.PathLike)) and os.path.exists(lpath) and not self.isdir(rpath):
-            self.open(rpath, 'rb').close()
-            if _may_be_same_file(self.info(rpath)['ino'], os.fspath(lpath)):
-                with tempfile.NamedTemporaryFile() as copy:
-                    super().get_file(rpath, copy.name, *args, **kwargs)
-                    if not filecmp.cmp(copy.name, lpath, shallow=False):
-                        shutil.copyfile(copy.name, lpath)
+            if self._is_downloaded(rpath, os.fspath(lpath)):
                 return
         super().get_file(rpath, lpath, *args, **kwargs)
+
+    def _is_downloaded(self, path: str, local: str) -> bool:
+        """May the local file be the source, and has it the same bytes? Other bytes prove nothing if the source changes meanwhile."""
+        with self.open(path, 'rb', cache_type='none') as source:
+            before = self.info(path)
+            if not _may_be_same_file(before['ino'], local):
+                return False
+            with open(local, 'rb') as target:
+                while (block := source.read(DaosFile.DEFAULT_BLOCK_SIZE)) == target.read(DaosFile.DEFAULT_BLOCK_SIZE):
+                    if not block:
+                        return True
+            if self.info(path) != before or source.size != before['size']:
+                raise _error(errno.EBUSY, path, f"The file is being changed, and '{local}' may be that same file")
+        return False
