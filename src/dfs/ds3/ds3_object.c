@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "dfs/dfs_internal.h"
 #include "dfs/ds3/ds3_internal.h"
+#include "platform/platform.h"
 
 static bool
 is_latest(const char *key)
@@ -148,7 +149,7 @@ ds3_temporary_name(char ret_name[DS3_TEMPORARY_BYTES])
 	char   text[DAOS_UUID_STR_SIZE];
 	uuid_t id;
 
-	uuid_generate_random(id);
+	plat_uuid_generate(id);
 	uuid_unparse_lower(id, text);
 	snprintf(ret_name, DS3_TEMPORARY_BYTES, ".ds3-%s", text);
 }
