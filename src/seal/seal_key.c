@@ -5,6 +5,7 @@
 #include <daos_errno.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "base/log.h"
 
@@ -63,6 +65,39 @@ file_read(const char *path, struct secret_bytes *bytes)
 	if (fd >= 0)
 		close(fd);
 	return why;
+}
+
+/** A read-only medium has nothing to write, and a user need not be able to read the directory. Returns an errno. */
+static int
+path_sync(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	int err = fd < 0 || fsync(fd) != 0 ? errno : 0;
+
+	if (fd >= 0)
+		close(fd);
+	return err == EINVAL || err == EROFS || err == EACCES || err == ENOTSUP ? 0 : err;
+}
+
+/** The user may have just written the file. If a power cut took it after it has wrapped a key, nothing would open the data. */
+static int
+file_make_durable(const char *path, const uuid_t cont)
+{
+	char       *real = realpath(path, NULL);
+	struct stat st;
+	int         err = 0;
+
+	if (real != NULL && stat(real, &st) == 0 && S_ISREG(st.st_mode)) {
+		err = path_sync(real);
+		if (err == 0)
+			err = path_sync(dirname(real));
+	}
+	free(real);
+	if (err == 0)
+		return 0;
+	D_ERROR("container " DF_UUID ": the key file %s cannot be written to its disk: %s; keep the secret in another place",
+		DP_UUID(cont), path, strerror(err));
+	return -DER_NO_PERM;
 }
 
 /** The command finds the container's UUID in $DAOS_KEY_CONT. */
@@ -161,6 +196,8 @@ wrap_run(const struct seal_secret *secret, const uuid_t cont, const uint8_t *src
 	int                  got, rc = bytes == NULL || ctx == NULL ? -DER_NOMEM : secret_read(secret, cont, bytes);
 
 	D_ASSERT(wraps || src_bytes == SEAL_WRAPPED_BYTES);
+	if (rc == 0 && wraps && secret->file != NULL)
+		rc = file_make_durable(secret->file, cont);
 	ERR_set_mark(); /* a failed try must not show in the program's own use of OpenSSL */
 	while (rc == 0) {
 		bool is_ready = derive(bytes, cont, wrapping) &&

@@ -5,6 +5,9 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
 #include <daos_errno.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
@@ -271,6 +274,45 @@ added_white_space_does_not_change_a_secret(void **state)
 	assert_memory_equal(key, again, sizeof(key));
 }
 
+static int    sync_error;
+static mode_t synced_types;
+
+/** Takes the place of the C library's function. */
+int
+fsync(int fd)
+{
+	struct stat st;
+
+	assert_int_equal(fstat(fd, &st), 0);
+	synced_types |= st.st_mode & S_IFMT;
+	errno = sync_error;
+	return sync_error == 0 ? 0 : -1;
+}
+
+static void
+a_key_file_is_durable_before_it_wraps_a_key(void **state)
+{
+	char               path[] = "/tmp/seal_test_XXXXXX";
+	struct seal_secret file = {.file = path};
+	struct seal_conf   conf = {0};
+	uint8_t            key[SEAL_KEY_BYTES];
+	int                fd = mkstemp(path);
+
+	assert_int_equal(write(fd, SECRET, sizeof(SECRET)), sizeof(SECRET));
+	assert_int_equal(close(fd), 0);
+	assert_int_equal(seal_key_create(&secret, cont, &conf), 0);
+	sync_error = EIO;
+	assert_int_equal(seal_key_rewrap(&secret, &file, cont, &conf), -DER_NO_PERM);
+	sync_error = 0;
+	assert_int_equal(seal_key_rewrap(&secret, &file, cont, &conf), 0);
+	assert_int_equal(synced_types, S_IFREG | S_IFDIR);
+	sync_error = EIO;
+	assert_int_equal(seal_key_unwrap(&file, cont, &conf, key), 0);
+	sync_error = EINVAL;
+	assert_int_equal(seal_key_create(&file, cont, &conf), 0);
+	assert_int_equal(unlink(path), 0);
+}
+
 static void
 only_the_secret_unwraps_a_key(void **state)
 {
@@ -326,6 +368,7 @@ main(void)
 		cmocka_unit_test(the_format_is_hkdf_and_aes_gcm),
 		cmocka_unit_test(nonces_differ_also_after_a_fork),
 		cmocka_unit_test(added_white_space_does_not_change_a_secret),
+		cmocka_unit_test(a_key_file_is_durable_before_it_wraps_a_key),
 		cmocka_unit_test(only_the_secret_unwraps_a_key),
 		cmocka_unit_test(nonsense_is_not_unpacked),
 	};
