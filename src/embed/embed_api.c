@@ -2,6 +2,7 @@
 /** daos_embed.h: a folder, its engine, and the default client of the process, attached to that. */
 #define D_LOGFAC LOG_FAC_CLIENT
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <unistd.h>
 #include "base/log.h"
@@ -127,11 +128,26 @@ out_folder:
 	return rc;
 }
 
+/** A daemon may have closed its standard streams. If a disk got one of their numbers, a message would overwrite its superblock. */
+static void
+occupy_standard_streams(void)
+{
+	int fd;
+
+	do
+		fd = open("/dev/null", O_RDWR);
+	while (fd >= 0 && fd <= STDERR_FILENO);
+	if (fd >= 0)
+		close(fd);
+}
+
 MAY_YIELD int
 daos_embed_open(const char *folder, const daos_embed_attr_t *create)
 {
-	int rc = folder == NULL || folder[0] == '\0' ? -DER_INVAL : d_log_init();
+	int rc;
 
+	occupy_standard_streams();
+	rc = folder == NULL || folder[0] == '\0' ? -DER_INVAL : d_log_init();
 	if (rc != 0)
 		return rc;
 	pthread_mutex_lock(&lock);

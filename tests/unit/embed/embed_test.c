@@ -394,6 +394,27 @@ a_part_of_a_system_is_refused(void **state)
 	DO(daos_embed_close());
 }
 
+static void
+no_file_of_the_system_becomes_a_standard_stream(void **state)
+{
+	pid_t child = fork();
+	int   status;
+
+	if (child == 0) {
+		struct stat st;
+
+		closefrom(0);
+		if (daos_embed_open("store", &small) != 0)
+			_exit(1);
+		for (int fd = 0; fd <= STDERR_FILENO; fd++)
+			if (fstat(fd, &st) != 0 || !S_ISCHR(st.st_mode))
+				_exit(2);
+		_exit(0);
+	}
+	assert_int_equal(waitpid(child, &status, 0), child);
+	DO(status);
+}
+
 #define CASE(fn) cmocka_unit_test_setup_teardown(fn, enter, leave)
 
 int
@@ -406,6 +427,7 @@ main(void)
 		CASE(killed_while_the_system_is_made),
 		CASE(a_second_opener_is_refused),
 		CASE(signals_are_left_to_the_program),
+		CASE(no_file_of_the_system_becomes_a_standard_stream),
 		CASE(what_cannot_be_made_leaves_no_files),
 		CASE(files_of_others_are_left_alone),
 		CASE(a_part_of_a_system_is_refused),
