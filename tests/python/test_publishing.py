@@ -268,3 +268,37 @@ def test_a_transaction_with_an_open_file_fails_and_ends(daos, folder):
         write(daos.open(f'{folder}/half', 'wb'))
     daos.pipe(f'{folder}/later', b'2')
     assert daos.find(folder) == [f'{folder}/later']
+
+
+def test_an_inner_transaction_is_a_part_of_the_outer_one(daos, folder):
+    with daos.transaction:
+        daos.pipe(f'{folder}/before', b'1')
+        with daos.transaction:
+            daos.pipe(f'{folder}/inner', b'2')
+        with pytest.raises(ArithmeticError), daos.transaction:
+            daos.pipe(f'{folder}/failed', b'3')
+            raise ArithmeticError
+        daos.pipe(f'{folder}/later', b'4')
+        assert daos.find(folder) == []
+    assert daos.find(folder) == [f'{folder}/{name}' for name in ('before', 'inner', 'later')]
+
+
+def test_a_file_that_nobody_commits_is_reported(daos, folder, capsys):
+    daos.start_transaction()
+    daos.pipe(f'{folder}/file', b'new')
+    daos.start_transaction()
+    daos.end_transaction()
+    gc.collect()
+    assert f'{folder}/file was not stored' in capsys.readouterr().err
+
+
+def test_a_later_member_of_an_exit_stack_fails_to_end(daos, folder):
+    @contextlib.contextmanager
+    def without_trailer():
+        yield
+        raise ArithmeticError
+    daos.pipe(f'{folder}/file', b'old')
+    with pytest.raises(ArithmeticError), contextlib.ExitStack() as stack:
+        write(stack.enter_context(fsspec.open(f'daos://{folder}/file', 'wb')))
+        stack.enter_context(without_trailer())
+    assert daos.cat(f'{folder}/file') == b'old'

@@ -162,22 +162,27 @@ def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
     expect_right('good' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the good file is replaced')
 
 
-@pytest.mark.known_defect('python-copy-empties-a-link')
-def test_python_copies_a_link_to_a_directory(c):
+def test_python_reports_a_link_to_a_directory(c):
     program = '''if True:
-        import fsspec
+        import fsspec, sys
         fs = fsspec.filesystem('daos')
-        fs.cp('tank/linking/from', 'tank/linking/to', recursive=True)
-        print(fs.exists('tank/linking/to/lib/f'), fs.exists('tank/linking/to/lib64/f'))'''
+        for copy, source, target in ((fs.cp, 'tank/linking/from', 'tank/linking/to'), (fs.get, 'tank/linking/from', sys.argv[1]),
+                                     (fs.put, sys.argv[2], 'tank/linking/put')):
+            try:
+                copy(source, target, recursive=True)
+            except OSError as error:
+                print(error)
+        fs.cp('tank/linking/from/lib64', 'tank/linking/through', recursive=True)
+        assert all(fs.exists(f'tank/linking/{path}/f') for path in ('to/lib', 'put/lib', 'through'))'''
     c.cont('tank', 'linking')
     mnt = c.mount('tank', 'linking', name='linking')
     (mnt / 'from/lib').mkdir(parents=True)
     (mnt / 'from/lib/f').touch()
     (mnt / 'from/lib64').symlink_to('lib')
+    errors = c.run('/usr/bin/python3', '-c', program, c.dir / 'got', mnt / 'from', check=True).out.splitlines()
     c.umount(mnt)
-    has_file, has_it_by_link = c.run('/usr/bin/python3', '-c', program, check=True).out.split()
-    assert has_file == 'True'
-    expect_right(has_it_by_link == 'True', 'the link has become an empty directory')
+    assert len(errors) == 3 and all('link to a directory' in error and 'from/lib64' in error for error in errors), errors
+    assert (c.dir / 'got/lib/f').exists()
 
 
 def test_a_link_is_not_moved_if_its_file_changes_during_the_copy(c):

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import atexit
+import gc
+import io
 import os
 import sys
 import threading
+import weakref
 from typing import Any, NamedTuple
 
 from ._driver import Driver
@@ -19,6 +22,7 @@ _lock = threading.RLock()
 _cluster: Driver | None = None
 _embedded: EmbeddedSystem | None = None
 _closed_folders: set[str] = set()  # objects that are left of these must not open them again
+_appended_files: weakref.WeakValueDictionary[tuple[int, int], io.IOBase] = weakref.WeakValueDictionary()
 
 
 def _replace_lock() -> None:
@@ -28,6 +32,23 @@ def _replace_lock() -> None:
 
 
 os.register_at_fork(after_in_child=_replace_lock)
+
+
+def close_before_stop(driver: Driver, file: io.IOBase) -> None:
+    with _lock:
+        _appended_files[id(driver), id(file)] = file
+
+
+def _stop(driver: Driver) -> None:
+    """The program may have put a buffer of its own in front of a file, as fsspec.open() does for text."""
+    files = [file for (owner, _), file in list(_appended_files.items()) if owner == id(driver) and not file.closed]
+    wrappers = [other for other in gc.get_referrers(*files) if isinstance(other, (io.TextIOWrapper, io.BufferedWriter))] if files else []
+    for file in wrappers + files:
+        try:
+            file.close()
+        except OSError as error:
+            print(f'pydaos: bytes that were appended to a file were not stored: {error}', file=sys.stderr)
+    driver.stop()
 
 
 def cluster_driver() -> Driver:
@@ -52,7 +73,7 @@ class DaosClient:
         """Closes all handles, and stops the client. This happens by itself when the program exits."""
         with _lock:
             if _cluster is not None and _cluster.is_live():
-                _cluster.stop()
+                _stop(_cluster)
 
 
 class EmbeddedSystem:
@@ -103,7 +124,7 @@ class EmbeddedSystem:
         global _embedded
         with _lock:
             if self._driver is not None and self._driver.is_live():
-                self._driver.stop()
+                _stop(self._driver)
                 if self._server is not None:
                     self._server.stop()
             if _embedded is self:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import io
+import os
 import stat
 from collections.abc import Iterator
 from typing import Any
@@ -12,6 +13,7 @@ from typing import Any
 from fsspec.spec import AbstractBufferedFile  # type: ignore[import]
 from fsspec.transaction import Transaction  # type: ignore[import]
 
+from ._client import close_before_stop
 from ._driver import Attrs, Stat
 from ._open_file import FileReader, FileWriter, Opener, WriterState
 
@@ -59,7 +61,7 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
             options['size'] = st.size
         else:
             handle, st = opener()
-            self._writer = FileWriter(handle, f'daos://{path}')
+            self._writer, self._driver = FileWriter(handle, f'daos://{path}'), handle.driver
         super().__init__(fs, path, 'wb' if mode == 'xb' else mode, block_size or 'default', **options)
         self._details = details_of(path, st) if mode == 'rb' else None
         if mode == 'ab':
@@ -85,6 +87,16 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
     def _fetch_range(self, start: int, end: int) -> bytes:
         with errors_naming(self.path):
             return self._reader.read(start, end)
+
+    def close_at_stop(self, outermost: io.IOBase) -> None:
+        """Appended bytes need no close(). But the finalizer that would store them runs only after the client has stopped."""
+        if self.mode == 'ab':
+            close_before_stop(self._driver, outermost)
+
+    def write(self, data: Any) -> int:
+        if self.mode != 'rb':
+            self._writer.refuse_if_inherited()
+        return int(super().write(data))
 
     def _upload_chunk(self, final: bool = False) -> bool:
         with errors_naming(self.path), self.buffer.getbuffer() as data:
@@ -162,6 +174,8 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
             self._writer.discard_unclosed()
         elif not self.closed:
             self.close()
+        elif getattr(self, 'mode', None) == 'wb':  # A failed open leaves no mode.
+            self._writer.discard_uncommitted()
 
     def __reduce__(self) -> tuple[Any, ...]:
         if self.mode != 'rb':
@@ -248,6 +262,27 @@ class DaosTextFile(io.TextIOWrapper):
 
 class DaosTransaction(Transaction):  # type: ignore[misc]
     """Publishes nothing if a file is still open. It always ends: a file system that stayed in it would publish no later file."""
+
+    def __init__(self, fs: Any) -> None:
+        super().__init__(fs)
+        self.pid = os.getpid()
+        self._inner_blocks: list[int] = []  # for each, the number of files from before it
+
+    def __enter__(self) -> DaosTransaction:
+        if self.fs._intrans:
+            self._inner_blocks.append(len(self.files))
+        else:
+            self.start()
+        return self
+
+    def __exit__(self, kind: Any, *rest: Any) -> None:
+        if not self._inner_blocks:
+            self.complete(commit=kind is None)
+            return
+        kept_nr = self._inner_blocks.pop()
+        while kind is not None and len(self.files) > kept_nr:
+            if (file := self.files.pop()).mode == 'wb':
+                file.discard()
 
     def complete(self, commit: bool = True) -> None:
         files: list[DaosFile] = list(self.files)

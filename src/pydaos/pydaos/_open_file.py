@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 
 from ._driver import Attrs, Buffer, Handle, Stat
-from ._unwinding import handled_exception, is_unwinding, understands_bytecode
+from ._unwinding import exception_given_to_fsspec, handled_exception, is_unwinding, understands_bytecode
 
 Opener = Callable[[], tuple[Handle, Stat]]
 _log = logging.getLogger('pydaos')
@@ -122,8 +122,16 @@ class FileWriter:
         """A forked child must leave the file, and its buffered bytes, to the parent."""
         return self._pid != os.getpid()
 
+    def refuse_if_inherited(self) -> None:
+        """For a write() that only fills a buffer."""
+        if self.is_inherited():
+            raise self._failure
+
     def discard_if_unwinding(self) -> bool:
         """For close(): discards the file if the call is the clean-up for an exception that has ended its writing."""
+        if self.needs_explicit_close and (kind := exception_given_to_fsspec()):
+            self._discard_and_tell(f'{kind.__name__} ended its writing')
+            return True
         cause = handled_exception()
         if cause is None or cause is self._older_exception or not self.needs_explicit_close:
             return False
@@ -145,6 +153,10 @@ class FileWriter:
     def discard_unclosed(self) -> None:
         """For finalizers."""
         self._discard_and_tell('the program did not close it')
+
+    def discard_uncommitted(self) -> None:
+        """For finalizers."""
+        self._discard_and_tell('its transaction was not completed')
 
     def _discard_and_tell(self, reason: str) -> None:
         """No caller gets an error. So the message goes to stderr, however the program has set up its logging."""

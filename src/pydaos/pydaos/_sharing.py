@@ -186,8 +186,9 @@ class GuestDriver:
         request = method, tuple(map(_as_message, args))
         try:
             connection = self._take_connection()
-            connection.send(request)
-            result, error = connection.recv()
+            result, error = _exchange(connection, request)
+        except TimeoutError:  # No socket here has a timeout, so a signal handler of the program has raised it.
+            raise
         except (EOFError, OSError) as e:
             self.stop()
             raise ConnectionResetError(errno.ECONNRESET, f'The process that had {self._folder} open has ended or closed it. '
@@ -208,6 +209,19 @@ class GuestDriver:
             driver: Any = self
             return Handle(driver, result, 'release')
         return tuple(map(self._with_handles, result)) if type(result) is tuple else result
+
+
+def _exchange(connection: Connection, request: Any) -> Any:
+    """An interrupted call ends before its exception goes on, as in the owner. Otherwise it could overwrite what the next call stores."""
+    try:
+        connection.send(request)
+        return connection.recv()
+    except BaseException:
+        with connection, socket.socket(fileno=os.dup(connection.fileno())) as sock, contextlib.suppress(ConnectionError):
+            sock.shutdown(socket.SHUT_WR)
+            while sock.recv(1 << 20):
+                pass
+        raise
 
 
 def _as_message(arg: Any) -> Any:

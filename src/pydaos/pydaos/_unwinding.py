@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dis
 import functools
+import inspect
 import sys
 from types import FrameType
 
@@ -19,6 +20,18 @@ _ENDS_HANDLING = {'POP_EXCEPT', 'RETURN_VALUE', 'RETURN_CONST'}
 
 def handled_exception() -> BaseException | None:
     return sys.exc_info()[1]
+
+
+def exception_given_to_fsspec() -> type[BaseException] | None:
+    """Is a block of fsspec.open() ending with an exception? An ExitStack can pass it one that is no longer being handled."""
+    core = sys.modules.get('fsspec.core')
+    frame: FrameType | None = sys._getframe()
+    while core is not None and frame is not None:
+        if frame.f_code is core.OpenFile.__exit__.__code__:
+            _, rest, _, values = inspect.getargvalues(frame)
+            return values[rest][0] if rest and values[rest] else None
+        frame = frame.f_back
+    return None
 
 
 def is_unwinding(exception: BaseException) -> bool:

@@ -61,16 +61,24 @@ def _sort_pairs(sources: Any, targets: Any, key: Callable[[str], str]) -> tuple[
     return [sources[i] for i in order], [targets[i] for i in order]
 
 
-def _check_local_source(path: str, recursive: bool) -> None:
-    """fsspec would upload the files that match a name with brackets, and omit a directory that it cannot list."""
+def _inspect_local_source(path: str, recursive: bool) -> list[str]:
+    """fsspec would upload the files that match a name with brackets, and omit a directory that it cannot list.
+    Returns the links to directories that a recursive upload meets."""
     def fail(error: OSError) -> None:
         raise error
 
     if glob.has_magic(path) and os.path.lexists(path) and glob.glob(path) not in ([], [path]):
         raise ValueError(f"put() takes the name '{path}' for a pattern. Upload its files with put_file()")
-    if recursive and os.path.isdir(path):
-        for _ in os.walk(path, onerror=fail):
-            pass
+    if not (recursive and os.path.isdir(path)):
+        return []
+    return [f'{top}/{name}' for top, names, _ in os.walk(path, onerror=fail) for name in names if os.path.islink(f'{top}/{name}')]
+
+
+def _report_links(links: list[str]) -> None:
+    """fsspec neither follows nor recreates a link to a directory, and would not say so."""
+    if links:
+        raise OSError(errno.ENOTSUP, f'All else was copied, but a link to a directory cannot be, and there are {len(links)}. Use '
+                      '`daos filesystem copy`, or a mount. The first is', links[0])
 
 
 def _ancestors(path: str) -> list[str]:
@@ -119,8 +127,14 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def __exit__(self, *exception: Any) -> None:
         self.close()
 
+    def _leave_transaction_of_parent(self) -> None:
+        """Nobody would complete it in a forked child."""
+        if self._transaction is not None and self._transaction.pid != os.getpid():
+            self._intrans, self._transaction = False, None
+
     @property
     def transaction(self) -> DaosTransaction:
+        self._leave_transaction_of_parent()
         if self._transaction is None:
             self._transaction = DaosTransaction(self)
         return self._transaction
@@ -422,11 +436,14 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """As fsspec's own method. But a text file or a compressed file is published or discarded just as a binary file is."""
         text_options = {} if 'b' in mode else {name: options.pop(name) for name in ('encoding', 'errors', 'newline') if name in options}
         compression = get_compression(self._strip_protocol(path), compression)
-        file = super().open(path, mode.replace('t', '').replace('b', '') + 'b', block_size, cache_options, **options)
+        self._leave_transaction_of_parent()
+        file = plain = super().open(path, mode.replace('t', '').replace('b', '') + 'b', block_size, cache_options, **options)
         if compression is not None:
             codec = compr[compression](file, mode=mode[0])
             file = codec if 'r' in mode else CompressedFile(codec, file)
-        return file if 'b' in mode else DaosTextFile(file, **text_options)
+        file = file if 'b' in mode else DaosTextFile(file, **text_options)
+        plain.close_at_stop(file)
+        return file
 
     def touch(self, path: str, truncate: bool = True, **kwargs: Any) -> None:
         """Creates an empty file. Without `truncate`, an existing file stays as it is, including its times."""
@@ -436,8 +453,11 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         path = self._strip_protocol(path)
         if mode not in ('rb', 'wb', 'xb', 'ab'):
             raise NotImplementedError(f"daos:// files cannot be opened with the mode '{mode}'. The modes are r, w, x and a")
+        pool = self._pool(path.split('/')[0])
 
         def opener() -> Any:
+            if self._pool(pool.name) != pool:  # Inode numbers would not show that it is another file.
+                raise _error(errno.ESTALE, path, f"'{pool.name}' is no longer the system in which the file was opened")
             if mode == 'rb':
                 return self._call('file_open', path)
             if mode == 'ab':
@@ -501,14 +521,30 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         return sorted(names.union(below))
 
     def put(self, lpath: Any, rpath: Any, recursive: bool = False, *args: Any, **kwargs: Any) -> None:
-        for source in lpath if isinstance(lpath, list) else [lpath]:
-            _check_local_source(os.fspath(source), recursive)
+        links = [link for source in (lpath if isinstance(lpath, list) else [lpath])
+                 for link in _inspect_local_source(os.fspath(source), recursive)]
         if isinstance(lpath, str) and isinstance(rpath, str) and rpath.endswith('/') and os.path.isfile(lpath) and not glob.has_magic(lpath):
             rpath += os.path.basename(lpath)  # Before 2023.9, fsspec gives the file the name of the directory.
         super().put(*_sort_pairs(lpath, rpath, make_path_posix), recursive, *args, **kwargs)
+        _report_links(links if kwargs.get('maxdepth') is None else [])
+
+    def _links_to_directories(self, sources: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> list[str]:
+        """Those that a copy with these further arguments meets below its sources."""
+        if not (args[0] if args else kwargs.get('recursive')) or kwargs.get('on_error') == 'ignore':
+            return []
+        return [f'daos://{name}' for top in self.expand_path(sources) if self.isdir(top)
+                for name, details in self.find(top, kwargs.get('maxdepth'), withdirs=True, detail=True).items()
+                if details['islink'] and details['type'] == 'other' and self._leads_to_directory(name)]
+
+    def _leads_to_directory(self, link: str) -> bool:
+        with contextlib.suppress(OSError):  # The copy itself meets that error too.
+            return self.isdir(link)
+        return False
 
     def get(self, rpath: Any, lpath: Any, *args: Any, **kwargs: Any) -> None:
+        links = self._links_to_directories(rpath, args, kwargs)
         super().get(*_sort_pairs(rpath, lpath, self._strip_protocol), *args, **kwargs)
+        _report_links(links)
 
     def copy(self, path1: Any, path2: Any, *args: Any, **kwargs: Any) -> None:
         """For a recursive copy, fsspec's own method ignores a missing destination as it ignores a source that has vanished."""
@@ -517,9 +553,11 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 self.cp_file(source, target)
             return
         failures: list[OSError] = []
+        links = self._links_to_directories(path1, args, kwargs)
         super().copy(*_sort_pairs(path1, path2, self._strip_protocol), *args, **{**kwargs, '_failures': failures})
         if failures and kwargs.get('on_error') is None:
             raise failures[0]
+        _report_links(links)
 
     def cp_file(self, path1: str, path2: str, **kwargs: Any) -> None:
         try:

@@ -259,6 +259,7 @@ class WriteBuffer(io.BufferedIOBase):
     def write(self, data: Any) -> int:
         if self.closed:
             raise ValueError('I/O operation on closed file')
+        self._writer.refuse_if_inherited()
         rest = memoryview(data).cast('B')
         size = len(rest)
         try:
