@@ -98,15 +98,23 @@ def store(mount: pathlib.Path) -> None:
     subprocess.run(['sync', '-f', mount], check=True)
 
 
-def daemon_of(mnt: pathlib.Path) -> int:
+def processes_of(mnt: pathlib.Path) -> list[int]:
+    """The processes of dfuse that name this mount point, the oldest first."""
+    pids = []
     for proc in pathlib.Path('/proc').glob('[0-9]*'):
         try:
             words = (proc / 'cmdline').read_bytes().split(b'\0')
         except OSError:
             continue
         if words[0].endswith(b'dfuse') and os.fsencode(mnt) in words:
-            return int(proc.name)
-    raise AssertionError(f'nobody serves {mnt}')
+            pids.append(int(proc.name))
+    return sorted(pids)
+
+
+def daemon_of(mnt: pathlib.Path) -> int:
+    pids = processes_of(mnt)
+    assert pids, f'nobody serves {mnt}'
+    return pids[0]
 
 
 def terminate_daemon_of(mnt: pathlib.Path) -> None:

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The operations of the administrator. The round's fault comes inside `with life.fault_beside()`, or else after the operation."""
-import collections, contextlib, re, socket, time, urllib.request
+import collections, contextlib, copy, re, socket, time, urllib.request
 from cluster import wait_until
 from . import checks
 from .clients import new_reader
+from .interfaces import Failed
 from .model import FOLDERS
 from .system import address
 
@@ -74,11 +75,63 @@ def undo_to_moment(life):
 
 
 @operation()
+def rollback(life):
+    """Mounts and the gateway keep running. The programs rest, because the fate of a call in flight is not known."""
+    clients, name = life.clients, life.new_name('checkpoint')
+    with clients.resting():
+        life.command(f'daos cont create-snap tank home --snap {name}')
+        states, entries = {folder: life.model.state_of(folder) for folder in FOLDERS}, life.ledger.state()
+        notes = [(program, field, copy.copy(getattr(program, field))) for program in clients.programs for field in program.NOTES]
+    checks.progress(life)
+    with clients.resting():
+        clients.close_files()
+        with clients.stopped(clients.libraries):
+            life.command(f'daos cont rollback tank home --snap {name} --evict')
+        for folder, state in states.items():
+            life.model.restore(folder, state, 'rollback')
+        life.ledger.acknowledged = entries
+        for note in notes:
+            setattr(*note)
+        await_gateway(life)
+    life.command(f'daos cont destroy-snap tank home --snap {name}')
+
+
+@operation()
 def switch_quota(life):
     """The container lives some time with quotas, and some time without."""
     has_quota = bool(life.system.quotas())
     with life.fault_beside():
         life.command('daos fs remove-quota tank home --all' if has_quota else 'daos fs set-quota tank home --bytes 50GB --files 1M')
+
+
+# ---- clients ----
+
+def await_gateway(life):
+    """The manual lets requests fail with 503 while the gateway opens its handles again."""
+    def complaint():
+        try:
+            life.clients.gateway.processes[0].call('list', 'default/')
+        except Failed as error:
+            life.report.expect('(503,' in str(error), f'after an eviction, {error}')
+            return '(503,' in str(error) and str(error)
+    life.report.expect_within(checks.FAILOVER_LIMIT_S, complaint)
+
+
+@operation()
+def evict(life):
+    """Only the gateway continues by itself."""
+    clients = life.clients
+    with clients.resting():
+        with clients.stopped([service for service in clients.services if service is not clients.gateway]):
+            life.command('dmg pool evict tank')
+        await_gateway(life)
+
+
+@operation()
+def upgrade_mount(life):
+    """No call may fail. The mount has a supervisor from then on."""
+    mount = life.dice.choice(life.clients.mounts)
+    life.system.run(*mount.user, 'dfuse', '--upgrade', mount.path, check=True, timeout=checks.FAILOVER_LIMIT_S)
 
 
 # ---- copies ----

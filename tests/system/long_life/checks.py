@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The checks: during a fault, after each round, and at the end. Their limits only end a hang."""
-import collections, contextlib, re
-from .clients import CONTEST, new_reader
+import collections, re
+from . import books
+from .clients import new_reader
 from .faults import Effect
 from .interfaces import Failed
 from .model import FOLDERS, Doubt, draft_of
+from .programs import CONTEST, JOBS
 
 RECOVERY_LIMIT_S = 400  # A server may wait for five minutes before it restarts an engine that has crashed repeatedly.
 FAILOVER_LIMIT_S = 90
@@ -68,12 +70,28 @@ def present_files(life, reader=None):
             compare(life, reader, states, f'for {reader.name}')
 
 
+def results_of_jobs(life):
+    for job in life.clients.jobs:
+        with job.working:
+            job.compare(life.clients.uncached, 'on another mount')
+
+
+def compare_books(life, where):
+    with new_reader(life, kind=books.Books) as reader:
+        for book, entries in life.ledger.state().items():
+            life.ledger.compare(book, reader.call('begin', book, True), entries, where)
+            reader.call('end', book)
+
+
 def all_files(life, where='on a new mount'):
     with new_reader(life) as reader, life.model.frozen(*FOLDERS) as states:
         compare(life, reader, states, where)
         compare_contest(life, reader, where)
+        for job in life.clients.jobs:
+            job.compare(reader, where)
         for name in life.snapshots:
             compare_snapshot(life, reader, name, where)
+    compare_books(life, where)
     life.archive.compare(where)
 
 
@@ -162,9 +180,9 @@ def delete_everything(life):
     life.command('daos cont set-prop tank home history:off')
     destroy_snapshots(life)
     life.clients.gateway.processes[0].call('abort_uploads')
-    for folder in (*FOLDERS, CONTEST):
-        for name in life.clients.uncached.call('list', folder):
-            life.clients.uncached.call('remove', folder + name)
+    for folder in (*FOLDERS, CONTEST, JOBS, books.FOLDER):
+        life.clients.uncached.call('remove_files', folder)
+    life.clients.close_files()
 
 
 def space_returns(life):
@@ -173,9 +191,7 @@ def space_returns(life):
     delete_everything(life)
     report.expect_within(QUOTA_LIMIT_S, lambda: excess_quota(life))
     if life.avoids('crash-leaks-space') and report.counts['kill_mount']:
-        with contextlib.ExitStack() as stack:
-            for service in clients.services:
-                stack.enter_context(service.stopped())
+        with clients.stopped(clients.services):
             life.command('daos fs check tank home --flags remove,evict')
     report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'nvme'))
     if life.avoids('faults-leave-metadata'):
@@ -192,5 +208,5 @@ def clean_logs(life):
         life.report.expect(not lines, f'{log.name} reports a crash: {lines[:3]}')
 
 
-AFTER_EACH_ROUND = recovered, settle_doubts, progress, present_files, equal_replicas
+AFTER_EACH_ROUND = recovered, settle_doubts, progress, present_files, results_of_jobs, equal_replicas
 AT_THE_END = {check.__name__: check for check in (all_files, equal_replicas, without_each_host, space_returns)}

@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The faults. Each begins before its `yield`, and is over when it returns. None destroys more than the pool survives."""
 import collections, contextlib, enum, os, shutil, signal, time
-from cluster import daemon_of, wait_until
-from defects import paused
+from cluster import wait_until
 from disk_images import BLOCK, flip_bits, metadata_blocks, used_blocks
 from hosts import sh
-from partial import CLIENTS, losing_packets, stop_thread
+from partial import CLIENTS, dropping, losing_packets, stop_thread
 from wrong_clock import DAY
+from .clients import CAN_SUPERVISE
 from .system import address
 
 ROTTEN_BLOCKS = 24  # In metadata, and as many anywhere. From 50 on, `dmg status` asks for a new disk.
-RECLAIM_LIMIT_S = 120
+RECLAIM_LIMIT_S = TAKEOVER_LIMIT_S = 120
 
 
 class Effect(enum.Enum):
@@ -216,8 +216,26 @@ def rot(life, host, dice):
 
 @fault(Effect.CLIENT)
 def kill_mount(life, host, dice):
-    with dice.choice(life.clients.mounts).crashed():
+    """The supervisor dies too, as in a crash of the host."""
+    mount, job = dice.choice(list(zip(life.clients.mounts, life.clients.jobs)))
+    with mount.crashed():
+        job.forget_unsynced()
         yield
+
+
+@fault(Effect.CLIENT)
+def kill_daemon(life, host, dice):
+    """The supervisor starts another one, so no call may fail."""
+    mount = life.clients.supervised
+    for _ in range(5):
+        daemon = wait_until('the mount has a daemon', lambda: mount.pids()[1:])[-1]
+        os.kill(daemon, signal.SIGKILL)
+        time.sleep(dice.uniform(0.1, 2))  # Some kills meet the recovery.
+    yield
+
+
+if not CAN_SUPERVISE:
+    del FAULTS['kill_daemon']
 
 
 @fault(Effect.CLIENT)
@@ -231,5 +249,25 @@ def pause_mount(life, host, dice):
     """The mount loses its leases, and the other clients change what it has cached.
     Its rival rests, because a lost claim rightly fails the changes of all programs of that user."""
     mount, rival = dice.choice(list(zip(life.clients.mounts, life.clients.rivals)))
-    with rival.process.lock, paused(daemon_of(mount.path)):
+    with rival.working, mount.paused():
+        yield
+
+
+@fault(Effect.CLIENT)
+def outlast_lock(life, host, dice):
+    """A mount pauses while its teller has a lock, until other tellers have taken that lock."""
+    mount, rival, teller = dice.choice(list(zip(life.clients.mounts, life.clients.rivals, life.clients.tellers)))
+    with rival.working:
+        book = wait_until('the teller has a lock', lambda: teller.locked_book, TAKEOVER_LIMIT_S)
+        with mount.paused():
+            before = life.ledger.state()[book]
+            yield
+            life.report.expect_within(TAKEOVER_LIMIT_S, lambda: len(life.ledger.state()[book] - before) < 2 and
+                                      f'no other mount gets the lock of {book}')
+
+
+@fault(Effect.OUTAGE)
+def unplug_clients(life, host, dice):
+    """All mounts lose their leases, and race when the network returns. The rivals rest, as above."""
+    with life.clients.resting(life.clients.rivals), dropping(CLIENTS, ''):
         yield

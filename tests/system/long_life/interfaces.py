@@ -2,11 +2,13 @@
 """The ways to a file. A method returns when its change is durable, and repeats nothing. Not every interface has every method.
 
 Each interface runs in a process of its own. So it can have another user, and the test survives its crash or its hang."""
-import contextlib, ctypes, os, pickle, re, select, stat, subprocess, sys, threading, traceback
+import contextlib, ctypes, os, pickle, re, select, stat, subprocess, sys, threading, time, traceback
 import cluster, s3_http, tree_oracle
+from .books import Books
+from .mapping import Mapping
 from .model import draft_of
 
-CALL_LIMIT_S = 300
+CALL_LIMIT_S, FILE_BYTES_MAX = 300, 3 << 20
 PUNCH_HOLE = 3  # FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
 
 
@@ -41,6 +43,19 @@ class Mount:
     def create(self, path, data):
         with self.synced(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL) as fd:
             assert os.write(fd, data) == len(data)
+
+    def bring(self, path, data):
+        """Brings in a file of last year with its time, as `cp -p` does."""
+        with self.synced(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL) as fd:
+            assert os.write(fd, data) == len(data)
+            os.utime(fd, (time.time() - 400 * 86400,) * 2)
+
+    def save(self, path, data, by_rename):
+        """Alone among these methods, this one syncs nothing."""
+        with open(draft_of(path) if by_rename else path, 'wb') as file:
+            file.write(data)
+        if by_rename:
+            os.rename(file.name, path)
 
     def claim(self, path, data):
         """Returns whether the name was free."""
@@ -81,6 +96,73 @@ class Mount:
         os.unlink(path)
         self.sync_folders_of(path)
 
+    def remove_files(self, top):
+        for folder, _, names in os.walk(top):
+            for name in names:
+                self.remove(f'{folder}/{name}')
+
+
+class OpenFiles(Mount):
+    """Keeps its last files open and mapped, while other clients change, replace and remove them."""
+    FILES_MAX = 12
+
+    def __init__(self, root):
+        super().__init__(root)
+        self.flags = os.O_RDONLY if os.statvfs('.').f_flag & os.ST_RDONLY else os.O_RDWR
+        self.files, self.mappings = {}, {}
+
+    def close_file(self, path):
+        if path in self.mappings:
+            self.mappings.pop(path).close()
+        os.close(self.files.pop(path))
+
+    def close_files(self):
+        for path in list(self.files):
+            self.close_file(path)
+
+    def is_open(self, path):
+        """Closes a descriptor whose file has lost this name."""
+        if path in self.files:
+            inode = os.fstat(self.files[path]).st_ino
+            with contextlib.suppress(FileNotFoundError):
+                if os.stat(path).st_ino == inode:
+                    return True
+            self.close_file(path)
+        return False
+
+    def descriptor(self, path):
+        if not self.is_open(path):
+            if len(self.files) == self.FILES_MAX:
+                self.close_file(next(iter(self.files)))
+            self.files[path] = os.open(path, self.flags)
+        return self.files[path]
+
+    @staticmethod
+    def read_all(fd):
+        data = b''
+        while piece := os.pread(fd, 1 << 20, len(data)):
+            data += piece
+        return data
+
+    def read(self, path):
+        """The old descriptor reads first, because a look at the name could refresh the caches."""
+        data = self.read_all(self.files[path]) if path in self.files else None
+        if self.is_open(path):
+            return data
+        with contextlib.suppress(FileNotFoundError):
+            return self.read_all(self.descriptor(path))
+
+    def overwrite(self, path, offset, data):
+        fd = self.descriptor(path)
+        assert os.pwrite(fd, data, offset) == len(data)
+        os.fsync(fd)
+
+    def store(self, path, offset, data):
+        fd = self.descriptor(path)
+        if path not in self.mappings:
+            self.mappings[path] = Mapping(fd, FILE_BYTES_MAX, True)
+        self.mappings[path].store(offset, data)
+
 
 class S3:
     def __init__(self, url, keys):
@@ -112,6 +194,10 @@ class S3:
         upload = re.search('<UploadId>(.*)</UploadId>', self.send('POST', path, uploads='').body.decode())[1]
         etag = self.send('PUT', path, data, partNumber=1, uploadId=upload).headers['ETag']
         self.send('POST', path, s3_http.part_list({1: etag}), uploadId=upload)
+
+    def expire_after(self, days):
+        rule = f'<Rule><Status>Enabled</Status><Filter/><Expiration><Days>{days}</Days></Expiration></Rule>'
+        self.send('PUT', '', f'<LifecycleConfiguration>{rule}</LifecycleConfiguration>'.encode(), lifecycle='')
 
     def abort_uploads(self):
         listing = self.send('GET', '', uploads='').body.decode()
@@ -274,4 +360,4 @@ def serve(kind):
 
 
 if __name__ == '__main__':
-    serve(globals()[sys.argv[1]])
+    serve({kind.__name__: kind for kind in (Mount, OpenFiles, Books, S3, Libdfs, Python)}[sys.argv[1]])

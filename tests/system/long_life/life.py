@@ -7,6 +7,7 @@ from .archive import Archive
 from .avoid import AVOIDABLE
 from .clients import Clients
 from .faults import FAULTS, Effect
+from .ledgers import Ledger
 from .model import Model
 from .system import POOL_MB_PER_HOST
 
@@ -23,7 +24,7 @@ class Life:
     def __init__(self, system, options, report):
         self.system, self.options, self.report = system, options, report
         self.dice, self.serials = random.Random(options.seed), itertools.count(1)
-        self.model, self.snapshots = Model(report), {}
+        self.model, self.ledger, self.snapshots = Model(report), Ledger(report), {}
         self.clients, self.archive = Clients(self), Archive(self)
         self.operation = self.fault = None  # of this round
         self.injection = None  # the future of this round's fault, once that has begun
