@@ -123,7 +123,7 @@ load(struct embed_folder *f)
 		return failed("read", path);
 	rc = server_file_read(path, &doc, why, sizeof(why));
 	if (rc != 0) {
-		D_ERROR("%s; restore the file from a backup", why);
+		D_ERROR("%s; %s", why, rc == -DER_IO ? "check the disk" : "restore the file from a backup");
 		return rc;
 	}
 	rc = server_db_check(path, doc, db_str(doc, "system"), why, sizeof(why));

@@ -188,6 +188,11 @@ def test_the_system_database_moves():
         erased = {**json.loads((c.dir / 'backup').read_text())['db'], 'uuid': str(uuid.uuid4()), 'map_version': 1000, 'pools': []}
         write_database(pathlib.Path(status['path']).with_suffix('.copy.json'), erased)
         assert c.run('daos_server', '-j', 'ms', 'recover', '--force', *conf, check=True).json['response']['pools'] == ['tank']
+        for unreadable in status['path'], c.dir:  # The lookup fails, and then the read.
+            pathlib.Path(status['path']).unlink()
+            pathlib.Path(status['path']).symlink_to(unreadable)
+            assert 'It may be intact' in c.run('daos_server', 'ms', 'status', *conf).err
+        pathlib.Path(status['path']).unlink()
         pathlib.Path(status['path']).write_text('damaged')
         r = c.run('daos_server', 'ms', 'status', *conf)
         assert r.rc == 1 and 'damaged' in r.err, r

@@ -83,43 +83,54 @@ server_file_replace(const char *path, json_t *body)
 	return rc;
 }
 
-/** Such a file may be intact, so nobody must be told to replace it. */
-static bool
-is_unread(const json_error_t *error)
+/** A file that cannot be read may be intact. So nobody must take it for missing, or be told to replace it. */
+static int
+document_load(const char *path, json_t **ret_doc, char *errors, size_t errors_bytes)
 {
-	return json_error_code(error) == json_error_cannot_open_file || json_error_code(error) == json_error_out_of_memory;
+	json_error_t jerr;
+	FILE        *file = fopen(path, "re");
+	int          err = errno;
+
+	if (file == NULL && (err == ENOENT || err == ENOTDIR))
+		return -DER_NONEXIST;
+	if (file != NULL) {
+		*ret_doc = json_loadf(file, 0, &jerr);
+		err = *ret_doc != NULL ? 0 : ferror(file) ? errno : json_error_code(&jerr) == json_error_out_of_memory ? ENOMEM : 0;
+		(void)fclose(file);
+	}
+	if (err != 0) {
+		snprintf(errors, errors_bytes, "%s cannot be read: %s", path, strerror(err));
+		return -DER_IO;
+	}
+	if (*ret_doc == NULL)
+		snprintf(errors, errors_bytes, "%s is damaged: %s", path, jerr.text);
+	return *ret_doc == NULL ? -DER_DF_INVAL : 0;
 }
 
 int
 server_file_read(const char *path, json_t **ret_body, char *errors, size_t errors_bytes)
 {
-	json_error_t jerr;
-	json_t      *doc, *body;
-	char        *text;
-	bool         ok, has_text;
+	json_t *doc = NULL, *body;
+	char   *text;
+	int     rc = document_load(path, &doc, errors, errors_bytes);
 
-	if (access(path, F_OK) != 0)
-		return -DER_NONEXIST;
-	doc = json_load_file(path, 0, &jerr);
+	if (rc != 0)
+		return rc;
 	body = json_object_get(doc, "db");
 	text = json_is_object(body) ? json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
-	has_text = text != NULL;
-	ok = has_text && json_is_integer(json_object_get(doc, "crc32c")) &&
-	     (uint32_t)json_integer_value(json_object_get(doc, "crc32c")) == crc_of(text);
+	if (json_is_object(body) && text == NULL) {
+		snprintf(errors, errors_bytes, "%s cannot be read: out of memory", path);
+		rc = -DER_IO;
+	} else if (text == NULL || !json_is_integer(json_object_get(doc, "crc32c")) ||
+		   (uint32_t)json_integer_value(json_object_get(doc, "crc32c")) != crc_of(text)) {
+		snprintf(errors, errors_bytes, "%s is damaged: its checksum does not match", path);
+		rc = -DER_DF_INVAL;
+	} else {
+		*ret_body = json_incref(body);
+	}
 	free(text);
-	if (doc == NULL ? is_unread(&jerr) : json_is_object(body) && !has_text) {
-		snprintf(errors, errors_bytes, "%s cannot be read: %s", path, doc == NULL ? jerr.text : "out of memory");
-		json_decref(doc);
-		return -DER_IO;
-	}
-	if (!ok) {
-		snprintf(errors, errors_bytes, "%s is damaged: %s", path, doc == NULL ? jerr.text : "its checksum does not match");
-		json_decref(doc);
-		return -DER_DF_INVAL;
-	}
-	*ret_body = json_incref(body);
 	json_decref(doc);
-	return 0;
+	return rc;
 }
 
 json_t *

@@ -269,6 +269,8 @@ no_db(struct cli *cli, int err, const char *path, const char *errors)
 		return cli_fail(cli, CLI_FAILED, err,
 				"%s does not exist: this host has no system database. The hosts in mgmt_svc_replicas have it",
 				path);
+	if (err == -DER_IO)
+		return cli_fail(cli, CLI_FAILED, err, "%s. It may be intact: check your permissions and the disk", errors);
 	return cli_fail(cli, CLI_FAILED, err, "%s; restore a backup with `daos_server ms restore --path`", errors);
 }
 
