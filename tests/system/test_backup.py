@@ -156,6 +156,7 @@ def test_to_an_s3_server():
                'AWS_ENDPOINT_URL': c.console('web').split(' is at ')[1].split()[0]}
         r = c.daos('cont', 'backup', 'tank', 'home', '--to', 's3://backups/home', env=env)
         assert r.rc == 1 and 'no such bucket' in r.err, r
+        assert 'no such bucket' in c.daos('cont', 'restore', 'tank', 'x', '--from', 's3://backups/home', env=env).err
         c.cont(label='backups')
         first, second = backed_up_twice(c, 's3://backups/home', env)
         c.daos('cont', 'destroy', 'tank', 'home', check=True)

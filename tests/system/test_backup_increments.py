@@ -169,6 +169,18 @@ def test_temporary_credentials(c):
         assert headers['x-amz-security-token'] == env['AWS_SESSION_TOKEN'] and 'x-amz-security-token' in headers['Authorization']
 
 
+def test_the_endpoint_for_s3_alone_comes_first(c):
+    c.cont('tank', 'endpoint')
+    with http.server.ThreadingHTTPServer(('127.0.0.1', 0), Bucket) as server:
+        server.seen = []
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        env = {'AWS_ACCESS_KEY_ID': 'id', 'AWS_SECRET_ACCESS_KEY': 'secret', 'AWS_ENDPOINT_URL': '',
+               'AWS_ENDPOINT_URL_S3': f'http://127.0.0.1:{server.server_port}'}
+        r = c.daos('cont', 'backup', 'tank', 'endpoint', '--to', 's3://bucket/endpoint', env=env)
+        server.shutdown()
+    assert r.rc == 0 and server.seen, r
+
+
 def test_a_clone_keeps_times(c):
     m = mount_new(c, 'original')
     (m / 'dir').mkdir()

@@ -263,8 +263,12 @@ s3_get(struct store *s, const char *name, void **ret_data, size_t *ret_bytes, ch
 	long            status = call(s, name, &t, why, why_bytes);
 
 	if (status != 200) {
+		bool lacks_bucket = status == 404 && t.answer_bytes > 0 && strstr(t.answer, "<Code>NoSuchBucket<") != NULL;
+
+		if (lacks_bucket)
+			snprintf(why, why_bytes, "%s%s: there is no such bucket", s->place, name);
 		free(t.answer);
-		return status == 404 ? STORE_NONE : STORE_FAILED;
+		return status == 404 && !lacks_bucket ? STORE_NONE : STORE_FAILED;
 	}
 	*ret_data = t.answer != NULL ? t.answer : calloc(1, 1);
 	*ret_bytes = t.answer_bytes;
@@ -307,13 +311,13 @@ s3_open(struct store *s, const char *place, const char *endpoint, char *why, siz
 
 	region = region != NULL ? region : getenv("AWS_DEFAULT_REGION");
 	region = region != NULL ? region : "us-east-1";
-	endpoint = endpoint != NULL ? endpoint : getenv("AWS_ENDPOINT_URL");
+	endpoint = endpoint != NULL ? endpoint : getenv("AWS_ENDPOINT_URL_S3") ?: getenv("AWS_ENDPOINT_URL");
 	if (key == NULL || secret == NULL) {
 		snprintf(why, why_bytes, "%s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", place);
 		return false;
 	}
 	if (endpoint != NULL && endpoint[0] == '\0') {
-		snprintf(why, why_bytes, "%s: --endpoint or AWS_ENDPOINT_URL is empty", place);
+		snprintf(why, why_bytes, "%s: --endpoint, AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL is empty", place);
 		return false;
 	}
 	if (!is_plain(place + 5) || place[5] == '\0' || place[5] == '/') {

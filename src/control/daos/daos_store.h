@@ -11,7 +11,7 @@ struct store;
 /**
  * @param place     a path, or "s3://BUCKET/PREFIX" with the environment's AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
  *                  AWS_SESSION_TOKEN and AWS_REGION
- * @param endpoint  of the S3 server; NULL: AWS_ENDPOINT_URL, else Amazon's
+ * @param endpoint  of the S3 server; NULL: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else Amazon's
  * @param why       what is wrong, here and below
  */
 struct store *store_open(const char *place, const char *endpoint, char *why, size_t why_bytes);
