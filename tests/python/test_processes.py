@@ -97,7 +97,7 @@ def test_a_forked_child_cannot_write_to_a_file_of_its_parent(pool, daos, folder,
 
 def run(program, folder):
     """The program has embedded systems of its own."""
-    lines = 'import fsspec, os, pydaos, signal, threading\nfs = fsspec.filesystem("daos")\n' + textwrap.dedent(program)
+    lines = 'import fsspec, gzip, os, pydaos, signal, threading\nfs = fsspec.filesystem("daos")\n' + textwrap.dedent(program)
     done = subprocess.run([sys.executable, '-c', lines], cwd=folder, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stderr
     return done.stdout
@@ -107,13 +107,30 @@ def test_appended_bytes_are_stored_when_the_program_ends(tmp_path):
     run('''
         pydaos.embed('store', size=256 << 20)
         logs = [fs.open('local/c/text', 'a'), fs.open('local/c/packed.gz', 'a', compression='gzip'),
-                fsspec.open('daos://local/c/wrapped', 'a').open(), fs.open('local/c/binary', 'ab')]
-        for log, line in zip(logs, ['1', '2', '3', b'4']):
+                fsspec.open('daos://local/c/wrapped', 'a').open(), fs.open('local/c/binary', 'ab'),
+                fsspec.open('daos://local/c/outer.gz', 'at', compression='gzip').open(), gzip.open(fs.open('local/c/own.gz', 'ab'), 'at')]
+        for log, line in zip(logs, ['1', '2', '3', b'4', '5', '6']):
             log.write(line)''', tmp_path)
     assert run('''
         pydaos.embed('store')
-        print(*(fs.open(f'local/c/{name}', 'r', compression='infer').read() for name in ('text', 'packed.gz', 'wrapped', 'binary')))
-        ''', tmp_path) == '1 2 3 4\n'
+        for name in 'text', 'packed.gz', 'wrapped', 'binary', 'outer.gz', 'own.gz':
+            print(fs.open(f'local/c/{name}', 'r', compression='infer').read(), end='')''', tmp_path) == '123456'
+
+
+def test_the_end_of_the_program_does_not_repeat_the_append_of_a_daemon_thread(tmp_path):
+    run('''
+        def log():
+            with fs.open('local/c/log', 'ab') as f:
+                for nr in range(1 << 30):
+                    f.write(b'%d ' % nr)
+                    f.flush()
+                    is_logging.set()
+        pydaos.embed('store', size=256 << 20)
+        is_logging = threading.Event()
+        threading.Thread(target=log, daemon=True).start()
+        is_logging.wait()''', tmp_path)
+    records = run("pydaos.embed('store'); print(fs.cat('local/c/log').decode())", tmp_path).split()
+    assert records == [str(nr) for nr in range(len(records))]
 
 
 def test_a_reader_does_not_continue_in_another_embedded_system(tmp_path):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Each way to write a file, with each way to end: only a close that the program means replaces the old file."""
 import asyncio
+import concurrent.futures
 import contextlib
 import gc
 import gzip
@@ -281,6 +282,17 @@ def test_an_inner_transaction_is_a_part_of_the_outer_one(daos, folder):
         daos.pipe(f'{folder}/later', b'4')
         assert daos.find(folder) == []
     assert daos.find(folder) == [f'{folder}/{name}' for name in ('before', 'inner', 'later')]
+
+
+def test_a_block_completes_a_transaction_that_was_started_before(daos, folder):
+    with daos.start_transaction():
+        daos.pipe(f'{folder}/file', b'1')
+    assert daos.find(folder) == [f'{folder}/file']
+
+
+def test_two_threads_do_not_share_a_transaction(daos):
+    with daos.transaction, concurrent.futures.ThreadPoolExecutor() as threads, pytest.raises(OSError, match='Another thread'):
+        threads.submit(daos.transaction.__enter__).result()
 
 
 def test_a_file_that_nobody_commits_is_reported(daos, folder, capsys):

@@ -167,7 +167,7 @@ def test_python_reports_a_link_to_a_directory(c):
         import fsspec, sys
         fs = fsspec.filesystem('daos')
         for copy, source, target in ((fs.cp, 'tank/linking/from', 'tank/linking/to'), (fs.get, 'tank/linking/from', sys.argv[1]),
-                                     (fs.put, sys.argv[2], 'tank/linking/put')):
+                                     (fs.put, sys.argv[2], 'tank/linking/put'), (fs.put, sys.argv[2] + '*', 'tank/linking/matched')):
             try:
                 copy(source, target, recursive=True)
             except OSError as error:
@@ -181,7 +181,7 @@ def test_python_reports_a_link_to_a_directory(c):
     (mnt / 'from/lib64').symlink_to('lib')
     errors = c.run('/usr/bin/python3', '-c', program, c.dir / 'got', mnt / 'from', check=True).out.splitlines()
     c.umount(mnt)
-    assert len(errors) == 3 and all('link to a directory' in error and 'from/lib64' in error for error in errors), errors
+    assert len(errors) == 4 and all('link to a directory' in error and 'from/lib64' in error for error in errors), errors
     assert (c.dir / 'got/lib/f').exists()
 
 

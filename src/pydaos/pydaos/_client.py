@@ -15,6 +15,7 @@ from ._driver import Driver
 from ._native import ALREADY, BUSY, CLUSTER_LIBRARY, EMBEDDED_LIBRARY, INVAL, NONEXIST, PyDError, check, load, text
 
 ELECTION_TRIES = 1000
+WRAPPERS_MAX = 5  # around one file
 _ADVICE = {BUSY: ', because a server, a C program or a child of its last owner has it open',
            ALREADY: ', because this process was forked from one that had an embedded system open'}
 
@@ -35,18 +36,28 @@ os.register_at_fork(after_in_child=_replace_lock)
 
 
 def close_before_stop(driver: Driver, file: io.IOBase) -> None:
+    """Appended bytes need no close(). But the finalizer that would store them runs only after the driver has stopped."""
     with _lock:
         _appended_files[id(driver), id(file)] = file
 
 
+def _with_wrappers(files: list[Any]) -> list[Any]:
+    """Adds the text files and compressors that write to these files, which have bytes in buffers of their own. The outermost come first."""
+    layer = files
+    for _ in range(WRAPPERS_MAX):
+        owners = gc.get_referrers(*layer) if layer else []
+        attributes = [owner for owner in owners if isinstance(owner, dict)]
+        owners += gc.get_referrers(*attributes) if attributes else []
+        layer = [owner for owner in owners if issubclass(type(owner), io.IOBase)]
+        files = layer + files
+    return files
+
+
 def _stop(driver: Driver) -> None:
-    """The program may have put a buffer of its own in front of a file, as fsspec.open() does for text."""
-    files = [file for (owner, _), file in list(_appended_files.items()) if owner == id(driver) and not file.closed]
-    wrappers = [other for other in gc.get_referrers(*files) if isinstance(other, (io.TextIOWrapper, io.BufferedWriter))] if files else []
-    for file in wrappers + files:
+    for file in _with_wrappers([file for (owner, _), file in list(_appended_files.items()) if owner == id(driver) and not file.closed]):
         try:
             file.close()
-        except OSError as error:
+        except (OSError, ValueError) as error:
             print(f'pydaos: bytes that were appended to a file were not stored: {error}', file=sys.stderr)
     driver.stop()
 

@@ -7,6 +7,7 @@ import errno
 import io
 import os
 import stat
+import threading
 from collections.abc import Iterator
 from typing import Any
 
@@ -54,6 +55,7 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
     _skips_close = False  # the next close() comes from the finalizer of a wrapper
 
     def __init__(self, fs: Any, path: str, mode: str, opener: Opener, block_size: Any = None, **options: Any) -> None:
+        self._busy = threading.RLock()  # The end of the program closes an appended file, while a daemon thread may be writing it.
         if mode == 'rb':
             self._reader = FileReader(opener)
             st = self._reader.stat
@@ -61,11 +63,12 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
             options['size'] = st.size
         else:
             handle, st = opener()
-            self._writer, self._driver = FileWriter(handle, f'daos://{path}'), handle.driver
+            self._writer = FileWriter(handle, f'daos://{path}')
         super().__init__(fs, path, 'wb' if mode == 'xb' else mode, block_size or 'default', **options)
         self._details = details_of(path, st) if mode == 'rb' else None
         if mode == 'ab':
             self.loc = st.size
+            close_before_stop(handle.driver, self)
 
     @property
     def buffer(self) -> io.BytesIO:
@@ -88,15 +91,11 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
         with errors_naming(self.path):
             return self._reader.read(start, end)
 
-    def close_at_stop(self, outermost: io.IOBase) -> None:
-        """Appended bytes need no close(). But the finalizer that would store them runs only after the client has stopped."""
-        if self.mode == 'ab':
-            close_before_stop(self._driver, outermost)
-
     def write(self, data: Any) -> int:
         if self.mode != 'rb':
             self._writer.refuse_if_inherited()
-        return int(super().write(data))
+        with self._busy:
+            return int(super().write(data))
 
     def _upload_chunk(self, final: bool = False) -> bool:
         with errors_naming(self.path), self.buffer.getbuffer() as data:
@@ -105,10 +104,13 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def flush(self, force: bool = False) -> None:
         """Bytes that were appended are durable and visible afterwards. A new file still has no name."""
-        if self.mode == 'ab' and not force and not self.closed and self.buffer.tell() > 0:
-            self._upload_chunk()
-            self.buffer = io.BytesIO()
-        super().flush(force)
+        if self.mode != 'rb' and self._writer.is_inherited():  # The buffer is the parent's, and a lost thread may have the lock.
+            return
+        with self._busy:
+            if self.mode == 'ab' and not force and not self.closed and self.buffer.tell() > 0:
+                self._upload_chunk()
+                self.buffer = io.BytesIO()
+            super().flush(force)
 
     def check_complete(self) -> None:
         if self.mode == 'wb' and not (self.closed or self.forced):
@@ -266,20 +268,23 @@ class DaosTransaction(Transaction):  # type: ignore[misc]
     def __init__(self, fs: Any) -> None:
         super().__init__(fs)
         self.pid = os.getpid()
-        self._inner_blocks: list[int] = []  # for each, the number of files from before it
+        self._blocks: list[int] = []  # for each open `with` block, the number of files from before it
+        self._thread = 0  # that has these blocks
 
     def __enter__(self) -> DaosTransaction:
-        if self.fs._intrans:
-            self._inner_blocks.append(len(self.files))
-        else:
+        if self._blocks and self._thread != threading.get_ident():
+            raise OSError(errno.EBUSY, 'Another thread has a transaction on this file system. Give each thread its own, with '
+                          "fsspec.filesystem('daos')")
+        if not self.fs._intrans:
             self.start()
+        self._thread = threading.get_ident()
+        self._blocks.append(len(self.files))
         return self
 
     def __exit__(self, kind: Any, *rest: Any) -> None:
-        if not self._inner_blocks:
+        kept_nr = self._blocks.pop()
+        if not self._blocks:
             self.complete(commit=kind is None)
-            return
-        kept_nr = self._inner_blocks.pop()
         while kind is not None and len(self.files) > kept_nr:
             if (file := self.files.pop()).mode == 'wb':
                 file.discard()

@@ -61,17 +61,22 @@ def _sort_pairs(sources: Any, targets: Any, key: Callable[[str], str]) -> tuple[
     return [sources[i] for i in order], [targets[i] for i in order]
 
 
-def _inspect_local_source(path: str, recursive: bool) -> list[str]:
+def _inspect_local_source(path: str, recursive: bool, maxdepth: int | None) -> list[str]:
     """fsspec would upload the files that match a name with brackets, and omit a directory that it cannot list.
     Returns the links to directories that a recursive upload meets."""
     def fail(error: OSError) -> None:
         raise error
 
+    path, links = os.path.expanduser(path.removeprefix('file://')), []
     if glob.has_magic(path) and os.path.lexists(path) and glob.glob(path) not in ([], [path]):
         raise ValueError(f"put() takes the name '{path}' for a pattern. Upload its files with put_file()")
-    if not (recursive and os.path.isdir(path)):
-        return []
-    return [f'{top}/{name}' for top, names, _ in os.walk(path, onerror=fail) for name in names if os.path.islink(f'{top}/{name}')]
+    for source in [] if not recursive else [path] if os.path.lexists(path) else glob.glob(path):
+        source = os.path.normpath(source)
+        for top, names, _ in os.walk(source, onerror=fail) if os.path.isdir(source) else []:
+            if maxdepth is not None and top[len(source):].count('/') + 1 >= maxdepth:
+                names.clear()
+            links += [f'{top}/{name}' for name in names if os.path.islink(f'{top}/{name}')]
+    return links
 
 
 def _report_links(links: list[str]) -> None:
@@ -437,13 +442,11 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         text_options = {} if 'b' in mode else {name: options.pop(name) for name in ('encoding', 'errors', 'newline') if name in options}
         compression = get_compression(self._strip_protocol(path), compression)
         self._leave_transaction_of_parent()
-        file = plain = super().open(path, mode.replace('t', '').replace('b', '') + 'b', block_size, cache_options, **options)
+        file = super().open(path, mode.replace('t', '').replace('b', '') + 'b', block_size, cache_options, **options)
         if compression is not None:
             codec = compr[compression](file, mode=mode[0])
             file = codec if 'r' in mode else CompressedFile(codec, file)
-        file = file if 'b' in mode else DaosTextFile(file, **text_options)
-        plain.close_at_stop(file)
-        return file
+        return file if 'b' in mode else DaosTextFile(file, **text_options)
 
     def touch(self, path: str, truncate: bool = True, **kwargs: Any) -> None:
         """Creates an empty file. Without `truncate`, an existing file stays as it is, including its times."""
@@ -522,11 +525,11 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def put(self, lpath: Any, rpath: Any, recursive: bool = False, *args: Any, **kwargs: Any) -> None:
         links = [link for source in (lpath if isinstance(lpath, list) else [lpath])
-                 for link in _inspect_local_source(os.fspath(source), recursive)]
+                 for link in _inspect_local_source(os.fspath(source), recursive, kwargs.get('maxdepth'))]
         if isinstance(lpath, str) and isinstance(rpath, str) and rpath.endswith('/') and os.path.isfile(lpath) and not glob.has_magic(lpath):
             rpath += os.path.basename(lpath)  # Before 2023.9, fsspec gives the file the name of the directory.
         super().put(*_sort_pairs(lpath, rpath, make_path_posix), recursive, *args, **kwargs)
-        _report_links(links if kwargs.get('maxdepth') is None else [])
+        _report_links(links)
 
     def _links_to_directories(self, sources: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> list[str]:
         """Those that a copy with these further arguments meets below its sources."""
