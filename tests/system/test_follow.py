@@ -271,9 +271,61 @@ def test_an_encrypted_copy_that_loses_its_base(sites):
         a.daos('cont', 'destroy-snap', 'tank', 'private', '--epcrange', f'1-{1 << 62}', check=True)
     assert b.daos('kv', 'get', 'tank', 'private', 'second', check=True, env=b.key).out.strip() == 'confidential'
     assert b.daos('kv', 'get', 'tank', 'private', 'second').rc == 1
-    secret(b, 'key')
+    new = secret(b, 'new')
+    follower = Follower(a, 'private', env=key)
+    follower.catch_up()
+    assert 'stop its follower' in b.daos('cont', 'set-key', 'tank', 'private', '--key-file', b.dir / 'new', env=b.key).err
+    follower.kill()
+    wait_until('the receiver has ended', lambda: b.daos('cont', 'set-key', 'tank', 'private', '--key-file', b.dir / 'new', env=b.key).rc == 0)
+    b.daos('kv', 'list', 'tank', 'private', check=True, env=new)
+    assert 'keep their secrets' in a.daos('cont', 'set-key', 'tank', 'private', '--key-file', a.dir / 'key', env=key, check=True).err
     for env, which in (key, 'copy'), (None, 'source'):
         assert f'the {which} is encrypted, and the secret is missing or wrong' in a.daos(*follower.command, env=env).err
+
+
+def test_a_source_that_has_gone_back_in_time_does_not_overwrite_its_copy(sites):
+    a, b = sites
+
+    def transfer(key):
+        a.daos('kv', 'put', 'tank', 'rewound', key, 'data', check=True)
+        follower = Follower(a, 'rewound')
+        follower.catch_up()
+        follower.kill()
+
+    @contextlib.contextmanager
+    def stopped():
+        a.stop('server0')
+        yield
+        a.start_server()
+        a.wait_joined()
+        wait_until('the pool answers', lambda: a.dmg('pool', 'evict', 'tank').rc == 0)
+    a.daos('cont', 'create', 'tank', 'rewound', check=True)
+    transfer('older')
+    with stopped():
+        a.run('cp', '--sparse=always', a.dir / 'disk0', a.dir / 'image', check=True)
+    transfer('newer')
+    with stopped():
+        (a.dir / 'image').replace(a.dir / 'disk0')
+    follower = Follower(a, 'rewound')
+    wait_until('the follower refuses', lambda: 'gone back in time' in a.console(follower.name))
+    follower.kill()
+    assert b.daos('kv', 'get', 'tank', 'rewound', 'newer', check=True).out.strip() == 'data'
+    follower = Follower(a, 'rewound', '--full')
+    follower.catch_up()
+    follower.kill()
+    assert b.daos('kv', 'list', 'tank', 'rewound', check=True).out.split() == ['older']
+
+
+def test_a_follower_ends_when_another_container_takes_the_label(sites):
+    a, _ = sites
+    for label in 'swapped', 'successor':
+        a.daos('cont', 'create', 'tank', label, check=True)
+    follower = Follower(a, 'swapped')
+    follower.catch_up()
+    a.daos('cont', 'set-prop', 'tank', 'swapped', 'label:former', check=True)
+    follower.catch_up()
+    a.daos('cont', 'set-prop', 'tank', 'successor', 'label:swapped', check=True)
+    assert follower.process.wait(60) == 1 and 'another container' in a.console(follower.name)
 
 
 def test_mistakes_are_refused(sites):

@@ -36,8 +36,8 @@ def use_gateway(c, user, name, *options):
     return found
 
 
-def follow(c, name, *options):
-    c.start(name, 'daos', 'cont', 'backup', 'tank', 'home', '--follow', '--to=daos://tank/copy', *options)
+def follow(c, name, *options, source=('tank', 'home'), to='copy'):
+    c.start(name, 'daos', 'cont', 'backup', *source, '--follow', f'--to=daos://tank/{to}', *options)
     verdict = wait_until('the follower decides', lambda: re.search('has lost data|may lack names|with --full|the copy follows', c.console(name)))[0]
     c.stop(name)
     return verdict
@@ -120,7 +120,7 @@ def expected(lost, error):
 @pytest.fixture(scope='module')
 def seen():
     """What users see before the loss is accepted, afterwards, and when they have restored the files."""
-    with Cluster(engines=5, targets=1, disk='512MiB') as c:
+    with Cluster(engines=5, targets=1, disk='1GiB') as c:
         c.up()
         c.pool('tank', '1500MB', '--properties=rd_fac:2')  # The users of S3 survive.
         user = c.run('daos_s3', '-j', 'user', 'add', 'tank', 'admin', '--admin', check=True).json['response']
@@ -131,6 +131,10 @@ def seen():
             (old_mount / name).write_bytes(data)
         fds = {name: os.open(old_mount / name, os.O_RDONLY) for name in FILES}
         followed = [follow(c, 'intact')]
+        c.pool('safe', '200MB', '--ranks=0-2', '--properties=rd_fac:1')
+        c.daos('cont', 'create', 'safe', 'keys', check=True)
+        for to in 'resent', 'promoted':
+            follow(c, to, source=('safe', 'keys'), to=to)
         for i in 3, 4:
             c.lose(i)
         for i in 3, 4:
@@ -166,6 +170,10 @@ def seen():
         c.daos('cont', 'create-snap', 'tank', 'home', '--snap=damaged', check=True)
         s.copies = [c.daos(*clone), c.daos('cont', 'backup', 'tank', 'home', f'--to={c.dir}/backups')]
         followed.append(follow(c, 'damaged'))
+        s.resent = [follow(c, 'hit', source=('safe', 'keys'), to='resent')]
+        c.daos('cont', 'accept-loss', 'tank', 'resent', '--force', check=True)
+        s.resent += [follow(c, f'resent{nr}', *more, source=('safe', 'keys'), to='resent') for nr, more in enumerate([[], ['--full'], []])]
+        s.promotion = c.daos('cont', 'promote', 'tank', 'promoted', '--force')
 
         m = c.mount('tank', 'home', '--disable-caching')
         wholly_lost = min(name for name in s.lost if len(FILES[name]) < CHUNK)
@@ -239,6 +247,11 @@ def test_a_large_container_is_healthy_if_it_is_new_or_was_examined(seen):
 
 def test_restored_and_new_files_are_not_affected(seen):
     assert seen.left == [] and seen.repaired == expected([], None) and seen.new == {b'', bytes(4 * CHUNK)}
+
+
+def test_a_copy_that_the_loss_has_hit_does_not_pass_for_its_source(seen):
+    assert seen.resent == ['with --full', 'with --full', 'the copy follows', 'the copy follows']
+    assert seen.promotion.rc == 1 and 'may lack data' in seen.promotion.err, seen.promotion
 
 
 def test_no_copy_has_zeros_in_place_of_lost_data(seen):

@@ -14,6 +14,8 @@
 #include "control/common/pool_print.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_history_text.h"
+#include "control/daos/daos_series.h"
+#include "control/daos/daos_standby.h"
 
 int
 daos_errno_to_der(int err)
@@ -593,16 +595,36 @@ cont_run_set_owner(struct cli *cli)
 	return rc;
 }
 
+/** A follower's copy admits one writer, which must ask for that role. */
+static int
+open_to_set_key(struct cli *cli)
+{
+	struct daos_cli    *s = cli->data;
+	struct cont_copy_df state;
+	int                 rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
+
+	if (rc != CLI_OK || standby_state_read(s->coh, &state) != 0)
+		return rc;
+	(void)daos_cont_close(s->coh, NULL);
+	s->coh = DAOS_HDL_INVAL;
+	rc = daos_cont_open(s->poh, s->cont, DAOS_COO_RW | CONT_OPEN_COPY_WRITER, &s->coh, NULL, NULL);
+	if (rc == -DER_BUSY)
+		return cli_fail(cli, CLI_FAILED, rc, "container %s is a copy that is being written: stop its follower first",
+				s->cont);
+	return rc == 0 ? CLI_OK : daos_cli_error(cli, "container", s->cont, rc);
+}
+
 int
 cont_run_set_key(struct cli *cli)
 {
 	const char      *file = cli_get(cli, "key-file"), *command = cli_get(cli, "key-command");
 	struct daos_cli *s = cli->data;
+	daos_epoch_t     followed;
 	int              rc, err;
 
 	if ((file == NULL) == (command == NULL))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "specify either --key-file or --key-command");
-	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
+	rc = open_to_set_key(cli);
 	err = rc == CLI_OK ? daos_cont_set_key(s->coh, file, command, NULL) : 0;
 	if (err == -DER_NOTAPPLICABLE)
 		rc = cli_fail(cli, CLI_FAILED, err,
@@ -615,6 +637,9 @@ cont_run_set_key(struct cli *cli)
 			      s->cont);
 	else if (err != 0)
 		rc = daos_cli_error(cli, "key of container", s->cont, err);
+	if (rc == CLI_OK && series_newest(s->coh, SERIES_OF_FOLLOWERS, &followed) == 0 && followed != 0)
+		fprintf(stderr,
+			"Warning: the copies of its followers keep their secrets. Change those before you discard the old one\n");
 	if (rc == CLI_OK && !cli->json)
 		printf("Successfully changed the secret of container %s\n", s->cont);
 	if (rc == CLI_OK)

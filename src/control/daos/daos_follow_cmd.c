@@ -158,7 +158,7 @@ accept_state(struct follower *f, const struct link_message *message)
 
 	is_valid = is_valid && message->kind == LINK_STATE && uuid_parse(copy, f->copy) == 0;
 	if (is_valid) {
-		snprintf(f->series, sizeof(f->series), "follow-%.13s-", copy);
+		snprintf(f->series, sizeof(f->series), SERIES_OF_FOLLOWERS "%.13s-", copy);
 		note_copied(f, (daos_epoch_t)epoch);
 	}
 	json_decref(state);
@@ -289,6 +289,47 @@ check_losses(struct follower *f, daos_epoch_t epoch)
 			 "and then start the follower once with --full");
 }
 
+/** A source that was restored from old images of its disks has only earlier snapshots than the one that the copy has. */
+static int
+check_not_rewound(struct follower *f)
+{
+	daos_epoch_t newest;
+	int          rc = series_newest(f->coh, f->series, &newest);
+
+	if (rc != 0 || newest == 0 || newest >= f->metrics.copied_epoch || f->wants_full)
+		return rc;
+	return fail_with(f, -DER_STALE,
+			 "the source has gone back in time, so the copy may have newer data. Save that data, "
+			 "and then start the follower once with --full");
+}
+
+/** The source may get another label. But if its successor takes the old one, the metrics would say that this one has a copy. */
+static int
+check_label(struct follower *f, const json_t *settings)
+{
+	const char                   *given = ((const struct daos_cli *)f->cli->data)->cont;
+	const struct daos_prop_entry *label;
+	daos_cont_info_t              info = {0};
+	daos_prop_t                  *props;
+	daos_handle_t                 coh;
+	char                          uuid[UUID_STR_LEN];
+	bool                          is_renamed;
+	int                           rc = settings_props(settings, &props);
+
+	if (rc != 0)
+		return rc;
+	label = daos_prop_entry_get(props, DAOS_PROP_CO_LABEL);
+	is_renamed = daos_label_is_valid(given) && (label == NULL || label->dpe_str == NULL || strcmp(label->dpe_str, given) != 0);
+	daos_prop_free(props);
+	if (!is_renamed || daos_cont_open(f->poh, given, DAOS_COO_RO | DAOS_COO_RO_MDSTATS, &coh, &info, NULL) != 0)
+		return 0;
+	(void)daos_cont_close(coh, NULL);
+	if (strcmp(uuid_text(info.ci_uuid, uuid), f->source) == 0)
+		return 0;
+	f->gives_up = true;
+	return fail_with(f, -DER_MISMATCH, "another container has taken the label of the source: follow it into a new copy");
+}
+
 static int
 transfer_once(struct follower *f)
 {
@@ -300,7 +341,7 @@ transfer_once(struct follower *f)
 	if (rc == -DER_NOSPACE)
 		rc = fail_with(f, rc, "cannot take a snapshot of the source: its max_snapshot must leave two for the follower");
 	if (rc == 0) /* after the snapshot, so that the settings cover all its object IDs */
-		rc = settings_read(f->coh, settings, &layout) ?: check_losses(f, epoch);
+		rc = settings_read(f->coh, settings, &layout) ?: check_label(f, settings) ?: check_losses(f, epoch);
 	if (rc == 0)
 		rc = send_objects(f, epoch, layout == DAOS_PROP_CO_LAYOUT_POSIX) ?: check_source(f) ?: check_losses(f, epoch);
 	if (rc != 0) {
@@ -327,7 +368,7 @@ run_connection(struct follower *f)
 		rc = start_receiver(f) ?: send_hello(f);
 	f->metrics.is_connected = rc == 0;
 	if (rc == 0)
-		rc = series_prune(f->coh, f->series, f->metrics.copied_epoch);
+		rc = check_not_rewound(f) ?: series_prune(f->coh, f->series, f->metrics.copied_epoch);
 	while (rc == 0) {
 		rc = transfer_once(f);
 		if (rc != 0)

@@ -26,6 +26,7 @@ promote_copy(struct cli *cli, struct standby *copy)
 {
 	struct daos_cli *s = cli->data;
 	char             uuid[UUID_STR_LEN];
+	bool             has_suffered = false;
 	int              rc = standby_peek(s->poh, s->cont, &copy->state, copy->uuid);
 
 	if (rc == -DER_BUSY)
@@ -48,7 +49,15 @@ promote_copy(struct cli *cli, struct standby *copy)
 	if (rc == 0 && copy->has_files && obj_check_secret(copy->coh) == -DER_NO_PERM)
 		return cli_fail(cli, CLI_FAILED, -DER_NO_PERM, "container %s is encrypted, and " SECRET_IS_WRONG, s->cont);
 	if (rc == 0)
+		has_suffered =
+			standby_has_suffered(copy, &has_suffered) != 0 || has_suffered; /* a doubt must not prevent a failover */
+	if (rc == 0)
 		rc = standby_promote(copy);
+	if (rc == 0 && has_suffered)
+		return cli_fail(cli, CLI_FAILED, -DER_DATA_LOSS,
+				"container %s is writable, but may lack data of its source, because its pool has accepted a loss. "
+				"Run `daos container list-damaged`",
+				s->cont);
 	return rc != 0 ? daos_cli_error(cli, "promotion of container", s->cont, rc) : report_promotion(cli, &copy->state);
 }
 

@@ -37,6 +37,7 @@ struct receiver {
 	int             timeout_s;
 	json_t         *settings; /**< as the last commit has applied them */
 	enum copy_phase phase;
+	bool            is_full; /**< the present transfer has all objects */
 	struct importer importer;
 
 	pthread_mutex_t lock; /**< orders the writes of copy.state */
@@ -225,7 +226,7 @@ commit_transfer(struct receiver *r, json_t *commit)
 	daos_epoch_t snapshot = r->copy.state.snapshot;
 	json_int_t   epoch;
 	json_t      *settings;
-	bool         may_lack;
+	bool         may_lack, has_suffered = false;
 	int          rc = json_unpack(commit, "{s:I, s:o}", "epoch", &epoch, "settings", &settings) == 0 ? 0 : -DER_PROTO;
 
 	if (rc == 0 && r->phase == PHASE_WRITING)
@@ -234,8 +235,15 @@ commit_transfer(struct receiver *r, json_t *commit)
 		rc = settings_update(r->copy.coh, settings);
 	if (rc == 0)
 		rc = table_may_lack_objects(r->copy.coh, &may_lack) ?: (may_lack ? -DER_RF : 0);
+	if (rc == 0 && !r->is_full)
+		rc = standby_has_suffered(&r->copy, &has_suffered);
+	if (has_suffered)
+		return refuse_follower(r, -DER_DATA_LOSS,
+				       "a loss has hit the copy. Run `daos container accept-loss` on it, "
+				       "and then start the follower once with --full");
 	if (rc != 0)
 		return rc;
+	r->is_full = false;
 	r->phase = PHASE_CLEAN;
 	json_decref(r->settings);
 	r->settings = json_incref(settings);
@@ -267,6 +275,7 @@ handle_message(struct receiver *r, const struct link_message *message)
 	switch (message->kind) {
 	case LINK_CLEAR:
 		rc = r->phase == PHASE_WRITING ? -DER_PROTO : standby_clear(&r->copy);
+		r->is_full = true;
 		return rc != 0 ? rc : begin_writing(r);
 	case LINK_RECORDS:
 		rc = make_clean(r) ?: begin_writing(r);

@@ -51,6 +51,19 @@ series_list(daos_handle_t coh, const char *prefix, struct epoch_list *list)
 }
 
 int
+series_newest(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch)
+{
+	struct epoch_list list = {0};
+	int               rc = series_list(coh, prefix, &list);
+
+	*ret_epoch = 0;
+	for (size_t i = 0; i < list.nr; i++)
+		*ret_epoch = MAX_OF(*ret_epoch, list.v[i]);
+	free(list.v);
+	return rc;
+}
+
+int
 series_prune(daos_handle_t coh, const char *prefix, daos_epoch_t keep)
 {
 	struct epoch_list list = {0};

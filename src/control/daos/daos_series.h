@@ -10,8 +10,11 @@
 #include "base/util.h"
 
 #define SERIES_PREFIX_BYTES 64
+#define SERIES_OF_FOLLOWERS "follow-" /**< the common part of their prefixes */
 
 /** Errors: NOSPACE the container has reached its max_snapshot */
 int series_add(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** @ret_epoch is 0 if the series is empty. */
+int series_newest(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Destroys the snapshots of the series, except the one at @keep and those that readers of a copy use. */
 int series_prune(daos_handle_t coh, const char *prefix, daos_epoch_t keep) MUST_CHECK;

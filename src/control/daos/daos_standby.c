@@ -2,8 +2,11 @@
 #include "control/daos/daos_standby.h"
 
 #include <daos/dfs_mtime.h>
+#include <daos_damage.h>
+#include <errno.h>
 #include <stdlib.h>
 
+#include "base/errno_map.h"
 #include "base/prop_table.h"
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_like.h"
@@ -88,6 +91,17 @@ standby_open(struct standby *copy, const char *cont, unsigned flags)
 		copy->index.root = ((const struct daos_prop_co_roots *)roots->dpe_val_ptr)->cr_oids[1];
 	daos_prop_free(props);
 	return 0;
+}
+
+int
+standby_has_suffered(const struct standby *copy, bool *ret_has)
+{
+	uint64_t examined = copy->state.snapshot;
+	char     path[1];
+	int      rc = dfs_find_lost_file(copy->poh, copy->coh, copy->state.snapshot, &examined, path, sizeof(path));
+
+	*ret_has = rc == ENODATA || examined > copy->state.snapshot;
+	return rc == ENODATA ? 0 : daos_errno2der(rc);
 }
 
 int
