@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 int
@@ -24,4 +25,12 @@ d_file_sync_name(const char *path)
 		err = errno;
 	close(fd);
 	return err;
+}
+
+bool
+d_file_is_absent(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }

@@ -397,8 +397,8 @@ format_path(struct bio_dev *dev, const struct bio_dev_attr *attr,
 	int  rc;
 
 	if (dev->kind == BIO_FILE) {
-		created = access(dev->name, F_OK) != 0;
-		rc      = open_fd(dev, O_CREAT);
+		created = access(dev->name, F_OK) != 0 && errno == ENOENT; /* after another error, the file may hold data */
+		rc = open_fd(dev, O_CREAT);
 	} else {
 		rc = open_fd(dev, O_EXCL);
 	}

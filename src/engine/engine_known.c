@@ -209,9 +209,15 @@ engine_notes_drop(const struct engine *eng, const struct bio_dev *dev)
 	int                  rc = 0;
 
 	bio_dev_uuid(dev, disk);
-	dir = note_path(eng, disk, "", path) ? opendir(eng->storage_path) : NULL;
-	if (dir == NULL)
+	if (!note_path(eng, disk, "", path))
 		return 0;
+	dir = opendir(eng->storage_path);
+	if (dir == NULL && errno == ENOENT)
+		return 0;
+	if (dir == NULL) {
+		D_ERROR("%s cannot be listed: %s", eng->storage_path, strerror(errno));
+		return -DER_IO;
+	}
 	for (const char *prefix = strrchr(path, '/') + 1; rc == 0 && (entry = readdir(dir)) != NULL;) {
 		if (strncmp(entry->d_name, prefix, strlen(prefix)) != 0)
 			continue;

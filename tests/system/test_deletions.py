@@ -2,6 +2,7 @@
 """Nothing is destroyed on the word of a record (docs/internals/deletions.md): pools, containers, ranks and disks."""
 import contextlib, json, os, signal, struct, subprocess, urllib.request
 from cluster import Cluster, wait_until
+from installed import Installed
 from test_check import DISCARD, INTERACT, ON_MS, check_pools, crc32c, edited
 
 GHOST = '01234567-89ab-cdef-0123-456789abcdef'
@@ -353,3 +354,51 @@ def test_a_forced_format_needs_a_host_while_the_management_service_is_away():
         refused = c.dmg('storage', 'format', '--force', '--replace')
         assert (c.dir / 'engine2/superblock.json').read_text() == identity
         assert refused.rc == 1 and 'Name the host with -l' in refused.err, refused
+
+
+def test_an_engine_does_not_start_without_its_identity():
+    with Installed(hosts=1, disk='512MiB', targets=1) as c:
+        c.up()
+        c.stop('server0')
+        superblock = c.dir / 'engine0/superblock.json'
+        good = superblock.read_text()
+        superblock.write_text(good[:-20])
+        c.start_server(0)
+        c.replace_program('systemctl', 'exit 0')
+        repeated = c.run(*c.on_host(0), 'daos_server', 'init')
+        assert repeated.rc != 0 and 'superblock.json is damaged' in repeated.err, repeated
+        assert superblock.read_text() == good[:-20]
+        superblock.write_text(good)
+        c.run(*c.on_host(0), 'daos_server', 'init', check=True)
+        assert [rank['rank'] for rank in c.dmg('-j', 'system', 'query', check=True).json['response']['members']] == [0]
+
+
+def test_a_format_spares_the_disk_of_an_engine_whose_superblock_is_damaged():
+    with TwoEngines(targets=1, disk='256MiB') as c:
+        c.start_server()
+        c.dmg('storage', 'format', check=True)
+        c.dmg('system', 'stop', check=True)
+        c.stop('server0')
+        (c.dir / 'engine1/superblock.json').write_text('damaged')
+        (c.dir / 'disk1').rename(c.dir / 'disk0')
+        c.start_server()
+        c.dmg('system', 'stop')
+        refused = c.dmg('storage', 'format', '--force', '--replace', '--engines', '0')
+        assert refused.rc == 1 and 'data of engine 1' in refused.out + refused.err, refused
+
+
+def test_an_erasure_names_a_disk_that_it_has_not_found():
+    with Cluster(targets=1, disk='256MiB') as c:
+        c.up()
+        c.dmg('system', 'stop', check=True)
+        (c.dir / 'disk0').rename(c.dir / 'detached')
+        assert 'disk0 was not found' in c.dmg('system', 'erase', check=True).out
+
+
+def test_a_link_to_a_missing_configuration_is_not_replaced_or_skipped():
+    with Cluster() as c:
+        for name in 'server.yml', '.daos_control.yml':
+            (c.dir / name).symlink_to(c.dir / 'share' / name)
+        server = c.run('daos_server', 'start', '--auto', '-o', c.dir / 'server.yml', '--storage', c.dir / 'store', '--size', '1GB')
+        assert server.rc != 0 and 'cannot read' in server.err and (c.dir / 'server.yml').is_symlink(), server
+        assert '.daos_control.yml' in c.run('dmg', 'system', 'query', env={'HOME': str(c.dir)}).err

@@ -193,6 +193,14 @@ def test_the_system_database_moves():
             pathlib.Path(status['path']).symlink_to(unreadable)
             assert 'It may be intact' in c.run('daos_server', 'ms', 'status', *conf).err
         pathlib.Path(status['path']).unlink()
+        shutil.copy(c.dir / 'backup', status['path'])
+        for kind in 'copy', 'keys':  # Each may be newer than the database.
+            unreadable = pathlib.Path(status['path']).with_suffix(f'.{kind}.json')
+            unreadable.unlink(missing_ok=True)
+            unreadable.mkdir()
+            assert c.run('daos_server', 'ms', *(['recover'] if kind == 'copy' else ['restore', '--path', c.dir / 'backup']),
+                         '--force', *conf).rc == 1, kind
+            unreadable.rmdir()
         pathlib.Path(status['path']).write_text('damaged')
         r = c.run('daos_server', 'ms', 'status', *conf)
         assert r.rc == 1 and 'damaged' in r.err, r

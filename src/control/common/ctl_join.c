@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_new_file.h"
@@ -40,7 +41,7 @@ check_no_other_system(const struct ctl_token *token, const char *config, char *w
 	if (matches_pin(ctl_pki_cert_load(CTL_CA_CERT, why), token))
 		return 0;
 	for (size_t i = 0; i < ARRAY_NR(traces); i++)
-		if (access(traces[i], F_OK) == 0)
+		if (!d_file_is_absent(traces[i]))
 			return CTL_FAIL(why, -DER_EXIST,
 					"this host is set up for another system (%s), and nothing was changed. To leave that "
 					"system, stop daos_server and daos_agent, and move /etc/daos and /var/lib/daos away",
@@ -275,7 +276,7 @@ ctl_join_write_config(const char *path, json_t *settings, char *why)
 
 	if (settings == NULL)
 		return CTL_FAIL(why, -DER_NOMEM, "cannot compose %s", path);
-	if (access(path, F_OK) != 0) {
+	if (d_file_is_absent(path)) {
 		rc = ctl_new_file_open(&file, path, 0644, why, CTL_WHY_BYTES);
 		if (rc == 0)
 			rc = ctl_new_file_close(&file, ctl_join_print_settings(file.stream, settings), why, CTL_WHY_BYTES);

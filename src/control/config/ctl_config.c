@@ -8,6 +8,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
 #include "control/config/ctl_config.h"
@@ -191,6 +192,13 @@ client_defaults(struct ctl_client_config *c)
 	return c->port > UINT16_MAX ? -DER_INVAL : 0;
 }
 
+/** The next file can name another system, so a failure must not lead there. But sudo can leave the HOME of another user. */
+static bool
+is_to_be_used(const char *path)
+{
+	return !d_file_is_absent(path) && (access(path, F_OK) == 0 || errno != EACCES);
+}
+
 int
 ctl_client_config_load(const char *path, struct ctl_client_config **ret_config, char *errors, size_t errors_bytes)
 {
@@ -201,14 +209,16 @@ ctl_client_config_load(const char *path, struct ctl_client_config **ret_config, 
 
 	errors[0] = '\0';
 	snprintf(in_home, sizeof(in_home), "%s/.daos_control.yml", home ? home : "");
-	if (path == NULL && home != NULL && access(in_home, F_OK) == 0)
+	if (path == NULL && home != NULL && is_to_be_used(in_home))
 		path = in_home;
-	if (path == NULL && access("/etc/daos/daos_control.yml", F_OK) == 0)
+	if (path == NULL && is_to_be_used("/etc/daos/daos_control.yml"))
 		path = "/etc/daos/daos_control.yml";
 	if (path == NULL)
 		config = calloc(1, sizeof(*config));
 	rc = path == NULL ? (config ? 0 : -DER_NOMEM)
 			  : ctl_config_load(path, &client_schema, (void **)&config, errors, errors_bytes);
+	if (rc != 0 && path == in_home)
+		snprintf(errors + strlen(errors), errors_bytes - strlen(errors), " (%.200s)", path);
 	if (rc != 0)
 		return rc;
 	rc = client_defaults(config);

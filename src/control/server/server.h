@@ -50,6 +50,7 @@ struct server_engine {
 	pid_t                              pid;       /**< 0: none */
 	uint32_t                           rank;      /**< NO_RANK until the system gave it one */
 	uuid_t                             uuid;      /**< of its storage, from the superblock */
+	int                                super_rc;  /**< why uuid and rank are not those of a superblock, or 0 */
 	bool                               replace;   /**< it is to have the rank of the engine that was here before */
 	bool                               recovered; /**< its superblock was made from its disks, and lacks its rank */
 	uint64_t                           incarnation, started_ns;
@@ -187,6 +188,7 @@ int  server_super_save(const struct server_engine *eng) MUST_CHECK;
 int  server_bdevs_write(const struct server_engine *eng, char *path, size_t path_bytes) MUST_CHECK;
 /** @replace  it asks for the rank of the engine that was here before */
 int  server_engine_format(struct server_engine *eng, bool force, bool replace, char *error, size_t error_bytes) MUST_CHECK;
+/** @error also gets the text of a success. */
 int  server_engine_erase(struct server_engine *eng, char *error, size_t error_bytes) MUST_CHECK;
 /** Path of daos_engine: beside this program, or in PATH. */
 void server_engine_binary(char *buf, size_t bytes);

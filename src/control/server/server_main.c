@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define D_LOGFAC LOG_FAC_CONTROL
+#include "base/file.h"
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/log_reopen.h"
@@ -316,7 +317,7 @@ prepare_auto(struct cli *cli, const char *path, enum start_mode *ret_mode)
 				.size = cli_get(cli, "size"),
 				.insecure = cli_has(cli, "insecure")};
 	char               error[4400];
-	bool               ours = false, is_new = access(path, F_OK) != 0;
+	bool               ours = false, is_new = d_file_is_absent(path);
 	int                rc;
 
 	*ret_mode = cli_has(cli, "auto-format") ? START_FOUNDING : START_PLAIN;

@@ -184,9 +184,9 @@ reset_format(struct server *srv, json_t *req, struct answer *a)
 			pthread_mutex_unlock(&srv->lock);
 			server_own_system_leave(srv);
 		}
-		json_array_append_new(results, json_pack("{s:s, s:I, s:s, s:b, s:s, s:s}", "addr", srv->addr, "rank", (json_int_t)rank,
-							 "action", "reset format", "errored", rc != 0, "msg", rc ? error : "OK", "state",
-							 engine_state_name(eng->state)));
+		json_array_append_new(results, json_pack("{s:s, s:I, s:s, s:b, s:s, s:s}", "addr", srv->addr, "rank",
+							 (json_int_t)rank, "action", "reset format", "errored", rc != 0, "msg",
+							 error, "state", engine_state_name(eng->state)));
 	}
 	a->response = json_pack("{s:o}", "results", results);
 	return 0;

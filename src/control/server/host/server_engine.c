@@ -227,8 +227,11 @@ static int
 start_child(struct server_engine *eng)
 {
 	char  bdevs[4096] = "";
-	int   rc = server_bdevs_write(eng, bdevs, sizeof(bdevs));
+	int   rc = eng->super_rc != 0 ? server_super_load(eng) : 0;
 
+	if (rc != 0) /* Without its identity, it would join as a new rank, and replace the superblock. */
+		return rc;
+	rc = server_bdevs_write(eng, bdevs, sizeof(bdevs));
 	if (rc != 0) {
 		snprintf(eng->error, sizeof(eng->error), "cannot write its device list in %s: %s", eng->srv->cfg->socket_dir,
 			 d_errdesc(rc));

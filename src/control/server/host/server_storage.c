@@ -43,11 +43,11 @@ super_path(const struct server_engine *eng, char *buf, size_t bytes)
 	snprintf(buf, bytes, "%s/superblock.json", server_ram_tier(eng->cfg)->scm_mount);
 }
 
-int
-server_super_load(struct server_engine *eng)
+static int
+super_read(struct server_engine *eng)
 {
 	char    path[4200], errors[400];
-	json_t *super;
+	json_t *super = NULL;
 	int     rc;
 
 	super_path(eng, path, sizeof(path));
@@ -66,13 +66,22 @@ server_super_load(struct server_engine *eng)
 		snprintf(eng->error, sizeof(eng->error),
 			 "%s; restore the file from a backup, or erase the engine's data with `dmg storage format --force -l HOST`",
 			 errors);
-	if (rc != 0)
+	if (rc != 0) {
+		json_decref(super);
 		return rc;
+	}
 	eng->rank = (uint32_t)db_int(super, "rank");
 	eng->replace = json_is_true(json_object_get(super, "replace"));
 	eng->recovered = json_is_true(json_object_get(super, "recovered"));
 	json_decref(super);
 	return 0;
+}
+
+int
+server_super_load(struct server_engine *eng)
+{
+	eng->super_rc = super_read(eng);
+	return eng->super_rc;
 }
 
 static bool
@@ -279,10 +288,27 @@ server_engine_format(struct server_engine *eng, bool force, bool replace, char *
 	server_own_system_leave(eng->srv);
 	eng->replace = replace;
 	eng->recovered = false;
+	eng->super_rc = 0;
 	rc = server_super_save(eng);
 	if (rc != 0)
 		snprintf(error, error_bytes, "cannot write %s: %s", path, d_errdesc(rc));
 	return rc;
+}
+
+/** A lost disk must not prevent an erasure. But it may only be detached, with all its data. */
+static void
+warn_of_missing_disk(const struct server_engine *eng, char *warning, size_t warning_bytes)
+{
+	json_t          *devs = engine_devices(eng), *dev;
+	struct bio_probe probe;
+	size_t           i;
+
+	json_array_foreach(devs, i, dev) {
+		bio_probe_content(db_str(dev, "path"), &probe);
+		if (probe.content == BIO_CONTENT_MISSING)
+			snprintf(warning, warning_bytes, "OK, but %s was not found, and may keep its data", db_str(dev, "path"));
+	}
+	json_decref(devs);
 }
 
 int
@@ -297,7 +323,12 @@ server_engine_erase(struct server_engine *eng, char *error, size_t error_bytes)
 		return -DER_NO_PERM;
 	}
 	rc = run_engine(eng, "--erase", true, error, error_bytes);
+	if (rc == 0)
+		snprintf(error, error_bytes, "OK");
+	if (rc == 0 && eng->super_rc != -DER_UNINIT)
+		warn_of_missing_disk(eng, error, error_bytes);
 	eng->rank = NO_RANK;
+	eng->super_rc = -DER_UNINIT;
 	return rc;
 }
 
@@ -320,6 +351,15 @@ has_intact_disks(const struct server_engine *eng)
 	return intact;
 }
 
+/** Without its superblock, @eng can be the owner of any disk that is not of @at. */
+static bool
+may_own(const struct server_engine *eng, const struct server_engine *at, const uuid_t owner)
+{
+	if (uuid_is_null(eng->uuid) && eng->super_rc != -DER_UNINIT)
+		return uuid_compare(owner, at->uuid) != 0;
+	return uuid_compare(owner, eng->uuid) == 0;
+}
+
 /** Does the bdev_list of @at name a disk of @owner, or of any engine if that is NULL? A boot can change the names of disks. */
 static bool
 has_disk_of(const struct server_engine *at, const struct server_engine *owner)
@@ -332,7 +372,7 @@ has_disk_of(const struct server_engine *at, const struct server_engine *owner)
 	json_array_foreach(devs, i, dev) {
 		(void)server_probe_disk(bio_probe_content, db_str(dev, "path"), &probe);
 		has = has || (probe.content == BIO_CONTENT_OURS && !uuid_is_null(probe.owner) &&
-			      (owner == NULL || uuid_compare(probe.owner, owner->uuid) == 0));
+			      (owner == NULL || may_own(owner, at, probe.owner)));
 	}
 	json_decref(devs);
 	return has;

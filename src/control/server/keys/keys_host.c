@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_new_file.h"
@@ -182,7 +183,7 @@ list_install(struct server *srv, json_t *doc, char *why)
 		return CTL_FAIL(why, rc, "the list of keys cannot be read: %s", d_errdesc(rc));
 	if (ms_trust_is_in_force(list) || (old != NULL && ms_trust_is_in_force(old)))
 		keys->is_unsaved |= old == NULL || !json_equal(old->trust.stored, list->trust.stored) ||
-				    access(list_path(srv->cfg, path), F_OK) != 0;
+				    d_file_is_absent(list_path(srv->cfg, path));
 	pthread_mutex_lock(&keys->lock);
 	keys->list = list;
 	pthread_mutex_unlock(&keys->lock);
@@ -384,18 +385,20 @@ check_called_server(void *arg, const char *id, json_t **ret_known, char *why)
 	return rc;
 }
 
-const struct ms_db *
-server_keys_read(const char *dir)
+int
+server_keys_read(const char *dir, const struct ms_db **ret_list)
 {
-	char                path[PATH_BYTES], errors[PATH_BYTES + 400];
-	const struct ms_db *list = NULL;
-	json_t             *doc = NULL;
-	int                 rc;
+	char    path[PATH_BYTES], errors[PATH_BYTES + 400];
+	json_t *doc = NULL;
+	int     rc;
 
 	snprintf(path, sizeof(path), "%s/" LIST_NAME, dir);
-	rc = server_file_read(path, &doc, errors, sizeof(errors)) ?: ms_db_decode(doc, &list, NULL);
+	*ret_list = NULL;
+	rc = server_file_read(path, &doc, errors, sizeof(errors)) ?: ms_db_decode(doc, ret_list, NULL);
+	if (rc == -DER_IO)
+		server_say("%s", errors);
 	json_decref(doc);
-	return rc == 0 ? list : NULL;
+	return rc;
 }
 
 int
@@ -417,10 +420,9 @@ server_keys_open(struct server *srv)
 					  .wanted = 1};
 	ctl_pki_text_key_id(server_tls_pem()->ca, strlen(server_tls_pem()->ca), srv->keys->authority);
 	ctl_http_set_server_check(check_called_server, srv);
-	if (access(list_path(srv->cfg, path), F_OK) != 0)
+	if (d_file_is_absent(list_path(srv->cfg, path)))
 		return 0;
-	srv->keys->list = server_keys_read(server_db_dir(srv->cfg));
-	if (srv->keys->list == NULL)
+	if (server_keys_read(server_db_dir(srv->cfg), &srv->keys->list) != 0)
 		server_say("%s cannot be read, and lists the revoked keys. Copy it from another storage host, or move it away",
 			   path);
 	return srv->keys->list != NULL ? 0 : -DER_IO;

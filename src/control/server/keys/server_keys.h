@@ -26,8 +26,8 @@ json_t *server_keys_offer(struct server *srv);
 int server_keys_take(struct server *srv, const json_t *offer, char *why) MUST_CHECK;
 /** Stores the list of @offer, if it has one, for a server that has not started yet. */
 int server_keys_store(const struct server_config *cfg, const json_t *offer, char *why) MUST_CHECK;
-/** Returns the list in @dir, the directory of the database, for ms_db_release(). NULL if none can be read. */
-const struct ms_db *server_keys_read(const char *dir);
+/** Reads the list in @dir, the directory of the database. @ret_list: ms_db_release(), or NULL. Errors: as server_file_read() */
+int server_keys_read(const char *dir, const struct ms_db **ret_list) MUST_CHECK;
 /** Takes an offer. Answers with the keys of this host, and with its own offer if that differs. */
 int method_host_keys(struct server *srv, json_t *req, struct answer *a);
 

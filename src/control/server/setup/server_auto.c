@@ -17,6 +17,7 @@
 #include <jansson.h>
 #include <daos_errno.h>
 
+#include "base/file.h"
 #include "bio/bio_probe.h"
 #include "cli/cli_text.h"
 #include "control/config/ctl_config.h"
@@ -526,7 +527,7 @@ server_auto_prepare(const struct server_auto *a, bool *ret_ours, char *error, si
 	struct plan *p;
 	int          rc;
 
-	if (access(a->config, F_OK) == 0)
+	if (!d_file_is_absent(a->config))
 		return check_there(a, ret_ours, error, error_bytes);
 	p = calloc(1, sizeof(*p));
 	if (p == NULL)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/cli_number.h"
+#include "base/file.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_join.h"
 #include "control/common/ctl_new_file.h"
@@ -181,7 +182,7 @@ stop_unformatted_server(struct setup *s)
 	char superblock[4200];
 
 	snprintf(superblock, sizeof(superblock), "%s/superblock.json", server_ram_tier(&s->cfg->engines[0])->scm_mount);
-	if (s->cfg->engines_count > 1 || access(superblock, F_OK) == 0)
+	if (s->cfg->engines_count > 1 || !d_file_is_absent(superblock))
 		return 0;
 	return ctl_service_stop(CTL_SERVICE_SERVER, s->why);
 }
@@ -323,7 +324,7 @@ init_steps(struct setup *s)
 		return CTL_FAIL(s->why, -DER_INVAL, "--replace applies only to `daos_server join`");
 	if (geteuid() != 0)
 		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
-	rc = access(CONFIG_PATH, F_OK) == 0 ? open_system(s) : create_system(s);
+	rc = d_file_is_absent(CONFIG_PATH) ? create_system(s) : open_system(s);
 	if (rc == 0)
 		rc = server_ms_found(s->cfg, s->why);
 	if (rc == 0)
@@ -436,7 +437,7 @@ join_steps(struct setup *s)
 	struct ctl_join join;
 	int             rc = ctl_join_begin(&join, cli_arg(s->cli, 0), CTL_TOKEN_STORAGE, CONFIG_PATH, s->why);
 
-	if (rc == 0 && access(CONFIG_PATH, F_OK) != 0)
+	if (rc == 0 && d_file_is_absent(CONFIG_PATH))
 		rc = enroll_host(s, &join);
 	if (rc == 0)
 		rc = prepare_config(s);
@@ -596,7 +597,7 @@ configure_from_disks(struct setup *s, const char *token)
 	int             rc = token != NULL ? ctl_join_begin(&join, token, CTL_TOKEN_STORAGE, CONFIG_PATH, s->why) : 0;
 
 	s->wanted.storage = NULL;
-	if (rc == 0 && access(CONFIG_PATH, F_OK) != 0) {
+	if (rc == 0 && d_file_is_absent(CONFIG_PATH)) {
 		rc = find_disks(s);
 		if (rc == 0)
 			rc = token != NULL ? enroll_host(s, &join) : import_system(s, &settings);

@@ -109,14 +109,18 @@ hosts_of(const json_t *doc)
 /* ---- the host that keeps a copy ---- */
 
 static int
-store_copy(struct server *srv, json_t *doc, struct answer *a)
+store_copy(struct server *srv, json_t *doc, bool has_read_old, struct answer *a)
 {
-	char path[4200];
+	char path[4200], aside[4300];
 	int  rc;
 
 	if (!server_db_is_doc(doc) || strcmp(db_str(doc, "system"), srv->cfg->name) != 0)
 		return answer_fail(a, -DER_INVAL, "db-copy: db is not a database of system '%s'", srv->cfg->name);
 	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(srv->cfg));
+	snprintf(aside, sizeof(aside), "%s.unread", path);
+	if (!has_read_old && rename(path, aside) == 0)
+		server_say("WARNING: %s could not be read. It may be newer than its successor, so it was renamed to %s", path,
+			   aside);
 	rc = ctl_dirs_make(server_db_dir(srv->cfg), 0700) == 0 ? server_file_replace(path, doc) : -DER_NO_PERM;
 	return rc == 0 ? 0 : answer_fail(a, rc, "%s cannot be written: %s", path, d_errdesc(rc));
 }
@@ -134,7 +138,7 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_lock(&copy_file_lock);
 	own = server_db_read_local(srv);
 	if (sent != NULL && !server_ms_is_here(srv) && !server_db_overtakes(own, sent))
-		rc = store_copy(srv, sent, a);
+		rc = store_copy(srv, sent, own != NULL, a);
 	pthread_mutex_unlock(&copy_file_lock);
 	if (rc == 0)
 		a->response = json_pack("{s:s, s:I, s:o, s:b, s:o*}", "uuid", db_str(own, "uuid"), "recovered_at",

@@ -156,16 +156,20 @@ static int
 newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200], char *errors, size_t errors_bytes)
 {
 	struct copy kept = {0};
-	char        path[4200], ignored[4600];
-	int         rc;
+	char        path[4200], kept_errors[4600];
+	int         rc, kept_rc;
 
 	db_path(cfg, ret_path, 4200);
 	rc = copy_read(c, ret_path, errors, errors_bytes);
-	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(cfg));
-	if ((rc != 0 && rc != -DER_NONEXIST) || copy_read(&kept, path, ignored, sizeof(ignored)) != 0 ||
-	    !is_preferred(cfg, kept.db, rc == 0 ? c->db : NULL)) {
-		server_log_free(&kept.log);
+	if (rc != 0 && rc != -DER_NONEXIST)
 		return rc;
+	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(cfg));
+	kept_rc = copy_read(&kept, path, kept_errors, sizeof(kept_errors));
+	if (kept_rc == -DER_IO) /* it may be the newer one */
+		snprintf(errors, errors_bytes, "%s", kept_errors);
+	if (kept_rc != 0 || !is_preferred(cfg, kept.db, rc == 0 ? c->db : NULL)) {
+		server_log_free(&kept.log);
+		return kept_rc == -DER_IO ? kept_rc : rc;
 	}
 	server_log_free(&c->log);
 	*c = kept;
@@ -186,8 +190,11 @@ write_db(json_t *from, void (*prepare)(struct ms_db *draft), const char *dir, ch
 	snprintf(ret_path, 4200, "%s/daos_system.json", dir);
 	if (rc != 0)
 		return rc;
+	if (server_keys_read(dir, &keys) == -DER_IO) { /* The older database would admit revoked keys again. */
+		ms_db_release(old);
+		return -DER_IO;
+	}
 	draft = ms_db_draft(old);
-	keys = server_keys_read(dir);
 	if (draft != NULL) {
 		prepare(draft);
 		if (keys != NULL && strcmp(keys->uuid, old->uuid) == 0 && server_db_is_newer(keys->stored, from))
