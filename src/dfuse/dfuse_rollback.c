@@ -59,6 +59,17 @@ on_refusal(struct dc_refusal_watch *watch)
 	(void)state_change(rollback, DFUSE_CONT_OPEN, DFUSE_CONT_REFUSED);
 }
 
+/** Not 0 if the handle reads a snapshot. */
+static daos_epoch_t
+handle_epoch(daos_handle_t coh)
+{
+	struct dc_cont *handle = dc_hdl2cont(client_current(), coh);
+	daos_epoch_t    epoch = handle->dc_snap;
+
+	dc_cont_put(handle);
+	return epoch;
+}
+
 /** With --export, a file has the same node before and after a rollback. Old and new writes could not be told apart. */
 void
 dfuse_rollback_init(struct dfuse *d, struct dfuse_cont *cont)
@@ -66,8 +77,11 @@ dfuse_rollback_init(struct dfuse *d, struct dfuse_cont *cont)
 	cont->rollback.d = d;
 	cont->rollback.last = dc_cont_last_rollback(client_current(), cont->coh);
 	cont->rollback.watch.on_refusal = on_refusal;
-	if (!d->args.exported)
-		dc_cont_watch_refusals(client_current(), cont->coh, &cont->rollback.watch);
+	if (d->args.exported)
+		return;
+	/* The next daemon may get a later state of a follower's copy. For open files that is like a rollback. */
+	cont->rollback.last = handle_epoch(cont->coh) ?: cont->rollback.last;
+	dc_cont_watch_refusals(client_current(), cont->coh, &cont->rollback.watch);
 }
 
 /* ---- the kernel's caches ---- */
@@ -128,14 +142,11 @@ kernel_drop(struct dfuse_cont *cont, off_t from)
 static daos_epoch_t
 snapshot_epoch(const struct dfuse_cont *snap)
 {
-	daos_handle_t   coh = DAOS_HDL_INVAL;
-	struct dc_cont *handle;
-	daos_epoch_t    epoch;
+	daos_handle_t coh = DAOS_HDL_INVAL;
+	daos_epoch_t  epoch;
 
 	(void)dfs_cont_get(snap->dfs, &coh);
-	handle = dc_hdl2cont(client_current(), coh);
-	epoch = handle->dc_snap;
-	dc_cont_put(handle);
+	epoch = handle_epoch(coh);
 	(void)dfs_cont_put(snap->dfs, coh);
 	return epoch;
 }

@@ -30,7 +30,7 @@ enum dfuse_cont_state {
 struct dfuse_rollback {
 	struct dc_refusal_watch       watch;
 	struct dfuse                 *d;
-	daos_epoch_t                  last; /**< The last rollback before the container was opened, or 0. */
+	daos_epoch_t                  last; /**< The last rollback before the container was opened, the state of a copy, or 0. */
 	_Atomic enum dfuse_cont_state state;
 	_Atomic uint64_t              wait_until_ns; /**< Requests wait for the check until then. */
 };

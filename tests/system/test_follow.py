@@ -4,6 +4,7 @@ import contextlib, os, random, re, signal, socket, sys, threading, time, urllib.
 import pytest
 import cluster
 from cluster import Cluster, wait_until
+from defects import outcome, write_synced
 from hosts import sh
 from test_backup import same
 from test_backup_changes import SEED, change_files, client_program, contents, secret, snapshots
@@ -314,6 +315,30 @@ def test_a_source_that_has_gone_back_in_time_does_not_overwrite_its_copy(sites):
     follower.catch_up()
     follower.kill()
     assert b.daos('kv', 'list', 'tank', 'rewound', check=True).out.split() == ['older']
+
+
+def test_an_upgrade_of_a_mount_does_not_mix_two_states_of_a_copy(sites):
+    a, b = sites
+    a.cont('tank', 'moving')
+    source = a.mount(cont='moving', name='moving')
+    write_synced(source / 'file', b'old' * 10000)
+    follower = Follower(a, 'moving')
+    follower.catch_up()
+    copy = b.mount('tank', 'moving', '--disable-caching', name='moving')
+    reader = os.open(copy / 'file', os.O_RDONLY)
+    try:
+        b.run('dfuse', '--upgrade', copy, check=True)
+        assert os.read(reader, 3) == b'old'
+        write_synced(source / 'file', b'new' * 10000)
+        follower.catch_up()
+        b.run('dfuse', '--upgrade', copy, check=True)
+        assert outcome(os.read, reader, 3) == 'ESTALE'
+    finally:
+        outcome(os.close, reader)
+        follower.kill()
+    assert (copy / 'file').read_bytes() == b'new' * 10000
+    b.umount(copy)
+    a.umount(source)
 
 
 def test_a_follower_ends_when_another_container_takes_the_label(sites):
