@@ -114,15 +114,12 @@ state_set(struct svc_roster *roster, struct svc_session *session, enum svc_sessi
 	D_CHECK_INVARIANTS(svc_session_check_invariants(roster, session));
 }
 
-/** Returns NULL if memory runs out. */
-static struct svc_session *
-session_add(struct svc_roster *roster, uint64_t id, const void *df)
+/** @session is zeroed memory, which the roster takes. */
+static void
+session_add(struct svc_roster *roster, struct svc_session *session, uint64_t id, const void *df)
 {
-	struct svc_session *session = calloc(1, sizeof(*session));
-	int                 rc;
+	int rc;
 
-	if (session == NULL)
-		return NULL;
 	session->id = id;
 	memcpy(&session->df, df, sizeof(session->df));
 	session->heard_ns = ((const struct cont_svc *)roster->svc->ps_cont)->up_ns;
@@ -131,7 +128,6 @@ session_add(struct svc_roster *roster, uint64_t id, const void *df)
 	d_list_add_tail(&session->link, &roster->sessions);
 	rc = d_hash_insert(&roster->by_id, &session->node, &session->id, sizeof(session->id));
 	D_ASSERT(rc == 0);
-	return session;
 }
 
 static void
@@ -193,9 +189,10 @@ row_load(const d_iov_t *key, const d_iov_t *value, void *arg)
 	if (key->iov_len != sizeof(id) || value->iov_len != sizeof(session->df))
 		return -DER_DF_INVAL;
 	memcpy(&id, key->iov_buf, sizeof(id));
-	session = session_add(roster, id, value->iov_buf);
+	session = calloc(1, sizeof(*session));
 	if (session == NULL)
 		return -DER_NOMEM;
+	session_add(roster, session, id, value->iov_buf);
 	if (session->df.standing == SVC_TRUSTED && session->df.epoch < roster->gap_epoch)
 		session->df.standing = SVC_DOUBTED;
 	session->df.epoch = 0;
@@ -501,16 +498,19 @@ roster_sweep(struct svc_roster *roster)
 MAY_YIELD static int
 session_begin(struct svc_request *req, const struct svc_session_df *df, struct svc_session **ret_session)
 {
-	struct svc_session *session;
+	struct svc_session *session = calloc(1, sizeof(*session)); /* first, because a stored row must be in the roster */
 	int                 rc;
 
-	roster_sweep(req->roster);
-	rc = svc_exemptions_end(req->roster) ?: row_store(req->roster, req->in->id, df);
-	if (rc != 0)
-		return rc;
-	*ret_session = session = session_add(req->roster, req->in->id, df);
 	if (session == NULL)
 		return -DER_NOMEM;
+	roster_sweep(req->roster);
+	rc = svc_exemptions_end(req->roster) ?: row_store(req->roster, req->in->id, df);
+	if (rc != 0) {
+		free(session);
+		return rc;
+	}
+	session_add(req->roster, session, req->in->id, df);
+	*ret_session = session;
 	if (req->in->flags & CONT_JOIN_INHERITS) {
 		struct svc_session_df trusted = *df;
 

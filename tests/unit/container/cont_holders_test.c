@@ -7,6 +7,7 @@
 #include "container/cont_lockset.h"
 #include "container/cont_notice.h"
 #include "container/cont_session.h"
+#include "container/session/svc_session.h"
 #include "platform/platform.h"
 #include "pool/pool_df.h"
 #include "raft/raft.h"
@@ -396,6 +397,29 @@ the_service_limits_the_timeout_of_a_session(void)
 	assert_int_equal(timeout_granted(4, 2), 2);
 }
 
+__typeof__(calloc) __wrap_calloc, __real_calloc;
+
+static bool lacks_memory_for_sessions;
+
+void *
+__wrap_calloc(size_t nr, size_t bytes)
+{
+	return lacks_memory_for_sessions && bytes == sizeof(struct svc_session) ? NULL : __real_calloc(nr, bytes);
+}
+
+/** The next leader would find a session beside an exempt handle, and so no later join would end the exemption. */
+static void
+a_join_without_memory_leaves_no_session(void)
+{
+	begin_with_current_clients();
+	lacks_memory_for_sessions = true;
+	assert_int_equal(session_join(2)->rc, -DER_NOMEM);
+	lacks_memory_for_sessions = false;
+	assert_int_equal(session_step(3, CONT_SESSION_EXEMPT, 0)->rc, 0);
+	sw_step_over();
+	assert_int_equal(session_step(3, CONT_SESSION_LIST, 0)->text.iov_len, 0);
+}
+
 static uint64_t
 flags_of(uint32_t i)
 {
@@ -629,6 +653,7 @@ main(void)
 		CASE(close_during_an_eviction),
 		CASE(pool_properties_come_on_request),
 		CASE(the_service_limits_the_timeout_of_a_session),
+		CASE(a_join_without_memory_leaves_no_session),
 		CASE(a_recovery_fences_each_handle_that_knows_sessions),
 		CASE(failed_attempts_to_fence_raise_the_generation_once),
 		CASE(no_session_joins_before_the_engines_know_of_a_recovery),

@@ -20,7 +20,8 @@ endif
 # The services without engines: tests/unit/pool/svc_world.h.
 foreach name : ['bytes', 'calls', 'destroy', 'faults', 'holders', 'props', 'rights']
   test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
-    dependencies: svc_world_dep), suite: 'container', protocol: 'exitcode', timeout: 120)
+    dependencies: svc_world_dep, link_args: name == 'holders' ? ['-Wl,--wrap=calloc'] : []),
+    suite: 'container', protocol: 'exitcode', timeout: 120)
 endforeach
 foreach name : ['iv', 'space', 'timeline']
   test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
