@@ -224,6 +224,8 @@ wb_journal_done(struct wb_cache *wb, struct wb_dir *dir)
 		nr = MAX_OF(nr, name->record->change.nr);
 	d_list_for_each(file, &dir->batch_unlinked, link)
 		wb_journal_dir(wb, file->as_dir);
+	d_list_for_each(name, &dir->dirty, link)
+		name->record->follows_loss = dir->has_lost_data;
 	dir->record->done_nr = nr;
 	d_list_for_each(name, &dir->batch, link)
 		name->record = wb_journal_free(wb, name->record);

@@ -9,7 +9,7 @@
  */
 #include "dfs/writeback/wb_cache.h"
 
-#include "dfs/writeback/wb_journal.h"
+#include "dfs/writeback/wb_records.h"
 
 struct loss_record {
 	struct d_hash_node node; /* in wb_cache.losses */
@@ -27,6 +27,13 @@ struct lost_claim {
 
 	struct wb_loss_record *saved;
 };
+
+static void
+loss_leave_unrecorded(struct wb_cache *wb)
+{
+	D_ERROR("no memory to record what was lost: every change and every fsync fails until the next mount\n");
+	wb->loss_unrecorded = true;
+}
 
 /** Forgets the lost claims in @dir, or all of them if that is the root. Returns whether there were any. */
 static bool
@@ -46,6 +53,14 @@ claims_forget(struct wb_cache *wb, daos_obj_id_t dir)
 	return found;
 }
 
+static void
+claim_set_scope(struct lost_claim *claim, enum wb_claim_scope scope)
+{
+	claim->scope = scope;
+	if (claim->saved != NULL)
+		claim->saved->scope = scope == WB_CLAIM_OF_DIR ? WB_RECORD_CLAIM_OF_DIR : 0;
+}
+
 void
 wb_claim_lose(struct wb_cache *wb, const struct wb_name *name, enum wb_claim_scope scope)
 {
@@ -53,7 +68,7 @@ wb_claim_lose(struct wb_cache *wb, const struct wb_name *name, enum wb_claim_sco
 
 	d_list_for_each(claim, &wb->lost_claims, link)
 		if (dfs_same_oid(claim->dir, name->dir->oid) && claim->uid == name->creator) {
-			claim->scope = scope == WB_CLAIM_OF_MOUNT ? scope : claim->scope;
+			claim_set_scope(claim, scope == WB_CLAIM_OF_MOUNT ? scope : claim->scope);
 			return;
 		}
 	D_ERROR("\"%s\" in directory \"%s\" may be a lock, which another client can have now. Changes of user %u%s fail with EIO."
@@ -65,13 +80,15 @@ wb_claim_lose(struct wb_cache *wb, const struct wb_name *name, enum wb_claim_sco
 void
 wb_lost_claim_add(struct wb_cache *wb, daos_obj_id_t dir, uid_t uid, enum wb_claim_scope scope)
 {
-	struct lost_claim *claim = malloc(sizeof(*claim));
+	struct wb_loss_record *saved = wb_journal_loss(wb, NULL, dir, 0, uid);
+	struct lost_claim     *claim = malloc(sizeof(*claim));
 
 	if (claim == NULL) {
-		wb->loss_unrecorded = true;
+		loss_leave_unrecorded(wb);
 		return;
 	}
-	*claim = (struct lost_claim){.dir = dir, .uid = uid, .scope = scope, .saved = wb_journal_loss(wb, NULL, dir, 0, uid)};
+	*claim = (struct lost_claim){.dir = dir, .uid = uid, .saved = saved};
+	claim_set_scope(claim, scope);
 	d_list_add_tail(&claim->link, &wb->lost_claims);
 }
 
@@ -97,11 +114,13 @@ dfs_leases_admit(dfs_obj_t *obj, uid_t uid)
 		return 0;
 	wb_lock(wb);
 	rc = wb_expired_claims_flush(wb);
+	if (wb->loss_unrecorded)
+		rc = EIO;
 	d_list_for_each(claim, &wb->lost_claims, link) {
 		bool is_inside = dfs_same_oid(claim->dir, obj->oid) || dfs_same_oid(claim->dir, dfs_obj_place(obj).dir);
 
 		if (claim->uid == uid && (is_inside || claim->scope == WB_CLAIM_OF_MOUNT)) {
-			claim->scope = is_inside ? WB_CLAIM_OF_DIR : claim->scope;
+			claim_set_scope(claim, is_inside ? WB_CLAIM_OF_DIR : claim->scope);
 			rc = EIO;
 		}
 	}
@@ -182,8 +201,7 @@ wb_loss_record(struct wb_cache *wb, daos_obj_id_t oid, unsigned kinds)
 	if (record != NULL)
 		*record = (struct loss_record){.oid = oid, .kinds = kinds, .saved = wb_journal_loss(wb, NULL, oid, kinds, 0)};
 	if (record == NULL || d_hash_insert(&wb->losses, &record->node, &record->oid, sizeof(record->oid)) != 0) {
-		D_ERROR("no memory to record which files lost changes: every fsync fails until the next mount\n");
-		wb->loss_unrecorded = true;
+		loss_leave_unrecorded(wb);
 		free(record);
 	}
 }

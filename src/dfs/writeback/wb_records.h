@@ -12,11 +12,14 @@
 /** The first member of each record. They are replayed in this order. */
 enum wb_record_kind { WB_RECORD_LOSS, WB_RECORD_DIR, WB_RECORD_DATA, WB_RECORD_UNLINK, WB_RECORD_NAME, WB_RECORD_KIND_NR };
 
+#define WB_RECORD_CLAIM_OF_DIR 0xc1a1d1f0u /* Earlier releases leave padding there. */
+
 struct wb_loss_record {
 	uint32_t      kind;
 	uint32_t      kinds; /**< a set of enum wb_loss; 0: @uid has lost a claim in this directory */
 	daos_obj_id_t oid;
 	uid_t         uid;
+	uint32_t      scope; /**< WB_RECORD_CLAIM_OF_DIR, or any other value for WB_CLAIM_OF_MOUNT; updated in place */
 };
 
 /** A cached directory. With depth 0 it also stands for the lease. Updated in place. */
@@ -62,8 +65,9 @@ struct wb_name_record {
 	uint32_t          state, fields;
 	struct dfs_entry  entry;
 	bool              had, had_dir, is_claim, missed_quotas, lacks_data;
-	uint8_t           found, fate; /**< in the last attempt to commit; updated in place */
-	struct dfs_charge charge;      /**< while the file has a data record, that has its size */
+	uint8_t           found, fate;  /**< in the last attempt to commit; updated in place */
+	bool              follows_loss; /**< wb_dir.has_lost_data; updated in place */
+	struct dfs_charge charge;       /**< while the file has a data record, that has its size */
 	uid_t             creator;
 	daos_obj_id_t     had_oid;
 	struct timespec   had_ctime;

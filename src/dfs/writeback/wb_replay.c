@@ -14,7 +14,8 @@ loss_replay(struct wb_cache *wb, void *arg)
 	if (record->kinds != 0)
 		wb_loss_record(wb, record->oid, record->kinds);
 	else
-		wb_lost_claim_add(wb, record->oid, record->uid, WB_CLAIM_OF_MOUNT);
+		wb_lost_claim_add(wb, record->oid, record->uid,
+				  record->scope == WB_RECORD_CLAIM_OF_DIR ? WB_CLAIM_OF_DIR : WB_CLAIM_OF_MOUNT);
 	(void)wb_journal_free(wb, record);
 	return 0;
 }
@@ -189,6 +190,7 @@ name_replay(struct wb_cache *wb, void *arg)
 	name->charge = record->charge;
 	name->missed_quotas = record->missed_quotas;
 	name->lacks_data = record->lacks_data;
+	dir->has_lost_data |= record->follows_loss;
 	name->found = record->found;
 	name->fate = record->fate;
 	name_enlist(wb, name);

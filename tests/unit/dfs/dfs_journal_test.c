@@ -48,6 +48,15 @@ __typeof__(daos_array_write)   __wrap_daos_array_write, __real_daos_array_write;
 __typeof__(daos_tx_commit)     __wrap_daos_tx_commit, __real_daos_tx_commit;
 __typeof__(daos_obj_fetch)     __wrap_daos_obj_fetch, __real_daos_obj_fetch;
 __typeof__(daos_obj_list_akey) __wrap_daos_obj_list_akey, __real_daos_obj_list_akey;
+__typeof__(malloc)             __wrap_malloc, __real_malloc;
+
+static _Thread_local bool lacks_memory;
+
+void *
+__wrap_malloc(size_t bytes)
+{
+	return lacks_memory ? NULL : __real_malloc(bytes);
+}
 
 static int
 read_fault(const daos_key_t *dkey)
@@ -218,6 +227,114 @@ a_file_is_stored_aside_once(void **state)
 	assert_string_equal(mounted_read("/aside/small"), "old");
 }
 
+/** The next process gets the journal as it is now. */
+static MAY_YIELD void
+crash_and_restart(const char *dir)
+{
+	wb_lock(process.dfs->wb);
+	left = process.journal;
+	wb_unlock(process.dfs->wb);
+	process_stop();
+	process_start(dir);
+}
+
+/** As gzip does. The removal comes too late for the batch of the copy, and the process dies between the two batches. */
+static MAY_YIELD void
+the_source_of_a_dropped_copy_stays(void **state)
+{
+	struct wb_cache *wb;
+	struct wb_dir   *dir;
+
+	mounted_make("/source", S_IFDIR | 0755, NULL);
+	process_start("/source");
+	file_make("small", "only copy");
+	OK(dfs_obj_sync(process.dir));
+	file_make("large", TOO_LARGE);
+	wb = process.dfs->wb;
+	wb_lock(wb);
+	dir = wb_dir_find(wb, process.dir->oid);
+	assert_true(wb_batch_start(dir));
+	wb_unlock(wb);
+	OK(dfs_remove(process.dfs, process.dir, "small", false, NULL));
+	wb_lock(wb);
+	OK(wb_batch_flush(wb, dir));
+	left = process.journal;
+	wb_unlock(wb);
+	process_stop();
+
+	process_start("/source");
+	process_stop();
+	OK(dfs_sys_access(m.sys, "/source/small", F_OK, 0));
+	assert_string_equal(mounted_read("/source/small"), "only copy");
+}
+
+static MAY_YIELD int
+admit_in(const char *path)
+{
+	dfs_obj_t *dir;
+	int        rc;
+
+	OK(dfs_lookup(process.dfs, path, O_RDWR, &dir, NULL, NULL));
+	rc = dfs_leases_admit(dir, geteuid());
+	OK(dfs_release(dir));
+	return rc;
+}
+
+static MAY_YIELD void
+claim_lose(enum wb_claim_scope scope)
+{
+	struct wb_dir   dir = {.oid = process.dir->oid, .name = "locks"};
+	struct wb_name *name = calloc(1, sizeof(*name) + 1);
+
+	name->dir = &dir;
+	name->creator = geteuid();
+	wb_lock(process.dfs->wb);
+	wb_claim_lose(process.dfs->wb, name, scope);
+	wb_unlock(process.dfs->wb);
+	free(name);
+}
+
+static MAY_YIELD void
+a_lost_claim_keeps_its_scope(void **state)
+{
+	int found[5];
+
+	mounted_make("/scope", S_IFDIR | 0755, NULL);
+	mounted_make("/beside", S_IFDIR | 0755, NULL);
+	process_start("/scope");
+	claim_lose(WB_CLAIM_OF_DIR);
+	crash_and_restart("/scope");
+	found[0] = admit_in("/beside");
+	claim_lose(WB_CLAIM_OF_MOUNT);
+	crash_and_restart("/scope");
+	found[1] = admit_in("/beside");
+	found[2] = admit_in("/scope");
+	crash_and_restart("/scope");
+	found[3] = admit_in("/beside");
+	found[4] = admit_in("/scope");
+	process_stop();
+	assert_memory_equal(found, ((int[]){0, EIO, EIO, 0, EIO}), sizeof(found));
+}
+
+static MAY_YIELD void
+a_claim_is_lost_without_memory_too(void **state)
+{
+	int found[4];
+
+	mounted_make("/memory", S_IFDIR | 0755, NULL);
+	process_start("/memory");
+	lacks_memory = true;
+	claim_lose(WB_CLAIM_OF_MOUNT);
+	lacks_memory = false;
+	found[0] = admit_in("/memory");
+	crash_and_restart("/memory");
+	found[1] = admit_in("/memory");
+	found[2] = dfs_leases_forget_claims(process.dir);
+	found[3] = admit_in("/memory");
+	process_stop();
+	assert_memory_equal(found, ((int[]){EIO, EIO, EIO, 0}), sizeof(found));
+}
+
 static MAY_YIELD dfs_obj_t *
 file_open(const char *name)
 {
@@ -362,6 +479,9 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_dropped_file_is_reported),
 		cmocka_unit_test(a_file_is_stored_aside_once),
+		cmocka_unit_test(the_source_of_a_dropped_copy_stays),
+		cmocka_unit_test(a_lost_claim_keeps_its_scope),
+		cmocka_unit_test(a_claim_is_lost_without_memory_too),
 		cmocka_unit_test(a_truncation_is_told_from_a_flush_and_from_other_writers),
 		cmocka_unit_test(a_time_that_was_set_does_not_identify_data),
 		cmocka_unit_test(a_file_with_damaged_attributes_is_removed),

@@ -63,7 +63,7 @@ if is_variable('testcluster_dep')
   test('dfs/journal',
     executable('dfs_journal_test', 'dfs_journal_test.c', 'dfs_mounted.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=daos_array_write,--wrap=daos_tx_commit,--wrap=daos_obj_fetch,--wrap=daos_obj_list_akey'),
+      link_args: '-Wl,--wrap=daos_array_write,--wrap=daos_tx_commit,--wrap=daos_obj_fetch,--wrap=daos_obj_list_akey,--wrap=malloc'),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
   test('dfs/faults',
     executable('dfs_faults_test', 'dfs_faults_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
