@@ -352,8 +352,8 @@ MAY_YIELD void dfuse_conts_each(struct dfuse *d, void (*fn)(dfs_t *dfs));
 MAY_YIELD bool dfuse_leases_are_clean(struct dfuse *d);
 /** Stores all changes that were made so far. ETIMEDOUT: the engines do not answer */
 MAY_YIELD int dfuse_leases_flush(struct dfuse *d) MUST_CHECK;
-/** Returns a measure of the acknowledged changes that are not stored yet. */
-MAY_YIELD uint64_t dfuse_backlog(struct dfuse *d);
+/** Returns a number that falls whenever the engines store an acknowledged change. */
+MAY_YIELD int64_t dfuse_backlog(struct dfuse *d);
 /** The process is about to exit: keeps the cached files on this host. See dfs_leases_abandon(). */
 MAY_YIELD void dfuse_leases_abandon(struct dfuse *d);
 /** Returns a number that grows whenever the mount loses changes that it has acknowledged. */

@@ -74,11 +74,11 @@ def far_mount(c, *options, env=None):
 
 
 @contextlib.contextmanager
-def far_daemon(c, *options):
+def far_daemon(c, *options, env=None):
     """Like far_mount(), but also yields the process of dfuse, for a test that ends it."""
     mnt = pathlib.Path(tempfile.mkdtemp(dir=c.dir))
     process = c.start(mnt.name, 'nsenter', '--net=/run/netns/host1', 'dfuse', '-f', *options, mnt, 'tank', 'home',
-                      env={'DAOS_LOCAL_SHM': '0'})
+                      env={'DAOS_LOCAL_SHM': '0', **(env or {})})
     wait_until('it is mounted', mnt.is_mount)
     try:
         yield mnt, process
@@ -370,6 +370,26 @@ def test_sigterm_waits_as_long_as_a_slow_link_makes_progress(daemon):
             outcome(os.close, fd)
     with c.mounted(judge=['--disable-caching']) as mounts, open(mounts['judge'] / name / 'file', 'rb', 0) as file:
         assert all(os.pread(file.fileno(), len(piece), at) == piece for at in offsets)
+
+
+def test_sigterm_waits_for_one_batch_over_a_slow_link(tmp_path):
+    """The new files of one directory take over 15 s."""
+    c = system()
+    name, data = stored_directory(c), b'x' * 8192
+    with far_daemon(c, env={'DFS_TEST_NO_FLUSH_TIMER': '1', 'DFUSE_UNSAVED_DIR': str(tmp_path)}) as (mnt, process):
+        (mnt / name / 'first').touch()  # takes the lease, and learns that the pool has space
+        c.run('sync', mnt / name, check=True)
+        c.shell('ip netns exec host1 tc qdisc add dev eth0 root tbf rate 800kbit burst 16kb limit 4mb')
+        try:
+            (mnt / name / 'new').mkdir()
+            for nr in range(200):
+                (mnt / name / 'new' / str(nr)).write_bytes(data)
+            process.terminate()
+            assert process.wait(120) == 0
+        finally:
+            c.shell('ip netns exec host1 tc qdisc del dev eth0 root')
+    with c.mounted(judge=['--disable-caching']) as mounts:
+        assert [path.read_bytes() for path in (mounts['judge'] / name / 'new').iterdir()] == [data] * 200
 
 
 @pytest.mark.parametrize('lists', [False, True])

@@ -96,8 +96,10 @@ files_write(dfs_t *dfs, struct wb_file **files, uint32_t nr)
 	int                rc = nr > 0 && all == NULL ? -DER_NOMEM : 0;
 
 	for (uint32_t i = 0; all != NULL && i < nr + slot_nr; i++) {
-		int one = file_write_end(&all[i % slot_nr]);
+		bool is_busy = all[i % slot_nr].file != NULL;
+		int  one = file_write_end(&all[i % slot_nr]);
 
+		dfs->wb->written_nr += is_busy && one == 0;
 		is_full |= one == -DER_NOSPACE;
 		if (rc == 0 && one != -DER_NOSPACE)
 			rc = one;

@@ -257,6 +257,7 @@ struct wb_cache {
 	uint32_t         lease_nr, name_nr, flusher_nr;
 	uint32_t         dirty_nr; /**< dirty names plus pending deletes */
 	uint64_t         dirty_bytes, serial;
+	_Atomic uint64_t written_nr;            /**< files whose data was stored; they are dirty until their batch ends */
 	uint64_t         changed_ns, delete_ns; /**< when a name last changed; when the oldest pending delete began */
 	uint64_t         full_ns;               /**< the pool was full: no lease is requested until this time */
 	uint64_t         late_ns;               /**< when a batch last ended after its lease; 0: never */

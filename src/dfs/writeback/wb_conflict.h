@@ -22,8 +22,8 @@ void dfs_leases_watch_unsaved(dfs_t *dfs, dfs_unsaved_cb_t cb, void *arg);
 
 /** The process is about to exit. Passes all files whose data is still cached to that callback. Later calls of libdfs hang. */
 MAY_YIELD void dfs_leases_abandon(dfs_t *dfs);
-/** Returns a measure of the changes that are not stored yet. */
-MAY_YIELD uint64_t dfs_leases_backlog(dfs_t *dfs);
+/** Returns a number that falls whenever the engines store a cached change, also within a batch. */
+MAY_YIELD int64_t dfs_leases_backlog(dfs_t *dfs);
 /**
  * Passes the cached files in the @nr @records of a journal (wb_journal.h) to @cb. It is for a process that cannot store them.
  * Returns false if the records have only leases, and neither a change nor a loss.

@@ -591,13 +591,13 @@ wb_is_late(dfs_t *dfs)
 	return is_late;
 }
 
-MAY_YIELD uint64_t
+MAY_YIELD int64_t
 dfs_leases_backlog(dfs_t *dfs)
 {
-	uint64_t backlog;
+	int64_t backlog;
 
 	wb_lock(dfs->wb);
-	backlog = dfs->wb->dirty_nr + dfs->wb->dirty_bytes;
+	backlog = (int64_t)(dfs->wb->dirty_nr + dfs->wb->dirty_bytes) - (int64_t)dfs->wb->written_nr;
 	wb_unlock(dfs->wb);
 	return backlog;
 }

@@ -68,10 +68,10 @@ dfuse_leases_flush(struct dfuse *d)
 	return rc;
 }
 
-MAY_YIELD uint64_t
+MAY_YIELD int64_t
 dfuse_backlog(struct dfuse *d)
 {
-	uint64_t backlog = d->behind_bytes;
+	int64_t backlog = (int64_t)d->behind_bytes;
 
 	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
 		if (cont->lent_to != NULL)

@@ -168,11 +168,11 @@ dfuse_writeback_all(struct dfuse *d)
 	}
 	while (stalled_ns < STALL_NS) {
 		uint64_t write_nr = d->op_nrs[FUSE_WRITE];
-		size_t   behind_bytes = d->behind_bytes; /* a page is written after the buffers of its file */
+		int64_t  backlog = dfuse_backlog(d); /* a page is written after the buffers and the batch of its file */
 
 		if (ult_eventual_timedwait(&d->pages_written, CHECK_NS, &ignored) == 0)
 			return;
-		stalled_ns = d->op_nrs[FUSE_WRITE] == write_nr && d->behind_bytes >= behind_bytes ? stalled_ns + CHECK_NS : 0;
+		stalled_ns = d->op_nrs[FUSE_WRITE] == write_nr && dfuse_backlog(d) >= backlog ? stalled_ns + CHECK_NS : 0;
 	}
 	writeback_abandon(d);
 }

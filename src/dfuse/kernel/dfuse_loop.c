@@ -704,11 +704,12 @@ worker_free_bufs(struct worker *w)
 static MAY_YIELD bool
 idle_await(struct worker *w, uint64_t limit_ns)
 {
-	uint64_t least = dfuse_backlog(w->loop->d), stalled_ns = 0;
+	int64_t  least = dfuse_backlog(w->loop->d);
+	uint64_t stalled_ns = 0;
 	int      ignored;
 
 	while (stalled_ns < limit_ns) {
-		uint64_t backlog;
+		int64_t backlog;
 
 		if (ult_eventual_timedwait(&w->idle, STUCK_NS, &ignored) == 0)
 			return true;
