@@ -143,6 +143,7 @@ struct dfuse {
 	_Atomic uint32_t prune_due_nr; /* checks that the task of dfuse_prune.c has yet to make */
 
 	bool cleans_for_direct_io; /* the kernel writes the dirty pages of a range back before direct I/O: Linux 6.6 */
+	bool awaits_write_back;    /* it counts a page as written when dfuse has replied, and not before: Linux 6.16 */
 
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
 
@@ -489,6 +490,8 @@ MAY_YIELD void dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_
 #define DFUSE_TO_END 0
 /** The same for the pages of a range. @param bytes  or DFUSE_TO_END */
 MAY_YIELD void dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes);
+/** Drops the pages of a range if some may be dirty. Only a request calls this. */
+MAY_YIELD void dfuse_pages_store(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes);
 /** The kernel's pages have bytes where the file has not. Does not wait, so the request that put them there may still hold them. */
 MAY_YIELD void dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode);
 /** Reads for the kernel's pages. Fails with ESTALE where the kernel would show zeros beyond the end of the file. */
@@ -627,6 +630,8 @@ bool dfuse_has_ended(void);
 const struct dfuse_running_req *dfuse_request_self(void);
 /** It begins or ceases to wait for another program, whose requests must find room meanwhile. */
 void  dfuse_request_waits(bool waits);
+/** Waits for the replies to the pages of @node that the kernel has sent so far. */
+MAY_YIELD void dfuse_write_backs_await(fuse_ino_t node);
 /** See the messages that go between libfuse and the kernel. Before the first. Returns an errno. */
 int   dfuse_io_hook(struct dfuse *d) MUST_CHECK;
 /** Answers a request that libfuse does not see, with an errno or 0. */

@@ -93,8 +93,11 @@ struct dfuse_bypass_lock_mark {
  * file | ENOTTY: an older mount
  */
 #define DFUSE_IOCTL_BYPASS_READ _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 37, struct dfuse_bypass_lock_mark)
-/**
- * The library's own sync has used up this errno. The next fsync or fdatasync of this open file reports it, if the kernel sends the
- * mount such requests. ENOMEM | ENOTTY: an older mount
+/*
+ * The next two store the dirty pages of mappings. A sync by the library would use up the error that the program's own sync must
+ * get. ENOTTY: an older mount
  */
-#define DFUSE_IOCTL_BYPASS_SYNC_FAILED _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 38, int32_t)
+/** Before a read of the range. Only its offset and its length count. EINVAL */
+#define DFUSE_IOCTL_BYPASS_BEGIN_READ _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 39, struct dfuse_bypass_range)
+/** Before a write. It also stores the file's cached mode and times, and then does what DFUSE_IOCTL_BYPASS_MAY_WRITE does. */
+#define DFUSE_IOCTL_BYPASS_BEGIN_WRITE _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 40)

@@ -15,6 +15,8 @@
 #define LOG_SUFFIX     "-wal"
 #define JOURNAL_SUFFIX "-journal"
 #define IN_USE_BYTE    128
+#define LOCK_FIRST     0x40000000u /* the bytes that SQLite locks in a database; they never have data */
+#define LOCK_LAST      (LOCK_FIRST + 511)
 
 struct database {
 	daos_obj_id_t dir;
@@ -47,6 +49,21 @@ MAY_YIELD bool
 dfuse_wal_is_index(struct dfuse_inode *inode)
 {
 	return role_of(inode, &(struct database){0}) == ROLE_INDEX;
+}
+
+static MAY_YIELD bool
+holds_within(struct dfuse_inode *inode, struct cont_lock range, uint64_t first, uint64_t last)
+{
+	range.first = MAX_OF(range.first, first);
+	range.last = MIN_OF(range.last, last);
+	return range.first <= range.last && dfs_lock_held(inode->cont->dfs, dfs_oid2ino(inode->ie.oid), &range) != CONT_LOCK_NONE;
+}
+
+MAY_YIELD bool
+dfuse_wal_is_query_lock(struct dfuse_inode *inode, const struct cont_lock *unlock)
+{
+	return dfuse_wal_is_index(inode) ||
+	       !(holds_within(inode, *unlock, 0, LOCK_FIRST - 1) || holds_within(inode, *unlock, LOCK_LAST + 1, CONT_LOCK_END));
 }
 
 static uint64_t

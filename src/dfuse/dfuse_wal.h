@@ -7,6 +7,8 @@
 #include "dfs/session/dfs_session.h"
 
 MAY_YIELD bool dfuse_wal_is_index(struct dfuse_inode *inode);
+/** Does @unlock end only locks under which SQLite stores nothing that another mount reads? */
+MAY_YIELD bool dfuse_wal_is_query_lock(struct dfuse_inode *inode, const struct cont_lock *unlock);
 /** After a regular file was pinned. */
 MAY_YIELD void dfuse_wal_open(struct dfuse *d, struct dfuse_inode *inode);
 /** Before a lock is taken. ENOLCK: another mount uses the database */

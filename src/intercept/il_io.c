@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 #include "base/util.h"
@@ -28,6 +29,9 @@
 
 #define CALL_BYTES_MAX ((size_t)0x7ffff000) /* Linux moves no more in one call */
 #define MTIME_LAG_NS   100000000L
+#ifndef SYS_cachestat
+#define SYS_cachestat 451
+#endif
 
 struct call {
 	int                 fd;
@@ -107,45 +111,56 @@ mount_tell(const struct call *c, off_t offset, size_t bytes)
 	return ioctl(c->fd, DFUSE_IOCTL_BYPASS_WROTE, &range) == 0;
 }
 
-/** A sync is a request to a mount with leases even if no page has changed. A writer needs it, for unsent times and modes. */
-static int
-pages_send(const struct call *c)
+/** False also if the kernel does not say, as to a user who may not write the file. */
+static bool
+pages_are_clean(int fd, const struct dfuse_bypass_range *range)
 {
-	if (c->write || !il_options.pages_wait)
-		return fdatasync(c->fd);
-	return sync_file_range(c->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+	uint64_t place[] = {range->offset, range->bytes};
+	struct {
+		uint64_t cached_nr, dirty_nr, writeback_nr, evicted_nr, recently_evicted_nr;
+	} pages;
+
+	return il_options.pages_wait && syscall(SYS_cachestat, fd, place, &pages, 0) == 0 && pages.dirty_nr == 0 &&
+	       pages.writeback_nr == 0;
 }
 
-/** The program's fsync must get the error too. Until then, the mount leaves the descriptor to the kernel. */
-static void
-sync_error_hand_back(const struct call *c)
+/** An older mount needs a sync. The kernel reports a failure only once, so this call must, whatever it has done. */
+static int
+older_mount_ask(struct call *c)
 {
-	int32_t error = c->error;
+	if (fdatasync(c->fd) != 0) {
+		c->done = 0;
+		return errno;
+	}
+	return !c->write || ioctl(c->fd, DFUSE_IOCTL_BYPASS_MAY_WRITE) == 0 || errno == ENOTTY ? 0 : errno;
+}
 
-	if (error == EINTR)
-		return;
-	(void)ioctl(c->fd, DFUSE_IOCTL_BYPASS_SYNC_FAILED, &error);
-	il_file_forget(c->fd);
+/** Has the mount store what it and the kernel hold back. Returns an errno. EXDEV: the kernel must move the bytes */
+static int
+mount_ask(struct call *c, size_t end)
+{
+	struct dfuse_bypass_range range = {.offset = (uint64_t)c->offset + c->done, .bytes = end - c->done};
+
+	if (!c->write && pages_are_clean(c->fd, &range))
+		return 0;
+	if (ioctl(c->fd, c->write ? DFUSE_IOCTL_BYPASS_BEGIN_WRITE : DFUSE_IOCTL_BYPASS_BEGIN_READ, &range) == 0)
+		return 0;
+	return errno == ENOTTY ? older_mount_ask(c) : errno;
 }
 
 /** Selects the part, if the client may move it. Otherwise the kernel must, unless the call has failed. */
 static bool
 part_admit(struct call *c, size_t end)
 {
-	/* What the kernel holds back comes first. It tells of a failure only once, so this call must, whatever it has done. */
-	if (pages_send(c) != 0) {
-		c->done = 0;
-		c->error = errno;
-		sync_error_hand_back(c);
-		return false;
-	}
+	int rc;
+
 	part_select(c, end);
 	for (int i = 0; i < c->part_nr; i++)
 		if (!il_memory_prepare(c->part[i].iov_base, c->part[i].iov_len, !c->write))
 			return false;
-	if (!c->write || ioctl(c->fd, DFUSE_IOCTL_BYPASS_MAY_WRITE) == 0 || errno == ENOTTY)
-		return true;
-	return errno == EXDEV ? false : part_failed(c);
+	rc = mount_ask(c, end);
+	c->error = rc == EXDEV ? 0 : rc;
+	return rc == 0;
 }
 
 static bool

@@ -259,7 +259,8 @@ def lose_a_page(c, mnt, rival, call):
 
 @pytest.mark.parametrize('transfer', ['os.pread(fd, 5, 0)', 'os.pwrite(fd, b"x", 0)'], ids=['read', 'write'])
 @pytest.mark.parametrize('is_first, sync, options', [(False, 'fsync', []), (True, 'fsync', []), (False, 'fdatasync', []),
-                                                     (False, 'fsync', ['--disable-wb-cache'])])
+                                                     (False, 'fsync', ['--disable-wb-cache']), (False, 'fsync', ['-o', 'sync']),
+                                                     (False, 'fsync', ['--export'])])
 def test_fsync_reports_a_lost_page_after_an_intercepted_call(c, mount, file, request, transfer, is_first, sync, options):
     mnt, rival = mount(*options), file(c.one, '-shm')
     store(rival, b'older')
@@ -279,27 +280,16 @@ def test_fsync_reports_a_lost_page_after_an_intercepted_call(c, mount, file, req
         os.fdatasync(without_library)
 
 
-def test_an_error_that_is_handed_back_fails_one_sync_of_that_open_file_alone(mount, file):
-    mnt = mount()
-    earlier, fd = file(mnt), file(mnt)
-    for error, reported in (errno.ENOSYS, 'EIO'), (-1, 'EIO'), (0, 'EIO'), (errno.ENOSPC, 'ENOSPC'):
-        for _ in range(2):
-            fcntl.ioctl(fd, 0x4004a3e7, struct.pack('i', error))  # DFUSE_IOCTL_BYPASS_SYNC_FAILED
-        for other in earlier, file(mnt):
-            store(other, b'fine')
-        assert outcome(os.close, os.dup(fd)) == reported and outcome(os.fdatasync, fd) == reported
-        os.fdatasync(fd)
-
-
-@pytest.mark.known_defect('intercepted-call-takes-a-mapping-error')
-def test_fsync_reports_a_lost_page_after_an_intercepted_read_on_a_synchronous_mount(c, mount, file, request):
-    mnt, rival = mount('-o', 'sync'), file(c.one, '-shm')
+@pytest.mark.parametrize('transfer', ['os.pread(fd, 5, 0)', 'os.pwrite(fd, b"x", 0)'], ids=['read', 'write'])
+def test_fsync_reports_a_lost_page_after_an_intercepted_call_and_an_upgrade(c, mount, file, request, transfer):
+    mnt, rival = mount(), file(c.one, '-shm')
     store(rival, b'older')
     with intercepted(c, mnt / f'{request.node.name}-shm') as call:
         assert call('os.pread(fd, 5, 0)') == "b'older'"
         lose_a_page(c, mnt, rival, call)
-        call('os.pread(fd, 5, 0)')
-        cluster.expect_right(call('os.fsync(fd)') == 'EIO', 'fsync has succeeded, and the page is lost')
+        call(transfer)
+        c.run('dfuse', '--upgrade', mnt, check=True)
+        assert call('os.fsync(fd)') == 'EIO'
 
 
 CONVERTER = """import fcntl, mmap, sys

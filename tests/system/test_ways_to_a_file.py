@@ -6,7 +6,7 @@ import pytest
 import cluster
 from cluster import expect_right, wait_until
 from configurations import System
-from defects import attempts
+from defects import attempts, paused
 
 PAGE = mmap.PAGESIZE
 SEED, STEP_NR = int(os.environ.get('SEED', '1')), int(os.environ.get('WAYS_STEPS', '250'))
@@ -161,6 +161,37 @@ def test_a_busy_mapping_undoes_no_write_to_its_page(mode, way, name):
         assert os.pread(fd, PAGE, first) == b'W' * nr
         os.fsync(fd)
     assert (system().other / name).read_bytes()[first:] == b'W' * nr
+
+
+def with_write_back_behind(mode, fd, call, *args):
+    """Returns the result of the call. The kernel begins to write the dirty pages of @fd while the call's request is queued."""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        wchan = pathlib.Path(f'/proc/self/task/{pool.submit(threading.get_native_id).result()}/wchan')
+        with paused(cluster.daemon_of(mount_of(mode))):
+            result = pool.submit(call, *args)
+            wait_until('the call waits for dfuse', lambda: wchan.read_text().startswith(('request_wait_answer', 'fuse_', 'folio_')))
+            assert ctypes.CDLL(None).sync_file_range(fd, ctypes.c_long(0), ctypes.c_long(0), 2) == 0  # SYNC_FILE_RANGE_WRITE
+        return result.result()
+
+
+@pytest.mark.parametrize('call', ['read', 'write', 'unlock'])
+def test_a_call_waits_for_a_page_that_the_kernel_is_writing(call, name):
+    """Before Linux 6.16, such a page counts as clean. There are many, so that a call which does not wait overtakes the last one."""
+    path, theirs, size = mount_of('unbuffered') / name, system().other / name, 256 * PAGE
+    theirs.write_bytes(bytes(size))
+    with opened(path, os.O_RDWR) as fd, mmap.mmap(fd, size) as mapping, opened(path, WAYS['direct']) as direct, \
+            opened(theirs, os.O_RDONLY) as their_fd:
+        for byte in (bytes([nr]) for nr in range(1, 6)):
+            fcntl.flock(fd, fcntl.LOCK_EX)
+            mapping[:] = byte * size
+            if call == 'read':
+                assert with_write_back_behind('unbuffered', fd, os.pread, direct, 1, size - 1) == byte
+            elif call == 'write':
+                with_write_back_behind('unbuffered', fd, os.pwrite, direct, b'W', size - 1)
+                os.fsync(fd)
+            else:
+                with_write_back_behind('unbuffered', fd, fcntl.flock, fd, fcntl.LOCK_UN)
+            assert os.pread(their_fd, 1, size - 1) == (b'W' if call == 'write' else byte)
 
 
 @contextlib.contextmanager

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The write-behind buffer of a default mount: what it saves, who sees the buffered bytes, and who learns that they were lost."""
-import contextlib, errno, fcntl, mmap, os, random, signal
+import contextlib, errno, fcntl, mmap, os, random, signal, sqlite3, subprocess, sys
 import pytest
 import cluster
 from cluster import Cluster, wait_until
@@ -103,7 +103,7 @@ def test_the_end_of_a_shared_lock_stores_the_bytes_too(name):
         assert (c.plain / name).read_bytes() == b'buffered'
 
 
-@pytest.mark.parametrize('lock', [fcntl.flock, pytest.param(fcntl.lockf, marks=pytest.mark.known_defect('unlock-keeps-a-shared-mapping'))])
+@pytest.mark.parametrize('lock', [fcntl.flock, fcntl.lockf])
 def test_the_end_of_a_shared_lock_stores_a_mapping(name, lock):
     c = system()
     with opened(c.one / name) as fd:
@@ -113,7 +113,31 @@ def test_the_end_of_a_shared_lock_stores_a_mapping(name, lock):
             lock(fd, fcntl.LOCK_SH)
             mapping[:] = b'new'
             lock(fd, fcntl.LOCK_UN)
-            cluster.expect_right((c.plain / name).read_bytes() == b'new', 'the other host reads the old bytes')
+            assert (c.plain / name).read_bytes() == b'new'
+
+
+@pytest.mark.known_defect('unlock-keeps-a-shared-mapping')
+def test_the_end_of_a_shared_lock_stores_the_mapping_of_another_process(name):
+    c = system()
+    (c.plain / name).write_bytes(b'old')
+    script = 'import mmap\nm = mmap.mmap(%d, 3)\nm[:] = b"new"\nprint(flush=True)\ninput()'
+    with opened(c.one / name) as fd:
+        fcntl.lockf(fd, fcntl.LOCK_SH)
+        with subprocess.Popen([sys.executable, '-c', script % fd], stdin=subprocess.PIPE, stdout=subprocess.PIPE, pass_fds=[fd]) as p:
+            p.stdout.readline()
+            fcntl.lockf(fd, fcntl.LOCK_UN)
+            found = (c.plain / name).read_bytes()
+            p.communicate(b'\n')
+    cluster.expect_right(found == b'new', 'the other host reads the old bytes')
+
+
+@pytest.mark.parametrize('journal', ['delete', 'wal'])
+def test_queries_of_sqlite_keep_its_mapped_pages(name, journal):
+    c = system()
+    with contextlib.closing(sqlite3.connect(c.one / name, isolation_level=None)) as db:
+        db.executescript(f'pragma journal_mode={journal}; pragma mmap_size=1000000; create table t(a); insert into t values(1)')
+        cost = cost_of(c, c.one, lambda: [db.execute('select * from t').fetchall() for _ in range(100)])
+    assert cost['read'] < 50 and cost['engines'] < 50, cost
 
 
 def test_the_end_of_a_shared_lock_keeps_the_pages_of_a_program_without_a_mapping(name):

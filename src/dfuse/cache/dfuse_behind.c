@@ -18,10 +18,8 @@
  *   4. A request that depends on the stored data first flushes the file. No reply reads from the buffer.
  *   5. After a failed extent, the next write fails. So does the next fsync of each file that was open at the time, and each close
  *      of such a file until then. A close does not use the error up, because a forked child closes the file too.
- *   6. An error that an interception library has handed back fails the next fsync of that open file, and each close until then.
- *      No other open file gets it.
  *
- * tests/system/test_write_behind.py covers items 4 and 5, and test_sessions.py covers item 6.
+ * tests/system/test_write_behind.py covers items 4 and 5.
  */
 #include "dfuse/dfuse.h"
 
@@ -69,20 +67,12 @@ enum behind_state {
 	BEHIND_PROBES, /* writes go to the engines at once, until one succeeds */
 };
 
-/** The sync of an interception library has taken this error from an open file. */
-struct handed_error {
-	d_list_t link; /* in behind_failure.handed */
-	uint64_t fh;
-	int      error;
-};
-
-/** The last failure of an extent, and the errors of single open files. */
+/** The last failure of an extent. */
 struct behind_failure {
 	int       error; /* 0: none */
 	uint64_t  fh_nr; /* the last file that was opened before; later ones get the error only if no fsync has got it */
 	uint64_t *told;  /* the handles whose fsync has got it */
 	size_t    told_nr;
-	d_list_t  handed;
 
 	struct restart_record *record;
 };
@@ -164,38 +154,20 @@ behind_get(struct dfuse *d, struct dfuse_inode *inode)
 	ult_mutex_init(&file->lock);
 	ult_cond_init(&file->stored);
 	d_list_init(&file->extents);
-	d_list_init(&file->failure.handed);
 	if (!atomic_compare_exchange_strong(&inode->behind, &none, file))
 		free(file);
 	return inode->behind;
-}
-
-/** Returns its error, or 0 for NULL. */
-static int
-handed_take(struct handed_error *handed)
-{
-	int error;
-
-	if (handed == NULL)
-		return 0;
-	error = handed->error;
-	d_list_del(&handed->link);
-	free(handed);
-	return error;
 }
 
 void
 dfuse_behind_free(struct dfuse_inode *inode)
 {
 	struct dfuse_behind *file = inode->behind;
-	struct handed_error *handed, *next;
 
 	if (file == NULL)
 		return;
 	D_ASSERT(file->extent_nr == 0);
 	restart_extent_free(inode, file->failure.record);
-	d_list_for_each_safe(handed, next, &file->failure.handed, link)
-		free(handed);
 	free(file->failure.told);
 	free(file);
 }
@@ -784,50 +756,10 @@ failure_is_news(const struct behind_failure *failure, uint64_t fh)
 	return failure->error != 0;
 }
 
-static struct handed_error *
-handed_find(struct behind_failure *failure, uint64_t fh)
-{
-	struct handed_error *handed;
-
-	d_list_for_each(handed, &failure->handed, link)
-		if (handed->fh == fh)
-			return handed;
-	return NULL;
-}
-
-MAY_YIELD int
-dfuse_behind_hand_back(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh, int error)
-{
-	struct dfuse_behind *file = behind_get(d, inode);
-	struct handed_error *handed = file == NULL ? NULL : malloc(sizeof(*handed));
-
-	if (handed == NULL)
-		return ENOMEM;
-	*handed = (struct handed_error){.fh = fh, .error = error};
-	ult_mutex_lock(&file->lock);
-	(void)handed_take(handed_find(&file->failure, fh));
-	d_list_add_tail(&handed->link, &file->failure.handed);
-	ult_mutex_unlock(&file->lock);
-	return 0;
-}
-
-MAY_YIELD void
-dfuse_behind_release(struct dfuse_inode *inode, uint64_t fh)
-{
-	struct dfuse_behind *file = inode->behind;
-
-	if (file == NULL)
-		return;
-	ult_mutex_lock(&file->lock);
-	(void)handed_take(handed_find(&file->failure, fh));
-	ult_mutex_unlock(&file->lock);
-}
-
 MAY_YIELD int
 dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh)
 {
 	struct dfuse_behind *file = inode->behind;
-	struct handed_error *handed;
 	int                  rc;
 
 	if (file == NULL)
@@ -838,9 +770,6 @@ dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh)
 		restart_extent_free(inode, file->failure.record); /* the last writer knows, so no later daemon must repeat it */
 		file->failure.record = NULL;
 	}
-	handed = handed_find(&file->failure, fh);
-	if (rc == 0 && handed != NULL)
-		rc = handed->error;
 	ult_mutex_unlock(&file->lock);
 	return rc;
 }
@@ -860,7 +789,7 @@ dfuse_behind_has_sync_error(struct dfuse_inode *inode, uint64_t fh)
 	if (file == NULL)
 		return false;
 	ult_mutex_lock(&file->lock);
-	has_error = failure_is_for_sync(&file->failure, fh) || handed_find(&file->failure, fh) != NULL;
+	has_error = failure_is_for_sync(&file->failure, fh);
 	ult_mutex_unlock(&file->lock);
 	return has_error;
 }
@@ -885,17 +814,16 @@ MAY_YIELD int
 dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh)
 {
 	struct dfuse_behind *file = inode->behind;
-	int                  rc, handed_rc;
+	int                  rc;
 
 	if (file == NULL)
 		return 0;
 	ult_mutex_lock(&file->lock);
-	handed_rc = handed_take(handed_find(&file->failure, fh));
 	rc = failure_tell(&file->failure, fh);
 	if (rc != 0 && file->state == BEHIND_FAILS) /* the program knows now, and its next write may have room */
 		file->state = BEHIND_PROBES;
 	ult_mutex_unlock(&file->lock);
-	return rc ?: handed_rc;
+	return rc;
 }
 
 /* ---- what an earlier daemon has left ---- */

@@ -20,16 +20,12 @@ MAY_YIELD int dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, con
 MAY_YIELD void dfuse_behind_flush(struct dfuse_inode *inode);
 /** The same for all files of the mount. EIO: a soft mount gives up | ENOMEM */
 MAY_YIELD int dfuse_behind_flush_all(struct dfuse *d) MUST_CHECK;
-/** For fsync of open file @fh: the error of a buffered write that no fsync of it has got yet, or one that was handed back, or 0. */
+/** For fsync of open file @fh: the error of a buffered write that no fsync of it has got yet, or 0. */
 MAY_YIELD int dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** The same for close. */
 MAY_YIELD int dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** Would dfuse_behind_sync_error() return an error? This does not use it up. */
 MAY_YIELD bool dfuse_behind_has_sync_error(struct dfuse_inode *inode, uint64_t fh);
-/** Keeps @error for the next fsync of open file @fh alone. The next daemon does not get it. ENOMEM */
-MAY_YIELD int dfuse_behind_hand_back(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh, int error) MUST_CHECK;
-/** Drops that error, because the kernel has released @fh. */
-MAY_YIELD void dfuse_behind_release(struct dfuse_inode *inode, uint64_t fh);
 /** A program is going to read the file without the mount, so its writes are not buffered any more. ENOMEM */
 MAY_YIELD int dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 bool          dfuse_behind_is_bypassed(const struct dfuse_inode *inode);

@@ -133,18 +133,10 @@ dfuse_direct_take_failure(struct dfuse_inode *inode, uint64_t fh)
 
 /* ---- reading ---- */
 
-static MAY_YIELD void
-dirty_pages_store(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes)
-{
-	dfuse_request_waits(true); /* the pages need room among the requests */
-	dfuse_pages_drop_range(d, inode, from, bytes);
-	dfuse_request_waits(false);
-}
-
 MAY_YIELD int
 dfuse_direct_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off, size_t *ret_bytes)
 {
-	if (has_cached_writer(inode) && !d->cleans_for_direct_io)
-		dirty_pages_store(d, inode, off, bytes);
+	if (!d->cleans_for_direct_io)
+		dfuse_pages_store(d, inode, off, bytes);
 	return dfuse_file_read(d, inode, buf, bytes, off, ret_bytes);
 }

@@ -23,6 +23,7 @@ struct page_job {
 	off_t                from;
 	off_t                bytes; /* to drop; 0: all from there on */
 	char                 byte;  /* the last one of a longer file */
+	bool                 may_be_dirty;
 };
 
 /* ---- on a helper thread: the kernel waits for pages that workers have to serve ---- */
@@ -45,6 +46,10 @@ longer_run(void *arg)
 	return -fuse_lowlevel_notify_store(job->session, job->ino, job->from, &buf, 0);
 }
 
+/**
+ * A drop writes the dirty pages, and waits for them. Before Linux 6.16, it does not wait for a page that the kernel has just begun
+ * to write by itself, because that page counts as clean.
+ */
 static MAY_YIELD int
 page_job_run(struct dfuse *d, int (*fn)(void *arg), struct page_job *job)
 {
@@ -52,6 +57,8 @@ page_job_run(struct dfuse *d, int (*fn)(void *arg), struct page_job *job)
 
 	dfuse_running_waits_for_pages(&d->running, true);
 	rc = ult_offload(fn, job);
+	if (job->may_be_dirty && !d->awaits_write_back)
+		dfuse_write_backs_await(job->ino);
 	dfuse_running_waits_for_pages(&d->running, false);
 	return rc;
 }
@@ -61,6 +68,7 @@ dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, s
 {
 	struct page_job job = {.session = d->session, .ino = dfuse_ino_of(d, inode), .from = from, .bytes = (off_t)bytes};
 
+	job.may_be_dirty = dfuse_pages_may_be_dirty(inode);
 	(void)page_job_run(d, drop_run, &job); /* ENOENT: the kernel does not know it any more */
 }
 
@@ -439,6 +447,19 @@ dfuse_pages_may_be_dirty(const struct dfuse_inode *inode)
 {
 	return __atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0 ||
 	       (__atomic_load_n(&inode->writer_nr, __ATOMIC_RELAXED) > 0 && inode->may_be_mapped);
+}
+
+MAY_YIELD void
+dfuse_pages_store(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes)
+{
+	if (!dfuse_pages_may_be_dirty(inode) || !dfuse_pages_exist(inode))
+		return;
+	dfuse_request_waits(true); /* the pages need room among the requests */
+	if (bytes == DFUSE_TO_END)
+		dfuse_pages_drop(d, inode, from);
+	else
+		dfuse_pages_drop_range(d, inode, from, bytes);
+	dfuse_request_waits(false);
 }
 
 MAY_YIELD int

@@ -109,6 +109,22 @@ dfuse_running_waits_for_pages(struct dfuse_running *r, bool waits)
 	}
 }
 
+uint64_t
+dfuse_running_last_write_back(struct dfuse_running *r, uint64_t node, uint64_t limit)
+{
+	const struct dfuse_running_req *req;
+	uint64_t                        last = 0;
+
+	for (struct dfuse_running_stripe *s = r->stripes; s < r->stripes + DFUSE_RUNNING_STRIPES; s++) {
+		pthread_mutex_lock(&s->lock);
+		d_list_for_each(req, &s->reqs, link)
+			if (req->is_write_back && req->nodes[0] == node && (req->unique & ~RESTART_RESENT) <= limit)
+				last = MAX_OF(last, req->unique & ~RESTART_RESENT);
+		pthread_mutex_unlock(&s->lock);
+	}
+	return last;
+}
+
 bool
 dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid)
 {
@@ -360,6 +376,38 @@ dfuse_thread_sleeps(pid_t pid)
 	for (unsigned nr = 0; state == 'R' && nr < SETTLE_TRY_NR && dfuse_pause(NSEC_PER_MSEC); nr++)
 		state = look_at(pid, state_of);
 	return state == 'S';
+}
+
+struct mapping_search {
+	pid_t pid;
+	ino_t ino;
+};
+
+/** Returns 1 if it has read all mappings, and none is a shared one of the file. */
+static int
+mapping_search_run(void *arg)
+{
+	const struct mapping_search *search = arg;
+	char                         path[64], mode[5];
+	uintmax_t                    ino;
+	int                          nr, is_absent = 0;
+	FILE                        *file;
+
+	snprintf(path, sizeof(path), "/proc/%d/maps", search->pid);
+	file = fopen(path, "re");
+	if (file == NULL)
+		return 0;
+	while ((nr = fscanf(file, "%*s %4s %*s %*s %ju%*[^\n]", mode, &ino)) == 2 && !(mode[3] == 's' && ino == search->ino))
+		is_absent = 1;
+	is_absent &= nr == EOF && !ferror(file);
+	fclose(file);
+	return is_absent;
+}
+
+MAY_YIELD bool
+dfuse_thread_may_map(pid_t pid, ino_t ino)
+{
+	return pid == 0 || ult_offload(mapping_search_run, &(struct mapping_search){pid, ino}) != 1;
 }
 
 /** When dfuse gives up, the programs live on, and their requests may still take effect. */

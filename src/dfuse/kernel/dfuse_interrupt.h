@@ -18,6 +18,7 @@ struct dfuse_running_req {
 	uint32_t opcode;
 	bool     has_effect;       /**< dfuse_request_has_effect() */
 	bool     is_direct_append; /**< it may be one of several pieces of a write */
+	bool     is_write_back;    /**< it has dirty pages of the kernel */
 	bool     is_abandoned;     /**< it has an effect and is answered; under the lock of its stripe */
 
 	const struct ult *task;         /**< that serves it */
@@ -57,6 +58,8 @@ struct dfuse_running_req *dfuse_running_get(struct dfuse_running *r, uint64_t un
 void dfuse_running_waits_for_pages(struct dfuse_running *r, bool waits);
 /** Is an earlier request in flight that @req must not overtake? */
 bool dfuse_running_is_held_up(struct dfuse_running *r, const struct dfuse_running_req *req);
+/** Returns the highest number up to @limit of a write-back of @node that is in flight, or 0. */
+uint64_t dfuse_running_last_write_back(struct dfuse_running *r, uint64_t node, uint64_t limit);
 /** Is it still under way? */
 bool dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid);
 
@@ -69,6 +72,9 @@ int dfuse_is_signalled(const char *status);
 
 /** Is thread @pid in an interruptible sleep? False also if dfuse cannot see it. */
 MAY_YIELD bool dfuse_thread_sleeps(pid_t pid);
+
+/** Has the process of thread @pid a shared mapping of a file with the number @ino? True also if dfuse cannot see it. */
+MAY_YIELD bool dfuse_thread_may_map(pid_t pid, ino_t ino);
 
 struct dfuse;
 struct fuse_buf;

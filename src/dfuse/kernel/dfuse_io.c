@@ -22,6 +22,7 @@
 
 /* A flag of FUSE_INIT that some of Debian 12's kernel headers lack. */
 #define DIRECT_IO_ALLOW_MMAP (1ULL << 36)
+#define MINOR_OF_6_16        44 /* the version of the protocol in that Linux */
 
 /** Before Linux 5.17 the request ends after its first word of flags. */
 static uint64_t
@@ -43,6 +44,7 @@ dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes)
 				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP | DFUSE_OVER_IO_URING);
 		d->init_unique = hdr->unique;
 		d->cleans_for_direct_io = (d->init_wants & DIRECT_IO_ALLOW_MMAP) != 0;
+		d->awaits_write_back = in->minor >= MINOR_OF_6_16;
 	}
 	if (hdr->opcode == FUSE_TMPFILE)
 		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */

@@ -46,6 +46,7 @@
 #define STACK_BYTES     (128 * 1024)
 #define SPIN_NS         400000 /* as other clients: an engine's read or flush often takes less than that */
 #define LISTING_NS      50000
+#define PAUSE_NS_MAX    (5 * NSEC_PER_MSEC)
 #define GRACE_NS        (10ULL * 1000000000)
 
 struct loop;
@@ -447,9 +448,21 @@ follows_repeats(const struct fuse_in_header *hdr)
 }
 
 static bool
-may_have_unread_repeats(const struct loop *loop)
+has_unread_requests(const struct loop *loop)
 {
-	return !loop->has_new_request && poll(&(struct pollfd){.fd = loop->fd, .events = POLLIN}, 1, 0) != 0;
+	return poll(&(struct pollfd){.fd = loop->fd, .events = POLLIN}, 1, 0) != 0;
+}
+
+/** Waits until dfuse.running has the requests that the workers have read. */
+static MAY_YIELD void
+listing_await(const struct loop *loop)
+{
+	for (const struct worker *w = loop->workers; w < loop->workers + loop->worker_nr; w++) {
+		uint64_t taken_nr = w->taken_nr;
+
+		while (w->listed_nr < taken_nr && w->listed_nr < w->taken_nr && dfuse_pause(LISTING_NS))
+			;
+	}
 }
 
 /** Waits until dfuse.running has the requests before @run. Another worker may be reading one, and repeats come in any order. */
@@ -457,15 +470,24 @@ static MAY_YIELD void
 earlier_requests_await(struct loop *loop, const struct dfuse_running_req *run)
 {
 	dfuse_request_waits(true);
-	while ((run->unique & RESTART_RESENT) && may_have_unread_repeats(loop) && dfuse_pause(LISTING_NS))
+	while ((run->unique & RESTART_RESENT) && !loop->has_new_request && has_unread_requests(loop) && dfuse_pause(LISTING_NS))
 		;
-	for (const struct worker *w = loop->workers; w < loop->workers + loop->worker_nr; w++) {
-		uint64_t taken_nr = w->taken_nr;
-
-		while (w->listed_nr < taken_nr && w->listed_nr < w->taken_nr && dfuse_pause(LISTING_NS))
-			;
-	}
+	listing_await(loop);
 	dfuse_request_waits(false);
+}
+
+/** The queue of a busy mount may never be empty. But it is served in order, so the wait also ends after a long queue's worth. */
+MAY_YIELD void
+dfuse_write_backs_await(fuse_ino_t node)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+	uint64_t       end_nr = w->listed_nr + REQ_NR_STUCK, last = UINT64_MAX, pause_ns = LISTING_NS;
+
+	while (w->listed_nr < end_nr && has_unread_requests(w->loop) && dfuse_pause(LISTING_NS))
+		worker_stuck(w); /* all of its requests may be waiting here */
+	listing_await(w->loop);
+	while ((last = dfuse_running_last_write_back(&w->loop->d->running, node, last)) != 0 && dfuse_pause(pause_ns))
+		pause_ns = MIN_OF(2 * pause_ns, PAUSE_NS_MAX);
 }
 
 static MAY_YIELD void
@@ -504,6 +526,7 @@ request_run(void *arg)
 	r->run.opcode = hdr->opcode;
 	r->run.has_effect = dfuse_request_has_effect(&r->buf);
 	r->run.is_direct_append = is_direct_append(&r->buf);
+	r->run.is_write_back = hdr->opcode == FUSE_WRITE && !changes;
 	dfuse_running_add(&d->running, &r->run);
 	w->listed_nr++;
 	if (UNLIKELY(!w->loop->has_new_request) && follows_repeats(hdr))

@@ -226,7 +226,6 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	dfuse_abandoned_await_close(d, dfuse_request_self()); /* a killed program's write keeps its file and its locks */
 	dfuse_behind_flush(dfuse_inode_of(d, ino));
 	dfuse_locks_release(dfuse_inode_of(d, ino), fi->fh);
-	dfuse_behind_release(dfuse_inode_of(d, ino), fi->fh);
 	dfuse_inode_close(d, dfuse_inode_of(d, ino), fi->fh);
 	dfuse_reply_err(req, 0);
 }

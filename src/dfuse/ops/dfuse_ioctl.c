@@ -181,7 +181,7 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 	struct dfuse_bypass_file *file = calloc(1, sizeof(*file));
 	int                       rc = file == NULL ? ENOMEM : bypass_begin(req, inode);
 
-	if (rc == 0 && dfuse_behind_has_sync_error(inode, fh)) /* The library's own sync would use the error up. */
+	if (rc == 0 && dfuse_behind_has_sync_error(inode, fh)) /* The sync of an older library would use the error up. */
 		rc = EXDEV;
 	if (rc == 0)
 		rc = bypass_describe(inode, file);
@@ -262,6 +262,12 @@ bypass_learn(struct dfuse *d, struct dfuse_inode *inode, const struct dfuse_bypa
 	dfuse_pages_drop(d, inode, from);
 }
 
+static bool
+range_is_valid(const struct dfuse_bypass_range *range)
+{
+	return range->offset <= INT64_MAX && range->bytes <= INT64_MAX - range->offset;
+}
+
 static MAY_YIELD void
 reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const void *in_buf)
 {
@@ -271,7 +277,7 @@ reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const
 	memcpy(&range, in_buf, sizeof(range));
 	if (!(fh & DFUSE_FH_WRITES)) {
 		rc = EBADF;
-	} else if (range.offset > INT64_MAX || range.bytes > INT64_MAX - range.offset) {
+	} else if (!range_is_valid(&range)) {
 		rc = EINVAL;
 	} else {
 		bypass_learn(dfuse_of(req), inode, &range);
@@ -317,21 +323,32 @@ reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 		dfuse_reply_err(req, rc);
 }
 
-/** The caller must not choose any errno: after ENOSYS, the kernel would send the mount no fsync of any user. */
 static MAY_YIELD void
-reply_bypass_sync_failed(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const void *in_buf)
+reply_bypass_begin_read(fuse_req_t req, struct dfuse_inode *inode, const void *in_buf)
 {
-	int32_t error;
-	int     rc;
+	struct dfuse_bypass_range range;
 
-	memcpy(&error, in_buf, sizeof(error));
-	if (error != ENOSPC && error != EDQUOT && error != ESTALE)
-		error = EIO;
-	rc = dfuse_behind_hand_back(dfuse_of(req), inode, fh, error);
-	if (rc == 0)
-		fuse_reply_ioctl(req, 0, NULL, 0);
+	memcpy(&range, in_buf, sizeof(range));
+	if (!range_is_valid(&range)) {
+		dfuse_reply_err(req, EINVAL);
+		return;
+	}
+	dfuse_pages_store(dfuse_of(req), inode, (off_t)range.offset, range.bytes);
+	fuse_reply_ioctl(req, 0, NULL, 0);
+}
+
+/** The mount itself decides on a write to a file that has lost changes. */
+static MAY_YIELD void
+reply_bypass_begin_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
+{
+	int rc;
+
+	dfuse_pages_store(dfuse_of(req), inode, 0, DFUSE_TO_END);
+	rc = dfuse_inode_publish(inode);
+	if (rc != 0 || dfs_obj_is_lost(inode->obj) || dfuse_behind_has_sync_error(inode, fh))
+		dfuse_reply_err(req, EXDEV);
 	else
-		dfuse_reply_err(req, rc);
+		reply_bypass_may_write(req, inode, fh);
 }
 
 /** With the reply to these, a program works without the mount, and so without the limits of subdir and root_squash. */
@@ -382,8 +399,10 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		reply_bypass_read(req, d, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
 		reply_bypass_may_write(req, inode, fi->fh);
-	else if (cmd == DFUSE_IOCTL_BYPASS_SYNC_FAILED && is_file && in_bytes >= sizeof(int32_t))
-		reply_bypass_sync_failed(req, inode, fi->fh, in_buf);
+	else if (cmd == DFUSE_IOCTL_BYPASS_BEGIN_READ && is_file && in_bytes >= sizeof(struct dfuse_bypass_range))
+		reply_bypass_begin_read(req, inode, in_buf);
+	else if (cmd == DFUSE_IOCTL_BYPASS_BEGIN_WRITE && is_file)
+		reply_bypass_begin_write(req, inode, fi->fh);
 	else if (cmd == DFUSE_IOCTL_UPGRADE && out_bytes >= sizeof(struct restart_upgrade_result))
 		restart_upgrade_serve(req);
 	else

@@ -122,16 +122,35 @@ lock_take(struct lock_request *request, struct dfuse_inode *inode, const struct 
 	return 0;
 }
 
+/** The kernel writes mapped pages only by dropping all pages. So a program without a mapping, and SQLite, keep their cache. */
+static MAY_YIELD bool
+may_have_stored(const struct lock_request *request, struct dfuse_inode *inode, const struct cont_lock *want)
+{
+	struct dfuse *d = request->d;
+
+	if (!dfuse_pages_may_be_dirty(inode))
+		return false;
+	if (want->is_flock)
+		return true;
+	if (dfuse_wal_is_query_lock(inode, want))
+		return false;
+	if (!d->awaits_write_back) { /* munmap(2) has only begun to write the pages */
+		dfuse_running_waits_for_pages(&d->running, true);
+		dfuse_write_backs_await(dfuse_ino_of(d, inode));
+		dfuse_running_waits_for_pages(&d->running, false);
+	}
+	return inode->has_written_back || (dfuse_pages_exist(inode) && dfuse_thread_may_map(request->run->pid, inode->st.st_ino));
+}
+
 /** Does @want give up a lock under which a program may have written? Writers can also share a lock, to keep a compactor out. */
 static MAY_YIELD bool
-may_have_written(struct dfuse_inode *inode, const struct cont_lock *want, bool waits)
+may_have_written(const struct lock_request *request, struct dfuse_inode *inode, const struct cont_lock *want)
 {
 	enum cont_lock_type held = dfs_lock_held(inode->cont->dfs, number_of(inode), want);
-	bool                converts = waits && want->is_flock && want->type == CONT_LOCK_WRITE; /* It has no lock meanwhile. */
+	bool converts = request->waits && want->is_flock && want->type == CONT_LOCK_WRITE; /* It has no lock meanwhile. */
 
-	/* The kernel writes mapped pages back only by dropping all pages. SQLite ends a shared fcntl lock after each query. */
 	if (held == CONT_LOCK_READ && (want->type == CONT_LOCK_NONE || converts))
-		return dfuse_behind_has_data(inode) || (want->is_flock && dfuse_pages_may_be_dirty(inode));
+		return dfuse_behind_has_data(inode) || may_have_stored(request, inode, want);
 	return held == CONT_LOCK_WRITE && want->type != CONT_LOCK_WRITE;
 }
 
@@ -145,7 +164,7 @@ change(fuse_req_t req, fuse_ino_t ino, const struct cont_lock *want, bool waits)
 	int                 rc;
 
 	dfuse_itable_get(d->itable, &inode->ie); /* the request outlives a program that is killed */
-	if (may_have_written(inode, want, waits))
+	if (may_have_written(&request, inode, want))
 		write_back(d, inode);
 	rc = want->type == CONT_LOCK_NONE ? dfs_lock_release(dfs, number_of(inode), want) : lock_take(&request, inode, want);
 	dfuse_reply_err(req, rc);
