@@ -345,6 +345,13 @@ def test_an_unmount_waits_for_the_writes_of_a_killed_program(option):
     assert stored(c, f'{name}/file') == b'later'
 
 
+def replace_daemon(supervisor):
+    children = pathlib.Path(f'/proc/{supervisor.pid}/task/{supervisor.pid}/children')
+    first = children.read_text()
+    os.kill(int(first), signal.SIGKILL)
+    wait_until('the next daemon runs', lambda: children.read_text() not in ('', first))
+
+
 @pytest.mark.parametrize('daemon', ['serving', 'resuming'])
 def test_sigterm_waits_as_long_as_a_slow_link_makes_progress(daemon):
     """The buffers take 13 s, and dfuse gives up after 10 s without progress."""
@@ -359,10 +366,7 @@ def test_sigterm_waits_as_long_as_a_slow_link_makes_progress(daemon):
             for at in offsets:
                 os.pwrite(fd, piece, at)
             if daemon == 'resuming':
-                children = pathlib.Path(f'/proc/{process.pid}/task/{process.pid}/children')
-                first = children.read_text()
-                os.kill(int(first), signal.SIGKILL)
-                wait_until('the next daemon runs', lambda: children.read_text() not in ('', first))
+                replace_daemon(process)
             process.terminate()
             assert process.wait(120) == 0
         finally:
@@ -372,11 +376,15 @@ def test_sigterm_waits_as_long_as_a_slow_link_makes_progress(daemon):
         assert all(os.pread(file.fileno(), len(piece), at) == piece for at in offsets)
 
 
-def test_sigterm_waits_for_one_batch_over_a_slow_link(tmp_path):
+@pytest.mark.parametrize('daemon', ['serving', 'resuming'])
+def test_sigterm_waits_for_one_batch_over_a_slow_link(daemon, tmp_path):
     """The new files of one directory take over 15 s."""
+    if daemon == 'resuming' and cluster.kernel_version() < (6, 9):
+        pytest.skip('--supervise needs Linux 6.9')
     c = system()
     name, data = stored_directory(c), b'x' * 8192
-    with far_daemon(c, env={'DFS_TEST_NO_FLUSH_TIMER': '1', 'DFUSE_UNSAVED_DIR': str(tmp_path)}) as (mnt, process):
+    env = {'DFS_TEST_NO_FLUSH_TIMER': '1', 'DFUSE_UNSAVED_DIR': str(tmp_path)}
+    with far_daemon(c, *['--supervise'] * (daemon == 'resuming'), env=env) as (mnt, process):
         (mnt / name / 'first').touch()  # takes the lease, and learns that the pool has space
         c.run('sync', mnt / name, check=True)
         c.shell('ip netns exec host1 tc qdisc add dev eth0 root tbf rate 800kbit burst 16kb limit 4mb')
@@ -384,6 +392,8 @@ def test_sigterm_waits_for_one_batch_over_a_slow_link(tmp_path):
             (mnt / name / 'new').mkdir()
             for nr in range(200):
                 (mnt / name / 'new' / str(nr)).write_bytes(data)
+            if daemon == 'resuming':
+                replace_daemon(process)
             process.terminate()
             assert process.wait(120) == 0
         finally:

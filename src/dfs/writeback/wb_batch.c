@@ -17,6 +17,7 @@
 #include "container/cont_client.h"
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
+#include "dfs/writeback/wb_journal.h"
 #include "platform/platform.h"
 
 #define WRITE_NR      32u /* files whose data is in flight at the same time */
@@ -86,6 +87,14 @@ file_write_end(struct file_write *w)
 	return rc;
 }
 
+static void
+progress_note(struct wb_cache *wb)
+{
+	wb->written_nr++;
+	if (wb->journal != NULL && wb->journal->on_progress != NULL)
+		wb->journal->on_progress(wb->journal);
+}
+
 /** Writes the cached data of @nr files in parallel. Returns a DER. DER_NOSPACE: the files without an epoch did not fit */
 static int
 files_write(dfs_t *dfs, struct wb_file **files, uint32_t nr)
@@ -99,7 +108,8 @@ files_write(dfs_t *dfs, struct wb_file **files, uint32_t nr)
 		bool is_busy = all[i % slot_nr].file != NULL;
 		int  one = file_write_end(&all[i % slot_nr]);
 
-		dfs->wb->written_nr += is_busy && one == 0;
+		if (is_busy && one == 0)
+			progress_note(dfs->wb);
 		is_full |= one == -DER_NOSPACE;
 		if (rc == 0 && one != -DER_NOSPACE)
 			rc = one;

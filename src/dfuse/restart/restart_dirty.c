@@ -38,13 +38,19 @@ journal_publish(struct dfs_journal *journal, void *data)
 }
 
 static void
+journal_progress(struct dfs_journal *journal)
+{
+	struct restart_header *header = cont_of_journal(journal)->restart->state.header;
+
+	if (header->phase == RESTART_RESUMING)
+		header->stored_nr++;
+}
+
+static void
 journal_free(struct dfs_journal *journal, void *data)
 {
-	struct restart_state *state = &cont_of_journal(journal)->restart->state;
-
-	restart_record_free(state, record_of_data(data));
-	if (state->header->phase == RESTART_RESUMING)
-		state->header->stored_nr++;
+	restart_record_free(&cont_of_journal(journal)->restart->state, record_of_data(data));
+	journal_progress(journal);
 }
 
 /** Returns the record that an earlier daemon has left of a container, or NULL. */
@@ -97,7 +103,8 @@ restart_cont_add(struct dfuse *d, struct dfuse_cont *cont)
 		restart_record_publish(record, SAVED_CONT);
 	}
 	record->live = cont;
-	cont->saved = (struct restart_cont){record, {journal_make, journal_publish, journal_free, d->restart->survives_crashes}};
+	cont->saved = (struct restart_cont){
+		record, {journal_make, journal_publish, journal_free, d->restart->survives_crashes, journal_progress}};
 	return cont->lent_to == NULL || restart_is_restoring(d) ? 0 : dfs_journal_start(cont->dfs, &cont->saved.journal, NULL, 0);
 }
 
