@@ -290,6 +290,15 @@ def test_a_block_completes_a_transaction_that_was_started_before(daos, folder):
     assert daos.find(folder) == [f'{folder}/file']
 
 
+def test_a_failed_block_spares_the_earlier_files_of_a_started_transaction(daos, folder):
+    daos.start_transaction()
+    daos.pipe(f'{folder}/earlier', b'1')
+    with pytest.raises(ArithmeticError), daos.transaction:
+        raise ArithmeticError
+    daos.end_transaction()
+    assert daos.find(folder) == [f'{folder}/earlier']
+
+
 def test_two_threads_do_not_share_a_transaction(daos):
     with daos.transaction, concurrent.futures.ThreadPoolExecutor() as threads, pytest.raises(OSError, match='Another thread'):
         threads.submit(daos.transaction.__enter__).result()

@@ -129,6 +129,8 @@ def test_a_place_with_missing_files_or_another_writer(c):
         assert r['since'] == 0 and 'is missing' in r['notes'], r
     (place / 'latest').write_text(json.dumps({'number': r['number'] - 1}))
     assert backup(c, 'gaps')['number'] == r['number'] + 1, 'a backup was overwritten'
+    (place / 'latest').unlink()
+    assert backup(c, 'gaps')['number'] == r['number'] + 2, 'the numbers begin again'
     assert (mount_restored(c, 'gaps') / 'file').read_text() == 'text'
     with open(place / 'lock') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

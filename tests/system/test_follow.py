@@ -287,8 +287,12 @@ def test_an_encrypted_copy_that_loses_its_base(sites):
 def test_a_source_that_has_gone_back_in_time_does_not_overwrite_its_copy(sites):
     a, b = sites
 
+    def back_up():
+        return a.daos('cont', 'backup', 'tank', 'rewound', '--to', a.dir / 'rewound', check=True).err
+
     def transfer(key):
         a.daos('kv', 'put', 'tank', 'rewound', key, 'data', check=True)
+        assert 'back in time' not in back_up()
         follower = Follower(a, 'rewound')
         follower.catch_up()
         follower.kill()
@@ -307,6 +311,7 @@ def test_a_source_that_has_gone_back_in_time_does_not_overwrite_its_copy(sites):
     transfer('newer')
     with stopped():
         (a.dir / 'image').replace(a.dir / 'disk0')
+    assert 'gone back in time' in back_up()
     follower = Follower(a, 'rewound')
     wait_until('the follower refuses', lambda: 'gone back in time' in a.console(follower.name))
     follower.kill()

@@ -41,6 +41,8 @@ backup_latest(struct store *store, char why[BACKUP_WHY])
 
 	if (latest != NULL && nr == 0)
 		snprintf(why, BACKUP_WHY, "the backup is damaged: file latest names no backup");
+	if (latest == NULL && why[0] == '\0') /* A new backup must not get the number of one that was deleted. */
+		nr = store_highest_folder(store, "backup.json");
 	json_decref(latest);
 	return nr;
 }

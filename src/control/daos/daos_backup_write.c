@@ -27,6 +27,7 @@ struct writing {
 	daos_epoch_t              epoch;
 	uint64_t                  snapshot_max;
 	bool                      has_files;
+	bool                      is_rewound; /**< the container has only earlier base snapshots than the last backup */
 	struct delta              delta; /**< is used if stats->since is not 0 */
 	struct backup_key         key;
 	struct stream_out         data, objects;
@@ -159,8 +160,10 @@ has_free_snapshot(const struct writing *w)
 static int
 take_snapshot(struct writing *w)
 {
-	int rc = series_prune(w->args->coh, w->series, backup_number(w->last, "epoch"));
+	daos_epoch_t base = backup_number(w->last, "epoch"), newest;
+	int          rc = series_newest(w->args->coh, w->series, &newest) ?: series_prune(w->args->coh, w->series, base);
 
+	w->is_rewound = newest != 0 && newest < base;
 	if (rc == 0 && !has_free_snapshot(w))
 		rc = series_prune(w->args->coh, w->series, 0);
 	if (rc == 0)
@@ -207,6 +210,8 @@ last_objection(const struct writing *w)
 		return "an earlier release wrote the last backup, which may lack changes" IS_FULL;
 	if (json_is_true(json_object_get(w->last, "incomplete")))
 		return "the last backup may lack objects" IS_FULL;
+	if (w->is_rewound)
+		return "the container has gone back in time, so keep the earlier backups, which have newer data" IS_FULL;
 	if (w->epoch < backup_number(w->last, "epoch"))
 		return "the snapshot is older than the last backup" IS_FULL;
 	return last_has_same_secret(w) ? NULL : "the last backup was encrypted with another secret" IS_FULL;

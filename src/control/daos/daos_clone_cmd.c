@@ -220,6 +220,9 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 	if (err != 0)
 		rc = daos_cli_error(cli, "the copy was written, but it may lack objects. Query of", cli_get(cli, "src"), err);
 	err = table_close(&t);
+	if (rc != CLI_OK && err != 0)
+		fprintf(stderr, "Warning: a temporary snapshot is left in %s; see `daos container list-snaps`\n",
+			cli_get(cli, "src"));
 	if (rc != CLI_OK)
 		return rc;
 	if (err != 0)

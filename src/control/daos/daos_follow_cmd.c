@@ -336,7 +336,7 @@ transfer_once(struct follower *f)
 	json_t      *commit, *settings = json_object();
 	daos_epoch_t epoch = 0;
 	uint64_t     layout = 0;
-	int          rc = check_source(f) ?: series_add(f->coh, f->series, &epoch);
+	int          rc = check_source(f) ?: check_not_rewound(f) ?: series_add(f->coh, f->series, &epoch);
 
 	if (rc == -DER_NOSPACE)
 		rc = fail_with(f, rc, "cannot take a snapshot of the source: its max_snapshot must leave two for the follower");

@@ -2,6 +2,7 @@
 /** daos container promote: makes a follower's copy an ordinary container. */
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_salvage.h"
 #include "control/daos/daos_standby.h"
 #include "control/daos/daos_workers.h"
 
@@ -20,13 +21,23 @@ report_promotion(struct cli *cli, const struct cont_copy_df *state)
 	return CLI_OK;
 }
 
+/** A failure to find out must not prevent a failover. A loss that is still open can also be one from during a full transfer. */
+static bool
+may_lack_data(const struct standby *copy)
+{
+	bool has_suffered, is_open;
+
+	return standby_has_suffered(copy, &has_suffered) != 0 || has_suffered ||
+	       salvage_doubts_source(copy->coh, copy->state.snapshot, &is_open) != 0 || is_open;
+}
+
 /** The state is read first, so that --force evicts nobody from a container that cannot be promoted. */
 static int
 promote_copy(struct cli *cli, struct standby *copy)
 {
 	struct daos_cli *s = cli->data;
 	char             uuid[UUID_STR_LEN];
-	bool             has_suffered = false;
+	bool             has_suffered;
 	int              rc = standby_peek(s->poh, s->cont, &copy->state, copy->uuid);
 
 	if (rc == -DER_BUSY)
@@ -48,9 +59,7 @@ promote_copy(struct cli *cli, struct standby *copy)
 				s->cont);
 	if (rc == 0 && copy->has_files && obj_check_secret(copy->coh) == -DER_NO_PERM)
 		return cli_fail(cli, CLI_FAILED, -DER_NO_PERM, "container %s is encrypted, and " SECRET_IS_WRONG, s->cont);
-	if (rc == 0)
-		has_suffered =
-			standby_has_suffered(copy, &has_suffered) != 0 || has_suffered; /* a doubt must not prevent a failover */
+	has_suffered = rc == 0 && may_lack_data(copy);
 	if (rc == 0)
 		rc = standby_promote(copy);
 	if (rc == 0 && has_suffered)

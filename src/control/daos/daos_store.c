@@ -2,6 +2,7 @@
 #include "control/daos/daos_store.h"
 
 #include <curl/curl.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -424,4 +425,25 @@ store_lacks(struct store *s, const char *name, uint64_t bytes)
 
 	snprintf(path, sizeof(path), "%s/%s", s->place, name);
 	return s->curl == NULL && (stat(path, &st) != 0 || (uint64_t)st.st_size < bytes);
+}
+
+uint32_t
+store_highest_folder(struct store *s, const char *name)
+{
+	DIR                 *dir = s->curl == NULL ? opendir(s->place) : NULL;
+	const struct dirent *entry;
+	uint32_t             highest = 0;
+
+	if (dir == NULL)
+		return 0;
+	while ((entry = readdir(dir)) != NULL) {
+		char          path[NAME_MAX + 64], *end;
+		unsigned long nr = strtoul(entry->d_name, &end, 10);
+
+		snprintf(path, sizeof(path), "%s/%s", entry->d_name, name);
+		if (*end == '\0' && nr > highest && nr <= UINT32_MAX && faccessat(dirfd(dir), path, F_OK, 0) == 0)
+			highest = (uint32_t)nr;
+	}
+	closedir(dir);
+	return highest;
 }

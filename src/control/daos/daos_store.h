@@ -26,3 +26,5 @@ enum store_found store_get(struct store *s, const char *name, void **ret_data, s
 			   size_t why_bytes) MUST_CHECK;
 /** Is a file of a folder missing, or shorter than @bytes? Buckets are not checked, because each file would cost a request. */
 bool store_lacks(struct store *s, const char *name, uint64_t bytes);
+/** The highest number that names a folder with the file @name, or 0. Buckets are not listed. */
+uint32_t store_highest_folder(struct store *s, const char *name);

@@ -48,7 +48,8 @@ def _with_wrappers(files: list[Any]) -> list[Any]:
         owners = gc.get_referrers(*layer) if layer else []
         attributes = [owner for owner in owners if isinstance(owner, dict)]
         owners += gc.get_referrers(*attributes) if attributes else []
-        layer = [owner for owner in owners if issubclass(type(owner), io.IOBase)]
+        # From Python 3.12 on, a GzipFile owns a stream that refers back to it. That is no wrapper.
+        layer = [owner for owner in owners if issubclass(type(owner), io.IOBase) and type(owner).__name__ != '_WriteBufferStream']
         files = layer + files
     return files
 
