@@ -7,13 +7,14 @@
  * sight of more than half of the group is likely the one that is cut off: it accuses nobody, but asks
  * its server now and then whether it is a member still. One that the system has excluded is told so
  * in the answer; it ends itself, to be started and joined anew by its server, since the others have
- * gone on without it.
+ * gone on without it. A dead rank that self_heal keeps in the system is reported again when it answers.
  */
 #define D_LOGFAC LOG_FAC_SWIM
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
+#include "base/errno_map.h"
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "cart/crt_swim.h"
@@ -32,15 +33,15 @@ struct death {
 
 /** @rank CRT_NO_RANK: only ask whether we are a member. */
 MAY_YIELD static int
-death_report(struct engine *eng, d_rank_t rank, uint64_t incarnation)
+rank_report(struct engine *eng, d_rank_t rank, uint64_t incarnation, bool is_alive)
 {
 	Mgmt__ClusterEventReq req = MGMT__CLUSTER_EVENT_REQ__INIT;
 	char                  msg[64] = "more than half of the ranks do not answer";
 	int                   rc;
 
 	if (rank != CRT_NO_RANK)
-		snprintf(msg, sizeof(msg), "SWIM marked rank %u as dead", rank);
-	req.id = "swim_rank_dead";
+		snprintf(msg, sizeof(msg), "SWIM marked rank %u as %s", rank, is_alive ? "alive" : "dead");
+	req.id = is_alive ? "swim_rank_alive" : "swim_rank_dead";
 	req.rank = rank;
 	req.msg = msg;
 	req.timestamp_ns = plat_system_ns();
@@ -81,27 +82,44 @@ cut_off_ult(void *arg)
 	for (uint32_t i = 0; !majority_seen(eng); i++) {
 		if (atomic_load(&eng->state) != ENGINE_RUNNING)
 			break;
-		if (i % CUT_OFF_ASK_PERIODS == 0 && death_report(eng, CRT_NO_RANK, 0) == -DER_EXCLUDED)
+		if (i % CUT_OFF_ASK_PERIODS == 0 && rank_report(eng, CRT_NO_RANK, 0, false) == -DER_EXCLUDED)
 			break;
 		ult_sleep_ns(NSEC_PER_SEC);
 	}
 	eng->cut_off = false;
 }
 
+/** A rank that has left the group does not count as dead either, so that ends the wait too. */
+MAY_YIELD static void
+revival_await(struct death d)
+{
+	while (atomic_load(&d.eng->state) == ENGINE_RUNNING && crt_swim_status(dss_crt(d.eng), d.rank) == SWIM_DEAD)
+		ult_sleep_ns(NSEC_PER_SEC);
+	for (uint32_t i = 0; atomic_load(&d.eng->state) == ENGINE_RUNNING; i++) {
+		if (crt_swim_status(dss_crt(d.eng), d.rank) == SWIM_DEAD || /* That death has its own ULT. */
+		    (i % REPEAT_PERIODS == 0 && !daos_rc_is_transient(rank_report(d.eng, d.rank, d.incarnation, true))))
+			break;
+		ult_sleep_ns(NSEC_PER_SEC);
+	}
+}
+
 MAY_YIELD static void
 death_ult(void *arg)
 {
 	struct death d = *(struct death *)arg;
+	bool         stays = !dss_heals(d.eng, DSS_HEAL_EXCLUDE);
 
 	free(arg);
 	for (uint32_t i = 0; atomic_load(&d.eng->state) == ENGINE_RUNNING; i++) {
 		if (i > 0 && crt_swim_status(dss_crt(d.eng), d.rank) != SWIM_DEAD)
 			break;
 		if (i % REPEAT_PERIODS == 0 && (i == 0 || majority_seen(d.eng)) &&
-		    death_report(d.eng, d.rank, d.incarnation) != -DER_AGAIN)
+		    rank_report(d.eng, d.rank, d.incarnation, false) != -DER_AGAIN)
 			break;
 		ult_sleep_ns(NSEC_PER_SEC);
 	}
+	if (stays || !dss_heals(d.eng, DSS_HEAL_EXCLUDE))
+		revival_await(d);
 }
 
 static void

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`dmg system` about ranks and all pools: exclude, drain, reintegrate, rebuild, self-heal and cleanup."""
-import os, signal, socket
+import contextlib, os, signal, socket
 import pytest
 from cluster import Cluster, store, wait_until
 
@@ -139,3 +139,36 @@ def test_a_rank_that_lacks_a_target_in_one_pool_is_drained_in_all(command):
         c.dmg('system', *command, '--ranks=2', check=True, timeout=120)
         assert pool(c)['active_targets'] == 4
         assert {path.name: path.read_bytes() for path in c.mount().iterdir()} == files
+
+
+@contextlib.contextmanager
+def system_that_keeps_frozen_rank_3():
+    with Cluster(engines=4, targets=1) as c:
+        c.up().pool('tank', '700MB', '--properties=rd_fac:1,svc_rf:0')
+        c.dmg('system', 'set-prop', 'self_heal:pool_rebuild', check=True)
+        engine = c.engine_pid(3)
+        os.kill(engine, signal.SIGSTOP)
+        try:
+            wait_until('it is found dead', lambda: 'does not exclude it' in c.dmg('system', 'query', '-v').out)
+            yield c
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(engine, signal.SIGCONT)
+
+
+def test_a_dead_rank_that_stays_in_the_system_counts_again_when_it_answers():
+    with system_that_keeps_frozen_rank_3() as c:
+        os.kill(c.engine_pid(3), signal.SIGCONT)
+        wait_until('the system knows', lambda: 'rank 3 answers again' in c.dmg('system', 'events').out, 30)
+        assert 'found dead' not in c.dmg('system', 'query', '-v').out
+        c.dmg('system', 'stop', '--ranks=2', check=True)  # The pool can rely on rank 3.
+
+
+@pytest.mark.parametrize('is_draining', [False, True])
+def test_a_removal_does_not_wait_for_a_dead_rank_that_stays_in_the_system(is_draining):
+    with system_that_keeps_frozen_rank_3() as c:
+        if is_draining:
+            c.dmg('pool', 'drain', 'tank', '--ranks=3', check=True)
+        refused(c.dmg('system', 'remove', '--ranks=3', timeout=40), 'cannot be drained')
+        c.dmg('system', 'remove', '--ranks=3', '--force', check=True, timeout=120)
+        assert list(states(c)) == [0, 1, 2] and pool(c)['state'] == 'Ready'

@@ -239,6 +239,7 @@ int method_joined(struct server *srv, json_t *req, struct answer *a);
  * Errors: EXCLUDED `by` is not a member itself | AGAIN no second host has confirmed it
  */
 int method_dead(struct server *srv, json_t *req, struct answer *a);
+int method_alive(struct server *srv, json_t *req, struct answer *a);
 int method_system_query(struct server *srv, json_t *req, struct answer *a);
 int method_system_start(struct server *srv, json_t *req, struct answer *a);
 int method_system_stop(struct server *srv, json_t *req, struct answer *a);

@@ -215,15 +215,15 @@ own_incarnation(struct server *srv, uint32_t rank)
 	return incarnation;
 }
 
-/** Tell the management service that a rank is dead. */
+/** Tell the management service that a rank is dead, or alive again. */
 static int
-report_dead(struct server *srv, const Mgmt__ClusterEventReq *msg)
+report_rank(struct server *srv, const char *method, const Mgmt__ClusterEventReq *msg)
 {
 	struct answer a = {0};
 	json_t       *ask =
 		json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter, "incarnation",
 			  (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)own_incarnation(srv, msg->reporter));
-	int           rc = ask != NULL ? server_ms_try(srv, "system/dead", ask, PATIENCE_MS, &a) : -DER_NOMEM;
+	int rc = ask != NULL ? server_ms_try(srv, method, ask, PATIENCE_MS, &a) : -DER_NOMEM;
 
 	json_decref(ask);
 	json_decref(a.response);
@@ -273,8 +273,10 @@ on_event(struct server *srv, struct drpc_request *req)
 	if (strcmp(msg->id, "pool_replicas_updated") == 0) {
 		rc = report_replicas(srv, msg); /* often nothing new */
 	} else if (strcmp(msg->id, "swim_rank_dead") == 0) {
-		rc = report_dead(srv, msg);
+		rc = report_rank(srv, "system/dead", msg);
 		server_say("rank %u: %s", msg->reporter, msg->msg); /* an event of the system is the first report alone */
+	} else if (strcmp(msg->id, "swim_rank_alive") == 0) {
+		rc = report_rank(srv, "system/alive", msg);
 	} else {
 		pass_on(srv, msg);
 	}

@@ -20,7 +20,7 @@ enum departure
 departure_of(const struct ms_db *db, const Mgmt__PoolQueryResp *query, uint32_t rank)
 {
 	if (pool_facts_serves(query, rank))
-		return ms_member_serves(ms_db_member(db, rank)) ? DEPARTURE_DRAIN : DEPARTURE_EXCLUDE;
+		return ms_member_answers(ms_db_member(db, rank)) ? DEPARTURE_DRAIN : DEPARTURE_EXCLUDE;
 	if (!ms_ranks_have(RANKS_OF(query, disabled_ranks), rank) || ms_ranks_have(RANKS_OF(query, vacated_ranks), rank))
 		return DEPARTURE_DONE;
 	return ms_ranks_have(RANKS_OF(query, rebuilt_ranks), rank) ? DEPARTURE_GIVE_UP : DEPARTURE_EXCLUDE;

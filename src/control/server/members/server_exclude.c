@@ -139,21 +139,47 @@ server_dead_any(struct server *srv)
 struct second_look {
 	uint32_t rank;
 	bool     alive;
+	bool     was_silent;
 };
 
 static int
 settle_dead(struct ms_db *draft, void *arg, struct answer *a)
 {
-	const struct second_look *look = arg;
-	struct ms_member         *m = ms_db_edit(draft, ms_db_member(draft, look->rank));
+	struct second_look *look = arg;
+	struct ms_member   *m = ms_db_edit(draft, ms_db_member(draft, look->rank));
 
 	if (m == NULL || !m->silent)
 		return 0;
+	look->was_silent = true;
 	m->silent = false;
 	m->info = look->alive ? "" : "found dead";
 	if (!look->alive)
 		m->state = MS_MEMBER_EXCLUDED;
 	draft->map_version++;
+	return 0;
+}
+
+/** The report may be older than a further death, so the rank has to answer now. */
+int
+method_alive(struct server *srv, json_t *req, struct answer *a)
+{
+	struct second_look      look = {.rank = (uint32_t)db_int(req, "rank"), .alive = true};
+	const struct ms_db     *db = server_db_get(srv);
+	const struct ms_member *member = ms_db_member(db, look.rank);
+	bool                    is_silent = ms_member_is(member, MS_MEMBER_JOINED) && member->silent;
+	int                     rc;
+
+	ms_db_release(db);
+	if (!is_silent)
+		return 0;
+	rc = answers(srv, look.rank) ? server_change(srv, settle_dead, &look, a) : -DER_AGAIN;
+	if (rc != 0 || !look.was_silent)
+		return rc;
+	server_event(srv,
+		     &(struct server_event){"swim_rank_alive", SEVERITY_NOTICE, .state_change = true, .of_rank = true,
+					    .rank = look.rank},
+		     "rank %u answers again", look.rank);
+	server_ms_distribute_soon(srv);
 	return 0;
 }
 

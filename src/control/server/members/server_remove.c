@@ -9,6 +9,7 @@
 #include "control/server/keys/server_keys.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
+#include "control/server/pools/pool_facts.h"
 #include "control/server/pools/server_guard.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_ms_move.h"
@@ -110,6 +111,7 @@ static int
 advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
 {
 	struct rank_array *ranks = calloc(DEPARTURE_NR, sizeof(*ranks));
+	bool               is_busy = query->rebuild_state == POOL_QUERY_REBUILD_BUSY, is_stuck = false;
 	int                rc = 0;
 
 	if (ranks == NULL)
@@ -118,13 +120,15 @@ advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQue
 		struct rank_array *alike = &ranks[departure_of(rm->db, query, rm->ranks.v[i])];
 
 		alike->v[alike->n++] = rm->ranks.v[i];
+		/* A copy waits for a dead rank that nobody excludes. */
+		is_stuck |= ms_db_member(rm->db, rm->ranks.v[i])->silent && pool_facts_serves(query, rm->ranks.v[i]);
 	}
 	if (!departure_of_service_is_done(query, pool_ranks_view(&rm->ranks)))
 		snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", pool->label);
 	if (ranks[DEPARTURE_DONE].n < rm->ranks.n)
 		rc = note_progress(rm, pool, query, a);
 	for (int departure = DEPARTURE_GIVE_UP; departure > DEPARTURE_DONE && rc == 0; departure--)
-		if (ranks[departure].n > 0 && query->rebuild_state != POOL_QUERY_REBUILD_BUSY)
+		if (ranks[departure].n > 0 && (!is_busy || (is_stuck && departure == DEPARTURE_EXCLUDE)))
 			rc = start_departure(rm, pool, departure, &ranks[departure], a);
 	free(ranks);
 	return rc;
