@@ -49,7 +49,8 @@ int dc_obj_list_changes(struct client *cl, daos_handle_t list, daos_epoch_range_
 			void *arg) MUST_CHECK;
 /**
  * Likewise reports each akey of which some target has a damaged block. Another replica, or its present version, may be intact.
- * If @wait_ns is not 0, it skips as many silent nodes as the redundancy factor allows.
+ * If @wait_ns is not 0, it skips as many silent nodes as the redundancy factor allows. For @wait_ns after a list has given
+ * up on a further one, the client's lists do not wait for ranks that are known to be silent.
  * Errors: TRUNC some may be missing | CANCELED @wait_ns is not 0, and another target is unreachable or gives no list in time
  */
 int dc_obj_list_damage(struct client *cl, daos_handle_t oh, uint64_t wait_ns, daos_change_cb_t cb, void *arg) MUST_CHECK;

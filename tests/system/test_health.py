@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What an operator asks says what is out of reach, promises nothing that is not there, and takes nothing away unasked."""
-import shutil, signal, time
+import os, shutil, signal, time
+import pytest
 from cluster import Cluster, stopped, wait_until
 
 
@@ -69,6 +70,28 @@ def test_containers_wait_for_a_stopped_host_side_by_side():
         c.stop('agent')
         c.start_agent()  # It now gives clients no address for that rank.
         says(within(60, lambda: c.daos('health', 'check')), *(f'box{nr}: Unknown' for nr in range(len(boxes))))
+
+
+@pytest.mark.parametrize('is_frozen', [False, True], ids=['stopped', 'frozen'])
+def test_a_health_check_waits_for_a_host_only_once(is_frozen):
+    """It examines 64 containers at a time."""
+    with Cluster(engines=2, targets=1) as c:
+        c.up().pool('tank', '200MB', '--properties=rd_fac:0,self_heal:none', '--nsvc=1')
+        c.dmg('system', 'set-prop', 'self_heal:none', check=True)
+        c.run('sh', '-ec', 'for nr in $(seq 257); do daos cont create tank box$nr; done', check=True)
+        rank = 1 - c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_ldr']
+        engine = c.engine_pid(rank)
+        if is_frozen:
+            os.kill(engine, signal.SIGSTOP)
+        else:
+            c.dmg('system', 'stop', f'--ranks={rank}', '--force', check=True)
+            c.stop('agent')
+            c.start_agent()  # It now gives clients no address for that rank.
+        try:
+            assert within(40, lambda: c.daos('health', 'check')).out.count(': Unknown') == 257
+        finally:
+            if is_frozen:
+                os.kill(engine, signal.SIGCONT)
 
 
 def test_the_status_waits_for_the_address_of_a_rank_that_has_returned():

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "cart/crt_path.h"
 #include "container/cont_losses.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
@@ -83,12 +84,21 @@ retry_check(const struct change_list *list, const struct obj_op *op, int last_rc
 {
 	bool is_unreachable = last_rc == -DER_UNREACH && op->retry_nr >= UNREACH_TRY_NR;
 	/* The rank has stopped, or has just returned. If its targets are needed, the agent gets time to learn the address. */
-	bool lacks_address = last_rc == -DER_OOG && op->retry_nr >= UNREACH_TRY_NR;
+	bool              lacks_address = last_rc == -DER_OOG && op->retry_nr >= UNREACH_TRY_NR;
+	_Atomic uint64_t *gave_up_ns = &obj_client_of(op->obj->cl)->gave_up_ns;
+	/* Another container has just waited in vain, and many may follow. */
+	bool is_impatient = *gave_up_ns != 0 && plat_now_ns() < *gave_up_ns + list->wait_ns;
+	bool is_silent = is_unreachable || lacks_address || (op->retry_nr > 0 && last_rc == -DER_TIMEDOUT) ||
+			 (is_impatient && crt_rank_is_suspect(client_crt(op->obj->cl), rank_of(list)->rank));
+	bool is_late = op->retry_nr > 0 && plat_now_ns() - op->begin_ns > list->wait_ns;
 
-	if ((is_unreachable || lacks_address || last_rc == -DER_TIMEDOUT) &&
-	    silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)
+	if (!is_silent)
+		return is_late ? -DER_CANCELED : 0;
+	if (silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)
 		return -DER_NOTAPPLICABLE;
-	return is_unreachable || plat_now_ns() - op->begin_ns > list->wait_ns ? -DER_CANCELED : 0;
+	if (is_late || is_impatient)
+		*gave_up_ns = plat_now_ns();
+	return is_unreachable || is_late || is_impatient ? -DER_CANCELED : 0;
 }
 
 static int
@@ -96,7 +106,7 @@ fill_page(struct obj_op *op, struct obj_part *part, void *request)
 {
 	const struct change_list *list = list_of(op->args);
 	struct obj_changes_in    *in = request;
-	int                       rc = list->wait_ns != 0 && op->retry_nr > 0 ? retry_check(list, op, part->rc) : 0;
+	int                       rc = list->wait_ns != 0 ? retry_check(list, op, part->rc) : 0;
 
 	if (rc != 0)
 		return rc;

@@ -25,6 +25,7 @@ struct obj_client {
 	pthread_mutex_t lock;     /**< guards changes, which several contexts use, and the split maps here and of handles */
 	d_list_t        changes;  /**< struct obj_part that were sent and have no answer, oldest first */
 	_Atomic uint32_t advised_at; /**< the version of the last pool map under which the log has named --salvage */
+	_Atomic uint64_t gave_up_ns; /**< when the status of a container last gave up on a silent rank; 0: never */
 
 	uint32_t              split_map_nr;
 	struct obj_split_map *split_maps[OBJ_SPLIT_CACHE_NR]; /**< references, the least recently used first */
