@@ -23,7 +23,7 @@ struct rebuild_copy {
 	uint32_t              running;   /**< The ULTs that copy its dkeys. */
 	uint64_t              record_nr; /**< The records that it has stored. */
 	int                   rc;        /**< The first failure of one of them. */
-	int                   skipped_rc; /**< The failure of a dkey of an old copy, which does not stop the others. */
+	int                   skipped_rc; /**< A part of an old copy was unreadable, which does not stop the others. */
 
 	struct vos_lost_list        lost; /**< The source's lost ranges; borrowed. */
 	const struct vos_lost_list *only; /**< NULL, or the keys to which the copy is limited. */

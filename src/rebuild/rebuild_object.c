@@ -44,6 +44,16 @@ struct dkey_job {
 	uint64_t               mem[]; /**< The punches, and then the key. */
 };
 
+/** The source will erase what is not collected of an old copy, so one unreadable key must not cost the others. */
+static int
+unreadable_skip(struct rebuild_copy *copy, int rc)
+{
+	if (!copy->round->salvages || rc != -DER_IO)
+		return rc;
+	copy->skipped_rc = rc;
+	return 0;
+}
+
 MAY_YIELD static int
 akeys_copy(const struct dkey_job *job)
 {
@@ -61,7 +71,7 @@ akeys_copy(const struct dkey_job *job)
 		if (rc != 0)
 			break;
 		while (rc == 0 && rebuild_keys_next(rpc->cr_output, &at, &akey, &rc)) {
-			rc = rebuild_akey_copy(copy, &job->dkey, &akey, &job->punches);
+			rc = unreadable_skip(copy, rebuild_akey_copy(copy, &job->dkey, &akey, &job->punches));
 			if (rc == 0 && copy->mode == REBUILD_COMPARE)
 				rc = rebuild_keys_note(&marks, &akey);
 		}
@@ -78,12 +88,10 @@ dkey_ult(void *arg)
 {
 	struct dkey_job     *job = arg;
 	struct rebuild_copy *copy = job->copy;
-	int                  rc = akeys_copy(job);
+	int                  rc = unreadable_skip(copy, akeys_copy(job));
 
 	free(job);
-	if (copy->round->salvages && rc == -DER_IO) /* The source will erase what is not collected now. */
-		copy->skipped_rc = rc;
-	else if (copy->rc == 0)
+	if (copy->rc == 0)
 		copy->rc = rc;
 	rebuild_ult_ended(copy->round, &copy->round->dkey_nr, &copy->running);
 }

@@ -8,13 +8,20 @@
  *
  * Both jobs only add versions. The ordinary copy follows, and makes all members equal to the leader. Until it begins, such a leader
  * makes clients wait. Until it ends, no target erases its old copy.
+ *
+ * Read errors can pass. So each job makes several passes over the copies that it could not read in full. Each pass takes all that
+ * is readable, and only the last one gives up the rest.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "platform/platform.h"
 #include "rebuild/rebuild_target.h"
 #include "vos/vos_probe.h"
+
+#define PASS_NR  5u
+#define PAUSE_NS NSEC_PER_SEC /**< before the second pass; it doubles for each further one */
 
 /* ---- the source ---- */
 
@@ -79,25 +86,50 @@ is_outdated(struct rebuild_round *round, const struct rebuild_item *item, bool *
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
+/** Errors: INPROGRESS a part was unreadable, and is left to the next pass */
 MAY_YIELD static int
-item_salvage(struct rebuild_round *round, const struct rebuild_item *item)
+item_salvage(struct rebuild_round *round, struct rebuild_item *item)
 {
 	const struct pool_target *source = pool_map_target(round->map, item->entry.source);
 	bool                      skips = false;
 	int rc = rebuild_round_is_over(round) ? -DER_AGAIN : vos_cont_create(round->child->spc_vos, item->entry.cont);
 
 	if (rc == 0 || rc == -DER_EXIST)
-		rc = is_outdated(round, item, &skips);
-	if (rc == 0 && !skips)
+		rc = item->is_wanted ? 0 : is_outdated(round, item, &skips);
+	if (rc == 0 && !skips) {
+		item->is_wanted = true; /* A newer copy may be collected before the next pass. */
 		rc = rebuild_item_copy(round, item);
+	}
 	if (!rebuild_is_unusable(rc))
 		return rc;
 	/* The error can be this shard's own. The source would then erase an intact copy that nobody has collected. */
 	if ((rc == -DER_IO || rc == -DER_DF_INVAL) && (round->child->spc_damaged || vos_pool_probe(round->child->spc_vos) != 0))
 		return rc;
+	if (rc == -DER_IO && !round->gives_up)
+		return -DER_INPROGRESS;
 	D_WARN("object " DF_UOID " of container " DF_UUID ": a part of its old copy on target %u of rank %u cannot be used: " DF_RC,
 	       DP_UOID(item->entry.oid), DP_UUID(item->entry.cont), source->tgt_idx, source->rank, DP_RC(rc));
 	return 0;
+}
+
+/** Errors: INPROGRESS another pass is needed */
+MAY_YIELD static int
+pass_run(struct rebuild_round *round, bool reconstructs)
+{
+	struct rebuild_item *items = round->work.list.items.v;
+	int                  rc = 0;
+
+	for (size_t i = 0; i < round->work.list.items.nr && (rc == 0 || rc == -DER_INPROGRESS); i++) {
+		int one;
+
+		if (items[i].state == REBUILD_ITEM_DONE || reconstructs != (items[i].entry.from != items[i].entry.oid.id_shard))
+			continue;
+		one = item_salvage(round, &items[i]);
+		items[i].state = one == 0 ? REBUILD_ITEM_DONE : REBUILD_ITEM_FAILED;
+		rc = one ?: rc;
+		ult_yield();
+	}
+	return rc;
 }
 
 /** The oldest copies come first, so that none of them counts as outdated because of a newer one that is incomplete. */
@@ -106,16 +138,16 @@ items_salvage(struct rebuild_round *round, bool reconstructs)
 {
 	struct rebuild_work *work = &round->work;
 	int                  rc = rebuild_work_list(round, 0);
-	struct rebuild_item *items = work->list.items.v;
 
-	if (rc == 0 && work->list.items.nr > 0)
-		qsort(items, work->list.items.nr, sizeof(*items), age_cmp);
-	for (size_t i = 0; i < work->list.items.nr && rc == 0; i++) {
-		if (items[i].state == REBUILD_ITEM_DONE || reconstructs != (items[i].entry.from != items[i].entry.oid.id_shard))
-			continue;
-		rc = item_salvage(round, &items[i]);
-		items[i].state = rc == 0 ? REBUILD_ITEM_DONE : REBUILD_ITEM_FAILED;
-		ult_yield();
+	if (rc != 0)
+		return rc;
+	if (work->list.items.nr > 0)
+		qsort(work->list.items.v, work->list.items.nr, sizeof(struct rebuild_item), age_cmp);
+	for (uint32_t pass = 0; pass == 0 || rc == -DER_INPROGRESS; pass++) {
+		round->gives_up = pass + 1 == PASS_NR;
+		if (pass >= PASS_NR || (pass > 0 && !dtx_pause(round->child, PAUSE_NS << (pass - 1))))
+			return -DER_AGAIN;
+		rc = pass_run(round, reconstructs);
 	}
 	return rc != 0 ? rc : vos_dtx_mark_wait(round->child->spc_vos, vos_dtx_mark(round->child->spc_vos));
 }

@@ -20,6 +20,7 @@ struct rebuild_item {
 	uint32_t own_nr; /**< In a work list: the local shard exists, with own_nr - 1 punches from `own_at` on. 0: it does not. */
 	size_t   punch_at, own_at;
 	enum rebuild_item_state { REBUILD_ITEM_NEW, REBUILD_ITEM_FAILED, REBUILD_ITEM_DONE } state;
+	bool is_wanted; /**< An old copy that was not outdated when its turn came. */
 };
 struct rebuild_list {
 	struct rebuild_array items;   /**< Of struct rebuild_item. */
@@ -70,6 +71,7 @@ struct rebuild_round {
 	uint32_t              ref;
 	bool                  is_replaced; /**< A new leader of the pool service has chosen a later epoch. */
 	bool                  salvages;    /**< It collects old copies: rebuild_salvage.c. */
+	bool                  gives_up;    /**< This is the last pass over them, so what is still unreadable counts as lost. */
 	struct rebuild_scan   scan;
 	struct vos_lost_list  lost; /**< The lost ranges that this target names to others. */
 	struct rebuild_work   work;

@@ -166,8 +166,6 @@ lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 	char *stand_in;
 	int   rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
 
-	if (akey->copy->round->salvages && akey->own.nr > 0) /* A bad block of an old copy must not hide readable bytes. */
-		return rc;
 	stand_in = calloc(1, obj_wanted_bytes(w) + VOS_FRAGMENT_BYTES_MAX);
 	if (stand_in == NULL)
 		return -DER_NOMEM;
@@ -178,6 +176,21 @@ lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 	free(stand_in);
 	/* A shard without a data tier has no blocks to mark. */
 	return rc == -DER_CSUM && uoid_has_cells(w->oid.id_shard) ? rebuild_lost_cells(akey->copy, w) : rc;
+}
+
+/** A bad block of an old copy is marked as lost only in the last pass, and never where that would hide readable bytes. */
+static bool
+may_mark_lost(const struct akey_copy *akey, const struct vos_wanted *w)
+{
+	const struct version *own = akey->own.v;
+	const daos_recx_t    *recx = w->iod.iod_recxs;
+
+	if (!akey->copy->round->salvages)
+		return true;
+	for (size_t i = 0; i < akey->own.nr; i++)
+		if (recx == NULL || (own[i].rsize != 0 && own[i].recx.rx_idx < end_of(recx) && recx->rx_idx < end_of(&own[i].recx)))
+			return false;
+	return akey->copy->round->gives_up;
 }
 
 /** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
@@ -199,6 +212,8 @@ piece_copy(struct akey_copy *akey, const struct vos_wanted *w, bool least)
 	}
 	buf = malloc(bytes);
 	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&copy->source, w, buf);
+	if (rc == -DER_IO && copy->round->salvages) /* An unreadable sector must not cost the blocks around it. */
+		rc = -DER_CSUM;
 	if (rc == 0)
 		rc = value_store(copy, w, buf);
 	else if ((rc == -DER_DATA_LOSS || rc == -DER_RF) && uoid_has_cells(w->oid.id_shard))
@@ -302,7 +317,11 @@ damaged_copy(struct akey_copy *akey, struct vos_wanted w)
 	     gap = gap_find(&akey->own, &like, end_of(&gap))) {
 		rc = own_keep(akey, &w);
 		if (rc == -DER_NONEXIST)
-			rc = piece_copy(akey, &w, true);
+			rc = piece_copy(akey, &w, may_mark_lost(akey, &w));
+		if (rc == -DER_CSUM && akey->copy->round->salvages) {
+			akey->copy->skipped_rc = -DER_IO;
+			rc = 0;
+		}
 	}
 	return rc;
 }
@@ -310,6 +329,7 @@ damaged_copy(struct akey_copy *akey, struct vos_wanted w)
 /**
  * Ends @piece, the records of @w, with the source's block, so that a bad block takes no other bytes with it. The source first tries
  * a repair, because it can also use a member that has these bytes at another epoch, or that has the rest of an encoded chunk.
+ * Nobody can repair an old copy.
  */
 MAY_YIELD static int
 piece_fit(struct akey_copy *akey, const struct vos_wanted *w, daos_recx_t *piece)
@@ -319,7 +339,7 @@ piece_fit(struct akey_copy *akey, const struct vos_wanted *w, daos_recx_t *piece
 
 	if (uoid_has_cells(w->oid.id_shard) || w->iod.iod_size == 0)
 		return 0;
-	rc = obj_peer_fragment(&akey->copy->source, w, 0, true, NULL, &fragment);
+	rc = obj_peer_fragment(&akey->copy->source, w, 0, !akey->copy->source.is_only, NULL, &fragment);
 	if (rc == 0)
 		piece->rx_nr = MAX_OF(fragment.bytes / w->iod.iod_size, 1ull);
 	return rc == -DER_NONEXIST || daos_rc_is_damage(rc) ? 0 : rc;

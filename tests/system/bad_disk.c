@@ -2,7 +2,7 @@
 /**
  * bad_disk FILE MOUNTPOINT: MOUNTPOINT/disk is FILE. While FILE.hang exists, reads, writes and flushes wait. While FILE.fail
  * exists, writes fail with EIO. While FILE.full exists, they fail with ENOSPC. While FILE.slow exists, a write
- * takes 1.2 s.
+ * takes 1.2 s. FILE.sectors has lines "OFFSET COUNT": the first COUNT reads of that byte fail with EIO.
  */
 #define FUSE_USE_VERSION 31
 #include <errno.h>
@@ -10,6 +10,7 @@
 #include <fuse.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -33,11 +34,32 @@ disk_fsync(const char *path, int datasync, struct fuse_file_info *fi)
 	return 0;
 }
 
+static bool
+hits_bad_sector(off_t off, size_t bytes)
+{
+	static _Atomic long failed_nr[16];
+	char                text[4096], *end;
+	bool                hits = false;
+	FILE               *list;
+
+	snprintf(text, sizeof(text), "%s.sectors", file);
+	list = fopen(text, "r");
+	if (list == NULL)
+		return false;
+	for (int i = 0; i < 16 && fgets(text, sizeof(text), list) != NULL; i++) {
+		long at = strtol(text, &end, 10);
+
+		hits |= off <= at && at < off + (off_t)bytes && failed_nr[i]++ < strtol(end, NULL, 10);
+	}
+	fclose(list);
+	return hits;
+}
+
 static int
 disk_read(const char *path, char *buf, size_t bytes, off_t off, struct fuse_file_info *fi)
 {
 	disk_fsync(path, 0, fi);
-	return (int)pread(fd, buf, bytes, off);
+	return hits_bad_sector(off, bytes) ? -EIO : (int)pread(fd, buf, bytes, off);
 }
 
 static int

@@ -210,6 +210,8 @@ fetch_from_any(const struct obj_peer *source, struct fetched *f)
 	struct dtx_group group;
 	int              one, rc = fetch_verified(source, f);
 
+	if (source->is_only) /* An unreadable sector must not cost the chunks around it. */
+		return rc == -DER_IO ? -DER_CSUM : rc;
 	if (!daos_rc_is_damage(rc))
 		return rc;
 	one = dtx_group_find(peer.child, f->wanted->oid.id_pub, f->wanted->oid.id_shard, &group);

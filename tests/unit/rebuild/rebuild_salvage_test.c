@@ -16,6 +16,7 @@ static struct {
 	struct rebuild_round round;
 	struct rebuild_item  item;
 	int                  copy_rc, probe_rc;
+	unsigned             copy_nr, passes_after_nr;
 } w;
 
 int
@@ -52,7 +53,13 @@ rebuild_work_list(struct rebuild_round *round, daos_epoch_t since)
 int
 rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 {
-	return w.copy_rc;
+	return ++w.copy_nr > w.passes_after_nr ? 0 : w.copy_rc;
+}
+
+bool
+dtx_pause(struct ds_pool_child *child, uint64_t ns)
+{
+	return true;
 }
 
 int
@@ -141,6 +148,7 @@ setup(void **state)
 	w.child.spc_pool = &w.pool;
 	w.round.child = &w.child;
 	w.copy_rc = -DER_IO;
+	w.passes_after_nr = 1000;
 	return 0;
 }
 
@@ -149,6 +157,15 @@ a_bad_old_copy_holds_up_nothing(void **state)
 {
 	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), 0);
 	assert_int_equal(w.item.state, REBUILD_ITEM_DONE);
+}
+
+static void
+a_read_error_that_passes_costs_nothing(void **state)
+{
+	w.passes_after_nr = 2;
+	assert_int_equal(rebuild_salvage(&w.child, 1, 1, false), 0);
+	assert_int_equal(w.copy_nr, 3);
+	assert_false(w.round.gives_up);
 }
 
 /** Success would let the source erase its copy, which may be intact. */
@@ -181,6 +198,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(a_bad_old_copy_holds_up_nothing, setup),
+		cmocka_unit_test_setup(a_read_error_that_passes_costs_nothing, setup),
 		cmocka_unit_test_setup(a_receiver_that_stores_nothing_gives_up_no_copy, setup),
 		cmocka_unit_test_setup(a_receiver_with_a_lost_page_gives_up_no_copy, setup),
 		cmocka_unit_test_setup(a_lost_page_of_the_receiver_explains_no_contradiction, setup),
