@@ -46,6 +46,8 @@ MAY_YIELD int ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_
 MAY_YIELD int ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
 /** The same for work that depends on the container's rollbacks. Errors: NONEXIST it is not here | AGAIN they are not known */
 MAY_YIELD int ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
+/** Does that succeed? The target remembers what it has learnt. */
+MAY_YIELD bool ds_cont_is_informed(struct ds_pool_child *child, const uuid_t cont);
 /** Is it certain that the container has not been rolled back at or after @epoch? */
 bool ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch);
 /** The epoch of the container's last rollback, or 0. While one is being decided, it is DAOS_EPOCH_MAX. */

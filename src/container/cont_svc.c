@@ -932,6 +932,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,
 	.child_damaged = cont_child_damaged,
+	.child_is_informed = ds_cont_is_informed,
 	.tgt_hdls_closed = cont_tgt_pool_hdls_closed,
 	.pool_stopped = cont_iv_pool_stopped,
 };

@@ -637,6 +637,17 @@ ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **
 	return 0;
 }
 
+MAY_YIELD bool
+ds_cont_is_informed(struct ds_pool_child *child, const uuid_t cont)
+{
+	struct ds_cont_hdl *hdl;
+
+	if (ds_cont_hdl_informed(child->spc_pool->sp_uuid, cont, &hdl) != 0)
+		return false;
+	ds_cont_hdl_put(hdl);
+	return true;
+}
+
 bool
 ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch)
 {

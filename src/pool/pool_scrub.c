@@ -134,14 +134,33 @@ mend_stop(void *arg)
 	return s->stopping || ds_pool_is_stopping(s->child->spc_pool);
 }
 
+MAY_YIELD static bool
+mend_knows_readers(void *arg, const unsigned char *cont)
+{
+	const struct pool_scrub       *s = arg;
+	const struct ds_pool_cont_ops *ops = pool_module_of(s->child->spc_pool->sp_engine)->cont_ops;
+
+	return ops != NULL && s->child->spc_cont_data != NULL && ops->child_is_informed(s->child, cont);
+}
+
+/** Damage that no reader needs is nothing for an administrator. It ends when its space is reclaimed. */
+static struct vos_damage_stat
+damage_shown(const struct pool_scrub *s)
+{
+	struct vos_damage_stat stat;
+
+	vos_pool_damage(s->child->spc_vos, &stat);
+	stat.left_nr -= stat.unneeded_nr;
+	return stat;
+}
+
 static void
 say_damage(struct pool_scrub *s)
 {
 	struct ds_pool        *pool = s->child->spc_pool;
 	struct dss_ras         event = {.id = "corruption_detected", .of_rank = true, .pool = pool->sp_uuid};
-	struct vos_damage_stat now;
+	struct vos_damage_stat now = damage_shown(s);
 
-	vos_pool_damage(s->child->spc_vos, &now);
 	if (now.mended_nr == s->said.mended_nr && now.left_nr <= s->said.left_nr)
 		return;
 	event.sev = now.left_nr > 0 ? DSS_RAS_ERROR : DSS_RAS_WARNING;
@@ -219,7 +238,7 @@ record(struct pool_scrub *s)
 MAY_YIELD static void
 mend(struct pool_scrub *s)
 {
-	struct vos_mender mender = {.read = mend_read, .failed = mend_failed, .now = mend_now, .stop = mend_stop, .arg = s};
+	struct vos_mender mender = {mend_read, mend_failed, mend_now, mend_stop, s, mend_knows_readers};
 	uint64_t          noted_nr = s->noted_nr;
 	int               rc;
 
@@ -597,7 +616,7 @@ enum pool_verified
 pool_scrub_verify(struct ds_pool_child *child, uint64_t since)
 {
 	struct pool_scrub     *s = scrub_of(child);
-	struct vos_damage_stat stat;
+	struct vos_damage_stat stat = damage_shown(s);
 
 	if (s->verified_epoch < since) {
 		s->wanted_epoch = MAX_OF(s->wanted_epoch, since);
@@ -605,7 +624,6 @@ pool_scrub_verify(struct ds_pool_child *child, uint64_t since)
 		rouse(s);
 		return POOL_VERIFIED_NOT_YET;
 	}
-	vos_pool_damage(child->spc_vos, &stat);
 	return s->lacks_page || stat.left_nr > 0 || vos_pool_lost_nr(child->spc_vos) > 0 ? POOL_VERIFIED_DAMAGED
 											 : POOL_VERIFIED_INTACT;
 }
@@ -621,9 +639,8 @@ pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SC
 {
 	const struct pool_scrub *s = scrub_of(child);
 	bool                     running = s->running && (s->mode != DAOS_SCRUB_MODE_OFF || is_verifying(s));
-	struct vos_damage_stat   stat;
+	struct vos_damage_stat   stat = damage_shown(s);
 
-	vos_pool_damage(child->spc_vos, &stat);
 	ret_counts[POOL_SCRUB_PASSES] = s->pass_nr;
 	ret_counts[POOL_SCRUB_BYTES] = s->read_nr * BIO_BLOCK_BYTES;
 	ret_counts[POOL_SCRUB_FOUND] = stat.found_nr;

@@ -280,6 +280,8 @@ struct ds_pool_cont_ops {
 	void (*child_gone)(struct ds_pool_child *child);
 	/** On the target xstream, every few seconds while the shard has corrupt blocks. */
 	void (*child_damaged)(struct ds_pool_child *child);
+	/** On the target xstream: does the shard know all snapshots and rollbacks of @cont? It asks the service if need be. */
+	MAY_YIELD bool (*child_is_informed)(struct ds_pool_child *child, const uuid_t cont);
 	/** On xstream 0, for POOL_TGT_HDLS_CLOSE: this engine drops the container handles of these pool handles. */
 	MAY_YIELD int (*tgt_hdls_closed)(const uuid_t pool, const uuid_t *hdls, uint32_t nr);
 	/** On xstream 0: the pool is no longer listed on this engine, and its shards are closed. */

@@ -53,6 +53,25 @@ vos_damage_clear(struct vos_pool *pool, uint64_t blk)
 	pool->damage.bits[blk / 64] &= ~(1ULL << (blk % 64));
 	pool->damage.stat.left_nr--;
 	pool->damage.stat.version++;
+	if (pool->damage.unneeded != NULL && (pool->damage.unneeded[blk / 64] >> (blk % 64) & 1) != 0) {
+		pool->damage.unneeded[blk / 64] &= ~(1ULL << (blk % 64));
+		pool->damage.stat.unneeded_nr--;
+	}
+}
+
+void
+vos_damage_judge(struct vos_pool *pool, uint64_t *unneeded, uint64_t *needed)
+{
+	free(pool->damage.unneeded);
+	pool->damage.unneeded = unneeded;
+	pool->damage.stat.unneeded_nr = 0;
+	for (uint64_t i = 0; unneeded != NULL && i < word_nr(pool); i++) {
+		if (unneeded[i] == 0)
+			continue;
+		unneeded[i] &= pool->damage.bits[i] & ~needed[i];
+		pool->damage.stat.unneeded_nr += __builtin_popcountll(unneeded[i]);
+	}
+	free(needed);
 }
 
 void

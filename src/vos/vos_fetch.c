@@ -603,6 +603,22 @@ vos_fetch_is_from(struct vos_cont *cont, const struct vos_cond *cond, uint64_t a
 	return is;
 }
 
+bool
+vos_fetch_avoids(struct vos_cont *cont, const struct vos_cond *cond, daos_epoch_t written)
+{
+	struct vos_io *io;
+	uint64_t       dram, dma;
+	bool           avoids;
+
+	if (fetch_new(cont, cond, &io) != 0)
+		return false;
+	avoids = vos_sighted(cont->pool, plan_make(io, &dram, &dma)) == 0;
+	for (uint32_t i = 0; avoids && i < io->piece_nr; i++)
+		avoids = io->pieces[i].epoch != written;
+	vos_io_free(io);
+	return avoids;
+}
+
 int
 vos_fetch_locate(struct vos_cont *cont, const struct vos_cond *cond, uint64_t off, struct vos_piece *ret_piece)
 {

@@ -44,6 +44,7 @@ struct vos_prepare {
 /** vos_damage.c */
 struct vos_damage {
 	uint64_t              *bits; /**< NULL: none was found yet */
+	uint64_t              *unneeded; /**< NULL, or a bit for each block of stat.unneeded_nr */
 	struct vos_damage_stat stat;
 	uint64_t               saved_version; /**< of @stat */
 	struct vos_claim      *claims;        /**< the blocks that are being repaired (vos_mend.c) */
@@ -400,6 +401,8 @@ bool vos_name_visible(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t e
 /** @by_device: it is known that the device is to blame. */
 void vos_damage_note(struct vos_pool *pool, uint64_t blk, bool by_device);
 void vos_damage_clear(struct vos_pool *pool, uint64_t blk);
+/** Replaces the unneeded blocks by the damaged ones that are in @unneeded and not in @needed. Takes both; they may be NULL. */
+void vos_damage_judge(struct vos_pool *pool, uint64_t *unneeded, uint64_t *needed);
 bool vos_damage_has(const struct vos_pool *pool, uint64_t blk);
 /** A value has left these packed bytes: blocks that went with it count as mended. */
 void vos_damage_left(struct vos_pool *pool, uint64_t addr, uint64_t bytes);

@@ -133,6 +133,8 @@ MAY_YIELD int vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *
 
 /** Would a fetch of one value or extent read all of it from the data blob, from @addr on? */
 bool vos_fetch_is_from(struct vos_cont *cont, const struct vos_cond *cond, uint64_t addr);
+/** Is it certain that the fetch would return no record that was written at @written? */
+bool vos_fetch_avoids(struct vos_cont *cont, const struct vos_cond *cond, daos_epoch_t written);
 /** Finds the piece of such a fetch that holds its byte @off. The result begins at that byte, and its rec_nr counts bytes. */
 int vos_fetch_locate(struct vos_cont *cont, const struct vos_cond *cond, uint64_t off, struct vos_piece *ret_piece) MUST_CHECK;
 /** May the update happen, as things stand? */

@@ -12,6 +12,8 @@
  * A parcel is mended as a whole: vos_sealed.c. A packed block has values of many keys: each is read exactly and comes back into the
  * heap, and the block goes with the last.
  *
+ * Nobody may have the bytes of a piece that was overwritten. Its block stays damaged until it is reclaimed, but counts as unneeded.
+ *
  * Invariants, checked by mend_check_invariants():
  *  1. The repair keeps no pointer into the heap, and no open container, across a yield.
  *  2. From the search for a block's pieces until the block is written, the repair is registered as a reader. So the block is not
@@ -60,6 +62,8 @@ struct repair {
 	bool                     is_unread;         /**< The device has failed to read the block. */
 	char                    *patched; /**< a block: as it was read, with the pieces put in */
 	char                    *fresh;   /**< another: the pieces, and zeroes */
+	uint64_t                *needed, *unneeded; /**< NULL, or a bit for each block with such a piece that stays damaged */
+	enum { READERS_UNASKED, READERS_KNOWN, READERS_UNKNOWN } readers; /**< of the present container */
 };
 
 /* ---- where the walk stands; NULL: it is gone ---- */
@@ -271,6 +275,62 @@ part_is_confirmed(const struct repair *m, const struct vos_ext *x, uint64_t blk)
 	return witness_nr >= 2 && rc == -DER_NONEXIST;
 }
 
+/* ---- pieces that stay damaged ---- */
+
+static bool
+is_hidden_at(struct vos_cont *cont, const struct vos_wanted *w, daos_epoch_t epoch, daos_epoch_t now)
+{
+	struct vos_cond cond = {w->oid, MIN_OF(epoch, now), 0, &w->dkey, 1, &w->iod, 0};
+
+	return epoch < w->written || vos_fetch_avoids(cont, &cond, w->written);
+}
+
+/** Is all of @w hidden from the present, and from each snapshot and moment? Only a rollback can show it again. */
+static bool
+is_hidden(struct vos_cont *cont, const struct vos_wanted *w, daos_epoch_t now)
+{
+	const struct vos_timeline *timeline = &cont->timeline;
+	bool                       is = now >= w->written && is_hidden_at(cont, w, now, now) &&
+		  is_hidden_at(cont, w, vos_moments_first(&timeline->kept, w->written), now);
+
+	for (uint32_t i = 0; is && i < cont->snap_nr; i++)
+		is = is_hidden_at(cont, w, cont->snaps[i], now);
+	for (uint32_t i = 0; is && i < timeline->rollbacks.nr; i++)
+		is = is_hidden_at(cont, w, vos_moments_first(&timeline->kept, timeline->rollbacks.v[i].at + 1), now);
+	return is;
+}
+
+MAY_YIELD static bool
+is_needed(struct repair *m, const struct vos_wanted *w)
+{
+	const struct vos_mender *mender = m->mender;
+	struct vos_cont         *cont;
+	bool                     is;
+
+	if (m->unneeded == NULL || mender->stop(mender->arg))
+		return true;
+	if (m->readers == READERS_UNASKED)
+		m->readers = mender->knows_readers(mender->arg, m->cont) ? READERS_KNOWN : READERS_UNKNOWN;
+	if (m->readers == READERS_UNKNOWN || vos_cont_open(m->pool, m->cont, &cont) != 0)
+		return true;
+	is = !is_hidden(cont, w, mender->now(mender->arg));
+	vos_cont_close(cont);
+	return is;
+}
+
+/** The piece @w stays damaged. It has bytes in the @blk_nr blocks from @blk on. */
+MAY_YIELD static void
+piece_leave(struct repair *m, const struct vos_wanted *w, uint64_t blk, uint64_t blk_nr)
+{
+	bool      needed = is_needed(m, w);
+	uint64_t *bits = needed ? m->needed : m->unneeded;
+
+	for (uint64_t at = blk; bits != NULL && at < blk + blk_nr; at++)
+		bits[at / 64] |= 1ULL << (at % 64);
+	if (needed)
+		m->mender->failed(m->mender->arg, w);
+}
+
 /* ---- a block ---- */
 
 MAY_YIELD static int
@@ -384,7 +444,7 @@ block_mend(struct repair *m, const struct vos_ext *x, uint64_t blk)
 	if (rc == 0)
 		vos_damage_clear(m->pool, blk);
 	else
-		m->mender->failed(m->mender->arg, &w);
+		piece_leave(m, &w, blk, 1);
 	D_CHECK_INVARIANTS(mend_check_invariants(m, &reader));
 	vos_read_put(m->pool, &reader);
 	vos_ext_list_fini(&parts.list);
@@ -427,7 +487,7 @@ packed_mend(struct repair *m, const struct vos_ext *x, uint64_t blk)
 	vos_read_get(m->pool, &reader);
 	rc = packed_restore(m, &w, x, blk);
 	if (rc != 0)
-		m->mender->failed(m->mender->arg, &w);
+		piece_leave(m, &w, blk, 1);
 	D_CHECK_INVARIANTS(mend_check_invariants(m, &reader));
 	vos_read_put(m->pool, &reader);
 	return rc == -DER_DATA_LOSS ? 0 : rc;
@@ -439,10 +499,11 @@ parcel_mend(struct repair *m, const struct vos_ext *x)
 {
 	daos_recx_t       recx;
 	struct vos_wanted w = wanted_of(m, x, &recx);
+	struct vos_parcel parcel = vos_parcel_at(m->pool->umem, x->addr);
 	int               rc = vos_sealed_mend(m->pool, m->mender, &w);
 
 	if (rc != 0)
-		m->mender->failed(m->mender->arg, &w);
+		piece_leave(m, &w, parcel.blk_off, parcel.blk_nr);
 	return rc == -DER_DATA_LOSS ? 0 : rc;
 }
 
@@ -799,6 +860,16 @@ cont_look(void *arg)
 	(void)cont_next(arg);
 }
 
+/** Without memory, all blocks count as needed. */
+static void
+needs_init(struct repair *m)
+{
+	size_t word_nr = m->pool->df->data_blk_nr / 64 + 1;
+
+	if (m->mender->knows_readers != NULL && (m->needed = calloc(word_nr, sizeof(uint64_t))) != NULL)
+		m->unneeded = calloc(word_nr, sizeof(uint64_t));
+}
+
 MAY_YIELD int
 vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 {
@@ -811,12 +882,19 @@ vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 		return -DER_NOMEM;
 	m.fresh = m.patched + BIO_BLOCK_BYTES;
 	vos_damage_prune(pool);
+	needs_init(&m);
 	for (; rc == 0 && (rc = step(&m, cont_look)) == 0 && (ent = cont_next(&m)) != NULL; m.has_cont = true) {
 		uuid_copy(m.cont, ent->uuid);
+		m.readers = READERS_UNASKED;
 		rc = skip_on_error(&m, cont_walk(&m));
 	}
 	if (rc == 0 && m.has_skipped)
 		rc = -DER_IO;
+	if (rc != 0) { /* The walk may have missed a needed piece of any block. */
+		free(m.unneeded);
+		m.unneeded = NULL;
+	}
+	vos_damage_judge(pool, m.unneeded, m.needed);
 	vos_key_pos_fini(&m.dkey);
 	vos_key_pos_fini(&m.akey);
 	free(m.patched);

@@ -9,7 +9,8 @@ struct vos_damage_stat {
 	uint64_t found_nr; /**< that the device returned wrong, or not at all */
 	uint64_t mended_nr;
 	uint64_t left_nr; /**< damaged at present; also those that were copied as lost */
-	uint64_t version; /**< rises whenever a block becomes damaged or stops being so */
+	uint64_t unneeded_nr; /**< of those: the last walk found that no reader sees their bytes any more */
+	uint64_t version;     /**< rises whenever a block becomes damaged or stops being so */
 };
 void vos_pool_damage(const struct vos_pool *pool, struct vos_damage_stat *ret_stat);
 /** Notes the blocks that were damaged at the last vos_pool_damage_save(). Errors: TRUNC a lost page held some | IO */
@@ -46,11 +47,13 @@ struct vos_wanted {
 struct vos_mender {
 	/** All its bytes from another copy. */
 	MAY_YIELD int (*read)(void *arg, const struct vos_wanted *wanted, void *buf);
-	/** A block of it stays damaged. */
+	/** A block of it stays damaged, and a reader may need it. */
 	void (*failed)(void *arg, const struct vos_wanted *wanted);
 	daos_epoch_t (*now)(void *arg); /**< above all that is stored */
 	bool (*stop)(void *arg);
 	void *arg;
+	/** Does VOS know all snapshots and rollbacks of @cont? If not, or if this is NULL, its blocks count as needed. */
+	MAY_YIELD bool (*knows_readers)(void *arg, const unsigned char *cont);
 };
 /** Find out whose the damaged blocks are, and mend those that can be; in slices that yield. NOMEM, IO */
 MAY_YIELD int vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender) MUST_CHECK;

@@ -397,6 +397,7 @@ pool_free(struct vos_pool *pool)
 	vea_unload(pool->space.vea);
 	vos_ts_destroy(pool->ts);
 	free(pool->damage.bits);
+	free(pool->damage.unneeded);
 	d_spares_free(&pool->spare_dtxs);
 	d_spares_free(&pool->spare_ios);
 	d_spares_free(&pool->spare_preps);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Blocks rot on all hosts. A byte is lost only if every copy of it is, and then the system remembers and names its file."""
 import os, re, struct
+import pytest
 from cluster import Cluster, wait_until
 from defects import outcome
 from file_trees import write_at
@@ -107,6 +108,28 @@ def test_the_report_ends_although_the_engine_restarts_before_it_frees_the_block(
         c.dmg('system', 'stop', check=True)
         c.dmg('system', 'start', check=True)
         wait_healthy(c)
+
+
+@pytest.mark.parametrize('options', [[], ['--properties=cksum:crc32']], ids=['plain', 'cksum'])
+def test_a_scrub_reports_only_blocks_that_a_reader_needs(options):
+    def scrub():
+        return c.dmg('pool', 'scrub', 'tank', '--wait')
+
+    with Cluster(engines=1, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '100MB', '--properties=reclaim:disabled')
+        c.cont('tank', 'home', *options)
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        write_at(mnt / 'file', 0, blocks(0, FILE_BLOCKS))
+        c.daos('cont', 'create-snap', 'tank', 'home', '--snap=old', check=True)
+        write_at(mnt / 'file', 0, blocks(100, FILE_BLOCKS))
+        c.umount(mnt)
+        c.dmg('system', 'stop', check=True)  # The engine forgets the snapshot.
+        turn_bits(c.dir / 'disk0', [at for nr, at in copies_on(c.dir / 'disk0') if nr == 3])
+        c.dmg('system', 'start', check=True)
+        assert ' 1 damaged' in scrub().out
+        c.daos('cont', 'destroy-snap', 'tank', 'home', '--snap=old', check=True)
+        assert (ended := scrub()).rc == 0, ended
+        assert 'blocks_corrupt' not in c.dmg('-j', 'status').out
 
 
 def wait_event(c, text):

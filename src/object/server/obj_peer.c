@@ -213,18 +213,6 @@ read_fragments(struct obj_peer peer, const struct dtx_group *group, const struct
 	return 0;
 }
 
-/** An exact read relies on both members seeing the same version at its epoch. The target remembers rollbacks that it has learnt. */
-MAY_YIELD static bool
-learn_rollbacks(struct ds_pool_child *child, const uuid_t cont)
-{
-	struct ds_cont_hdl *hdl;
-
-	if (ds_cont_hdl_informed(child->spc_pool->sp_uuid, cont, &hdl) != 0)
-		return false;
-	ds_cont_hdl_put(hdl);
-	return true;
-}
-
 /** From the first full member but @asked that has it. @rc is what that one has said. */
 MAY_YIELD static int
 read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, void *buf, int rc)
@@ -237,7 +225,7 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 		return one;
 	if (group.version != peer.version || (wanted->exact && !group.full))
 		return -DER_AGAIN;
-	if (wanted->exact && !learn_rollbacks(peer.child, wanted->cont))
+	if (wanted->exact && !ds_cont_is_informed(peer.child, wanted->cont)) /* Both members must see the same version. */
 		return -DER_AGAIN;
 	if (wanted->alone && wanted->member >= group.full_nr)
 		return -DER_NONEXIST;

@@ -4,5 +4,4 @@
 AVOIDABLE = {
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
     'faults-leave-metadata': 'The container is destroyed before the metadata is measured.',
-    'scrub-reports-overwritten-data': 'A scrub that leaves damage runs again when that space is reclaimed.',
 }

@@ -10,7 +10,7 @@ from .clients import CAN_SUPERVISE
 from .system import address
 
 ROTTEN_BLOCKS = 24  # In metadata, and as many anywhere. From 50 on, `dmg status` asks for a new disk.
-RECLAIM_LIMIT_S = TAKEOVER_LIMIT_S = 120
+TAKEOVER_LIMIT_S = 120
 
 
 class Effect(enum.Enum):
@@ -206,9 +206,6 @@ def rot(life, host, dice):
     system.start_server(host)
     wait_until('the pool has the host again', system.has_all_targets, 400)
     scrub = system.scrub()
-    if scrub.rc != 0 and life.avoids('scrub-reports-overwritten-data'):
-        life.report.expect_within(RECLAIM_LIMIT_S, lambda: system.problems().get('blocks_corrupt'))
-        scrub = system.scrub()
     life.report.expect(scrub.rc == 0, f'the scrub fails: {scrub}')
 
 

@@ -429,6 +429,12 @@ ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **
 	return -DER_NOTSUPPORTED;
 }
 
+MAY_YIELD bool
+ds_cont_is_informed(struct ds_pool_child *child, const uuid_t cont)
+{
+	return false;
+}
+
 bool
 ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch)
 {

@@ -700,6 +700,12 @@ cont_child_gone(struct ds_pool_child *child)
 	(void)child;
 }
 
+bool
+ds_cont_is_informed(struct ds_pool_child *child, const uuid_t cont)
+{
+	return false;
+}
+
 void
 cont_child_damaged(struct ds_pool_child *child)
 {
