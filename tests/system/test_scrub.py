@@ -267,3 +267,30 @@ def test_a_damaged_page_without_a_copy_takes_only_what_it_holds():
             assert (mnt / name).stat().st_size == len(files[name])
             (mnt / name).unlink()
         wait_until('nothing is unreadable', lambda: 'unreadable ' not in c.daos('cont', 'list-damaged', 'tank', 'home', check=True).out)
+
+
+class OneEngineGarblesCells(cluster.Cluster):
+    """A bit of each cell flips in the memory of rank 3, before its blocks get their checksums."""
+
+    def start(self, name, *args, env=None):
+        faults = {'DAOS_FAULTS': 'obj_cells=corrupt:1,prob=1000000'} if name == 'server3' else {}
+        return super().start(name, *args, env={**(env or {}), **faults})
+
+
+@pytest.mark.parametrize('oclass, is_proved', [('EC_2P2G1', True), ('EC_2P1G1', False)])
+def test_a_spare_parity_overrules_the_wrong_checksum_of_a_corrupt_cell(oclass, is_proved):
+    with OneEngineGarblesCells(engines=4, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '400MB', '--properties=rd_fac:1,scrub:off')
+        c.cont('tank', 'home', f'--file-oclass={oclass}', '--properties=ec_cell_sz:64KiB')
+        m, disk = c.mount('tank', 'home', '--disable-caching'), c.dir / 'disk3'
+        data = b''.join(write_file(m / str(n), 96, 96 * n) for n in range(12))
+        c.umount(m)
+        c.dmg('system', 'stop', check=True)  # which writes the blocks to their places
+        right = {data[at:at + 32]: data[at:at + BLOCK] for at in range(0, len(data), BLOCK)}
+        wrong = {at: right[block[:32]] for at, block in blocks_with(disk, MARK) if right.get(block[:32], block) != block}
+        assert wrong
+        turn_bits(disk, wrong)
+        c.dmg('system', 'start', check=True)
+        scrub = c.dmg('pool', 'scrub', 'tank', '--wait')
+        assert (scrub.rc == 0) == is_proved, scrub
+        assert (blocks_at(disk, wrong) == list(wrong.values())) == is_proved

@@ -494,6 +494,25 @@ obj_cells_read(const struct obj_cells *cells, uint32_t slot, bool suspect, uint6
 }
 
 MAY_YIELD int
+obj_cells_compute(const struct obj_cells *cells, uint32_t slot, uint32_t choice, uint64_t off, uint64_t bytes, char *buf)
+{
+	struct gather g;
+	uint32_t      chosen = 0, nr = 0;
+	int           rc = bytes > SLICE_BYTES ? -DER_INVAL : gather_begin(&g, cells, off, bytes);
+
+	if (rc != 0)
+		return rc;
+	for (uint32_t left = g.where.full & ~(1u << slot); left != 0; left &= left - 1, nr++)
+		if (nr + 1 < g.ec.data_nr || nr + 1 == g.ec.data_nr + choice)
+			chosen |= 1u << __builtin_ctz(left);
+	if (nr < g.ec.data_nr + choice)
+		return -DER_NONEXIST;
+	g.where.full = chosen;
+	g.where.remains = 0;
+	return slice_compute(&g, slot, buf) ? 0 : g.rc ?: -DER_AGAIN;
+}
+
+MAY_YIELD int
 obj_cells_read_own(const struct obj_cells *cells, uint32_t slot, uint64_t off, uint64_t bytes, char *buf)
 {
 	struct gather g;

@@ -47,6 +47,12 @@ struct obj_cells {
  */
 MAY_YIELD int obj_cells_read(const struct obj_cells *cells, uint32_t slot, bool suspect, uint64_t off, uint64_t bytes,
 			     char *buf) MUST_CHECK;
+/**
+ * Reconstructs a few blocks of a slot from the members in service. Each @choice uses the same k - 1 of them, and another last one.
+ * Two choices therefore agree only if k + 1 cells do. Errors: as obj_cells_read() | NONEXIST there are fewer choices
+ */
+MAY_YIELD int obj_cells_compute(const struct obj_cells *cells, uint32_t slot, uint32_t choice, uint64_t off, uint64_t bytes,
+				char *buf) MUST_CHECK;
 /** Like obj_cells_read(), without reconstruction. Errors: also RF if the slot's member is not in service */
 MAY_YIELD int obj_cells_read_own(const struct obj_cells *cells, uint32_t slot, uint64_t off, uint64_t bytes, char *buf) MUST_CHECK;
 /** Makes a slot's member replace its bytes by those in @buf. Errors: as obj_cells_read_own() */

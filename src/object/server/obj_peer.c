@@ -253,6 +253,9 @@ read_cells(struct ds_pool_child *child, const struct vos_wanted *w, bool suspect
 
 	if (w->iod.iod_type != DAOS_IOD_ARRAY || w->iod.iod_size != 1)
 		return -DER_PROTO;
+	if (w->member > 0 || w->alone) /* No other member has the same cell, so each further parity stands for one. */
+		return obj_cells_compute(&cells, uoid_slot(w->oid.id_shard), w->member, w->iod.iod_recxs->rx_idx,
+					 obj_wanted_bytes(w), buf);
 	return obj_cells_read(&cells, uoid_slot(w->oid.id_shard), suspect, w->iod.iod_recxs->rx_idx, obj_wanted_bytes(w), buf);
 }
 
@@ -299,8 +302,8 @@ obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, 
 		return obj_csum_read_raw(child, wanted, buf);
 	if (child->spc_dtx == NULL)
 		return -DER_NOTSUPPORTED;
-	if (uoid_has_cells(wanted->oid.id_shard)) /* No other member has the same cell. */
-		return wanted->member > 0 || wanted->alone ? -DER_NONEXIST : read_cells(child, wanted, true, buf);
+	if (uoid_has_cells(wanted->oid.id_shard))
+		return read_cells(child, wanted, true, buf);
 	rc = read_from_others(&nobody, wanted, buf, -DER_CSUM);
 	return rc != 0 && !wanted->exact && read_from_suppliers(nobody, wanted, buf) ? 0 : rc;
 }
