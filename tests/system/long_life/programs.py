@@ -175,6 +175,7 @@ class Rival(Program):
 class Job(Program):
     """Saves results in a folder of its own, and never syncs them. So its mount has leases and cached changes when a fault comes."""
     NOTES, RESULTS_MAX = ('results',), 40
+    BYTES_MAX = 70000  # The history keeps each result, and larger ones would fill the pool.
 
     def __init__(self, *args):
         super().__init__(*args)
@@ -186,7 +187,7 @@ class Job(Program):
 
     def step(self):
         for _ in range(self.dice.choice([1, 1, 5])):
-            path, data = f'{self.folder}{self.dice.randrange(self.RESULTS_MAX)}', some_bytes(self.dice)
+            path, data = f'{self.folder}{self.dice.randrange(self.RESULTS_MAX)}', some_bytes(self.dice)[:self.BYTES_MAX]
             self.unsynced.add(path)
             self.process.call('save', path, data, self.dice.random() < 0.5)
             self.results[path] = data
