@@ -268,15 +268,21 @@ spare_absent(struct cont_tgt *tgt, daos_epoch_t epoch)
 	return MIN_OF(epoch, apart - hlc_span_from_ns(AGG_MISSED_NS));
 }
 
+/** A target that has returned keeps all its versions until it has caught up, because it may continue with what it has. */
+static bool
+may_aggregate(const struct cont_tgt *tgt)
+{
+	return (tgt->pool->spc_pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) != 0;
+}
+
 /** All dirty ones. A reference keeps the one that the walk stands on in the list. */
 MAY_YIELD static bool
 pass(struct cont_tgt *tgt, daos_epoch_t epoch)
 {
-	struct ds_pool    *pool = tgt->pool->spc_pool;
 	struct cont_child *cc = next_dirty(tgt, NULL), *next;
 	bool               merged = false;
 
-	if ((pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) == 0) /* this one: it may continue with what it has */
+	if (!may_aggregate(tgt))
 		return false;
 	while (cc != NULL) {
 		cc->cc_ref++;
@@ -308,7 +314,7 @@ round_end(struct cont_tgt *tgt)
 	if (r->rounds_of != pool->sp_copy_nr) /* This is another rebuild. */
 		r->round_ns = 0;
 	r->rounds_of = pool->sp_copy_nr;
-	if (!is_copying(tgt) || next_dirty(tgt, NULL) == NULL || (pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) == 0)
+	if (!is_copying(tgt) || next_dirty(tgt, NULL) == NULL || !may_aggregate(tgt))
 		return;
 	if (r->round_ended_ns + r->round_ns > now_ns + ROUND_WAIT_NS)
 		return;
@@ -507,12 +513,16 @@ history_trim(struct cont_tgt *tgt, uint64_t *since)
 	if (tgt->pool->spc_pool->sp_reclaim == DAOS_RECLAIM_DISABLED || tgt->pool->spc_damaged)
 		return -DER_NOSPACE;
 	ult_mutex_lock_patiently(&r->trim_lock);
-	if (r->trimmed <= *since) {
+	if (*since <= r->refused) { /* All that have waited for those passes fail together, and not one after each eight. */
+		rc = -DER_NOSPACE;
+	} else if (r->trimmed <= *since) {
 		r->stalled_nr = cont_tgt_awaits_reclaim(tgt) ? r->stalled_nr + 1 : 0;
 		if (r->stalled_nr == 0)
 			rc = cont_tgt_trim_history(tgt);
 		else if (r->stalled_nr % STALLED_NR_MAX == 0)
 			rc = -DER_NOSPACE;
+		if (r->stalled_nr != 0 && rc != 0)
+			r->refused = r->trimmed;
 		if (rc == 0)
 			r->changed = r->trimmed = now_less(tgt, 0);
 	}
@@ -525,7 +535,8 @@ MAY_YIELD int
 ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
 {
 	struct cont_tgt *tgt = hdl->sch_pool->spc_cont_data;
-	int              rc = history_trim(tgt, since);
+	/* A write that waited on a returning target would gain nothing, and would hold up the copy that frees space there. */
+	int rc = may_aggregate(tgt) ? history_trim(tgt, since) : -DER_NOSPACE;
 
 	if (rc == 0 && tgt->reclaim.covered < *since)
 		move_await(tgt, *since);

@@ -370,6 +370,7 @@ struct cont_reclaim {
 	struct ult_mutex trim_lock;   /**< One request at a time shortens a history, */
 	uint64_t         trimmed;     /**< and the last one did so at this time. */
 	uint32_t         stalled_nr;  /**< Passes since then that have left its space unreclaimed. */
+	uint64_t         refused;     /**< Who has waited since this time or longer has waited for too many of them. */
 	bool             all_touched; /**< Each container that may have something to reclaim is dirty. */
 	bool             wants_all;   /**< A corrupt block may be among that. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
