@@ -214,6 +214,8 @@ for options in '--seeds 1..6 --rf 1 --nodes 4', '--seeds 7..9 --rf 2 --nodes 5 -
     say(code == 0, f'calls complete while a link is broken or a thread is stuck, {options}: {last(out)}', out[-3000:])
 code, out = sim('--disasters', '--seeds', '1..20', '--jobs', jobs)
 say(code == 0, f'hosts die, boot late, lose disks and return with old ones, seeds 1..20: {last(out)}', out[-3000:])
+code, out = sim(*disasters(2, 'hang'), '--seeds', '1..20', '--jobs', jobs)
+say(code == 0, f'the pool service of two hosts survives a disk that hangs, seeds 1..20: {last(out)}', out[-3000:])
 for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away --ec 2 --seeds 1..4':
     code, out = sim('--disasters', *options.split(), '--jobs', jobs)
     say(code == 0, f'blocks rot on all hosts, and each one with a readable copy is read, {options}: {last(out)}', out[-3000:])

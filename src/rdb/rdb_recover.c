@@ -74,13 +74,16 @@ rdb_epoch_admit(struct rdb *db, uint64_t term)
 
 /* ---- the mirror ---- */
 
-/** A mirror whose disk hangs still answers heartbeats, so the leader also looks at the progress of its commits. */
+/**
+ * A mirror whose disk hangs still answers heartbeats, so the leader also looks at the progress of its commits. Only entries that it
+ * has stored itself count. If its own disk hangs, it must keep the mirror, which could not take over after a release.
+ */
 static bool
 mirror_fails(struct rdb *db, d_rank_t mirror, uint64_t now_ns)
 {
 	const struct raft *r = &db->raft;
 
-	if (r->commit != db->watched_commit || r->commit == r->log.last || db->watched_ns < r->lead_ns) {
+	if (r->commit != db->watched_commit || r->stored <= r->commit || db->watched_ns < r->lead_ns) {
 		db->watched_commit = r->commit;
 		db->watched_ns = now_ns;
 	}
