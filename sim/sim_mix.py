@@ -15,6 +15,7 @@ WITH_MAP = ('storm', 'storm', 'storm', 'network', 'crash', 'outage', 'memory', '
 OTHER_PROFILES = ('disk', 'rot', 'wear', 'ruin', 'cable', 'partial', 'members', 'full')
 # These can destroy a replica of the pool service or exclude its rank. Only --disasters simulates the mirror of two hosts.
 NEED_THREE_NODES = ('partial', 'ruin', 'cable')
+EVENTS = 'away die blackout lose rewind hang slow oneway large full clock rot disk'.split()
 OF_MOUNTS = ('turns', 'tree', 'cached', 'sessions', 'leases')
 OF_OBJECTS = ('keys', 'array', 'files', 'life', 'bank', 'stripes', 'past', 'attr')
 
@@ -30,12 +31,22 @@ def workloads(dice: random.Random, profile: str) -> list[str]:
     return ['--work', ','.join(dice.sample(OF_OBJECTS, dice.choice([1, 2, 3])) + more), '--seconds', dice.choice(['60', '100', '150'])]
 
 
+def disaster(dice: random.Random, data_cells: int) -> list[str]:
+    """A few kinds of events on the fewest hosts meet each other far more often than in a default run."""
+    if dice.random() < 0.3:
+        return ['--disasters']
+    rd_fac = dice.choice([1, 1, 1, 2])
+    hosts = rd_fac + data_cells + dice.choice([0, 0, 1])
+    events = ','.join(dice.sample(EVENTS, dice.choice([1, 2, 2, 3])))
+    return f'--disasters --hosts {hosts} --nodes {hosts * dice.choice([1, 1, 2])} --rf {rd_fac} --only {events}'.split()
+
+
 def options_of(seed: int) -> list[str]:
     dice = random.Random(seed)
     data_cells = dice.choice([1, 1, 1, 2])
     options = ['--seed', str(seed), *(['--ec', str(data_cells)] if data_cells > 1 else [])]
-    if dice.random() < 0.2:
-        return [*options, '--disasters']
+    if dice.random() < 0.35:
+        return options + disaster(dice, data_cells)
     profile, rd_fac = dice.choice(WITH_MAP + OTHER_PROFILES), dice.choice([1, 1, 1, 2])
     nodes = max(rd_fac + data_cells + dice.choice([0, 0, 1, 2]), 3 if profile in NEED_THREE_NODES else 2)
     targets = 2 if profile == 'cable' else dice.choice([1, 1, 2])
