@@ -107,7 +107,9 @@ struct dfuse {
 	struct dfuse_itable *itable;
 	struct ult_mutex     lock; /* of the lists */
 	struct dfuse_pool   *pools;
-	struct dfuse_cont   *conts;
+
+	struct dfuse_cont *_Atomic conts; /**< Grows at the front until the mount ends, so a walk needs no lock. */
+
 	unsigned             cont_nr;
 	bool                 handle_signals; /* SIGTERM and the like end the mount */
 	bool                 kills_priv; /* the kernel leaves clearing set-user-ID bits to us */

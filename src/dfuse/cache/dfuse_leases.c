@@ -36,22 +36,10 @@ dfuse_leases_stop(struct dfuse *d)
 	ult_mutex_unlock(&d->lock);
 }
 
-/** Containers are added at the front and stay until the mount ends, so the rest of the list needs no lock. */
-static MAY_YIELD struct dfuse_cont *
-first_cont(struct dfuse *d)
-{
-	struct dfuse_cont *cont;
-
-	ult_mutex_lock(&d->lock);
-	cont = d->conts;
-	ult_mutex_unlock(&d->lock);
-	return cont;
-}
-
 MAY_YIELD bool
 dfuse_leases_are_clean(struct dfuse *d)
 {
-	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
 		if (cont->lent_to != NULL && !dfuse_cont_is_stale(cont) && !dfs_leases_are_clean(cont->dfs))
 			return false;
 	return true;
@@ -62,7 +50,7 @@ dfuse_leases_flush(struct dfuse *d)
 {
 	int rc = 0;
 
-	for (struct dfuse_cont *cont = first_cont(d); rc == 0 && cont != NULL; cont = cont->next)
+	for (struct dfuse_cont *cont = d->conts; rc == 0 && cont != NULL; cont = cont->next)
 		if (cont->lent_to != NULL && !dfuse_cont_is_stale(cont))
 			rc = dfs_leases_flush(cont->dfs);
 	return rc;
@@ -73,7 +61,7 @@ dfuse_backlog(struct dfuse *d)
 {
 	int64_t backlog = (int64_t)d->behind_bytes;
 
-	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
 		if (cont->lent_to != NULL)
 			backlog += dfs_leases_backlog(cont->dfs);
 	return backlog;
@@ -82,7 +70,7 @@ dfuse_backlog(struct dfuse *d)
 MAY_YIELD void
 dfuse_leases_abandon(struct dfuse *d)
 {
-	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
 		if (cont->lent_to != NULL)
 			dfs_leases_abandon(cont->dfs);
 }
@@ -92,7 +80,7 @@ dfuse_loss_nr(struct dfuse *d)
 {
 	uint64_t nr = d->loss_nr;
 
-	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
 		if (cont->lent_to != NULL)
 			nr += dfs_leases_loss_nr(cont->dfs);
 	return nr;

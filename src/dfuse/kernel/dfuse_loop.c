@@ -47,6 +47,7 @@
 #define SPIN_NS         400000 /* as other clients: an engine's read or flush often takes less than that */
 #define LISTING_NS      50000
 #define PAUSE_NS_MAX    (5 * NSEC_PER_MSEC)
+#define QUEUE_TURNS_MAX 256
 #define GRACE_NS        (10ULL * 1000000000)
 
 struct loop;
@@ -476,18 +477,32 @@ earlier_requests_await(struct loop *loop, const struct dfuse_running_req *run)
 	dfuse_request_waits(false);
 }
 
-/** The queue of a busy mount may never be empty. But it is served in order, so the wait also ends after a long queue's worth. */
+/**
+ * The queue of a busy mount may never be empty. But it is served in order, so the wait also ends after a long queue's worth.
+ * A resuming daemon has no room, and does not read the queue yet. Returns whether there was a write-back to wait for.
+ */
+static MAY_YIELD bool
+queued_write_backs_await(struct worker *w, fuse_ino_t node)
+{
+	uint64_t end_nr = w->listed_nr + REQ_NR_STUCK, last = UINT64_MAX, pause_ns = LISTING_NS;
+	bool     has_found = false;
+
+	while (w->room_nr > 0 && w->listed_nr < end_nr && has_unread_requests(w->loop) && dfuse_pause(LISTING_NS))
+		worker_stuck(w); /* all of its requests may be waiting here */
+	listing_await(w->loop);
+	while ((last = dfuse_running_last_write_back(&w->loop->d->running, node, last)) != 0 && dfuse_pause(pause_ns)) {
+		pause_ns = MIN_OF(2 * pause_ns, PAUSE_NS_MAX);
+		has_found = true;
+	}
+	return has_found;
+}
+
+/** The kernel queues only some background requests at a time, and each reply lets another one in. A program may never stop. */
 MAY_YIELD void
 dfuse_write_backs_await(fuse_ino_t node)
 {
-	struct worker *w = ult_xs_get_data(ult_xs_self());
-	uint64_t       end_nr = w->listed_nr + REQ_NR_STUCK, last = UINT64_MAX, pause_ns = LISTING_NS;
-
-	while (w->listed_nr < end_nr && has_unread_requests(w->loop) && dfuse_pause(LISTING_NS))
-		worker_stuck(w); /* all of its requests may be waiting here */
-	listing_await(w->loop);
-	while ((last = dfuse_running_last_write_back(&w->loop->d->running, node, last)) != 0 && dfuse_pause(pause_ns))
-		pause_ns = MIN_OF(2 * pause_ns, PAUSE_NS_MAX);
+	for (uint32_t nr = 0; nr < QUEUE_TURNS_MAX && queued_write_backs_await(ult_xs_get_data(ult_xs_self()), node); nr++)
+		;
 }
 
 static MAY_YIELD void

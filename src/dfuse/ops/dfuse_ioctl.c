@@ -323,6 +323,13 @@ reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 		dfuse_reply_err(req, rc);
 }
 
+/** Before Linux 6.16, only the kernel knows all pages that are on their way here. It waits for them in its own reads. */
+static bool
+may_hide_pages(const struct dfuse *d, const struct dfuse_inode *inode)
+{
+	return !d->awaits_write_back && inode->has_written_back;
+}
+
 static MAY_YIELD void
 reply_bypass_begin_read(fuse_req_t req, struct dfuse_inode *inode, const void *in_buf)
 {
@@ -333,8 +340,12 @@ reply_bypass_begin_read(fuse_req_t req, struct dfuse_inode *inode, const void *i
 		dfuse_reply_err(req, EINVAL);
 		return;
 	}
-	dfuse_pages_store(dfuse_of(req), inode, (off_t)range.offset, range.bytes);
-	fuse_reply_ioctl(req, 0, NULL, 0);
+	if (!may_hide_pages(dfuse_of(req), inode))
+		dfuse_pages_store(dfuse_of(req), inode, (off_t)range.offset, range.bytes);
+	if (may_hide_pages(dfuse_of(req), inode))
+		dfuse_reply_err(req, EXDEV);
+	else
+		fuse_reply_ioctl(req, 0, NULL, 0);
 }
 
 /** The mount itself decides on a write to a file that has lost changes. */
@@ -343,6 +354,11 @@ reply_bypass_begin_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 {
 	int rc;
 
+	/* A write that goes through the kernel anyway must not cost the file its cached pages. */
+	if (inode->has_written_back || dfs_may_have_quotas(inode->cont->dfs) || dfuse_is_locked(inode)) {
+		dfuse_reply_err(req, EXDEV);
+		return;
+	}
 	dfuse_pages_store(dfuse_of(req), inode, 0, DFUSE_TO_END);
 	rc = dfuse_inode_publish(inode);
 	if (rc != 0 || dfs_obj_is_lost(inode->obj) || dfuse_behind_has_sync_error(inode, fh))
