@@ -89,7 +89,8 @@ def test_calls_and_streams_as_on_a_local_file() -> None:
 
 
 def test_mapped_files() -> None:
-    assert counts(program('mapped'))[:2] == (1, 2)
+    read_nr = 1 if cluster.kernel_version() >= (6, 16) else 0  # Older kernels read a file with written pages themselves.
+    assert counts(program('mapped'))[:2] == (read_nr, 2)
 
 
 def test_threads_fork_and_exec() -> None:
