@@ -39,7 +39,7 @@ struct akey_copy {
 	struct rebuild_punches punches;
 	struct vos_wanted      wanted;
 	struct rebuild_array   own;     /**< Of struct version: what the local shard had, in the order of version_cmp(). */
-	struct rebuild_array   theirs;  /**< The source's versions. They are kept only if surplus versions have to be found. */
+	struct rebuild_array   theirs;  /**< The source's versions. They are kept only to find local ones that it lacks. */
 	struct rebuild_array   lost;    /**< Of daos_recx_t: the records that this copy has stored as lost. */
 	struct rebuild_array   refused; /**< Of struct version: local records that are damaged, or that repaired no member. */
 	struct rebuild_rights  rights;
@@ -178,7 +178,10 @@ lost_store(struct akey_copy *akey, const struct vos_wanted *w)
 	return rc == -DER_CSUM && uoid_has_cells(w->oid.id_shard) ? rebuild_lost_cells(akey->copy, w) : rc;
 }
 
-/** A bad block of an old copy is marked as lost only in the last pass, and never where that would hide readable bytes. */
+/**
+ * A bad block of an old copy is marked as lost only in the last pass, and never where that would hide the bytes of another copy.
+ * The versions that earlier passes took from this source do not count, because the bad block has overwritten them.
+ */
 static bool
 may_mark_lost(const struct akey_copy *akey, const struct vos_wanted *w)
 {
@@ -187,9 +190,13 @@ may_mark_lost(const struct akey_copy *akey, const struct vos_wanted *w)
 
 	if (!akey->copy->round->salvages)
 		return true;
-	for (size_t i = 0; i < akey->own.nr; i++)
-		if (recx == NULL || (own[i].rsize != 0 && own[i].recx.rx_idx < end_of(recx) && recx->rx_idx < end_of(&own[i].recx)))
+	for (size_t i = 0; i < akey->own.nr; i++) {
+		bool overlaps = recx == NULL ||
+				(own[i].rsize != 0 && own[i].recx.rx_idx < end_of(recx) && recx->rx_idx < end_of(&own[i].recx));
+
+		if (overlaps && gap_find(&akey->theirs, &own[i], own[i].recx.rx_idx).rx_nr > 0)
 			return false;
+	}
 	return akey->copy->round->gives_up;
 }
 
@@ -708,6 +715,44 @@ other_kind_remove(struct akey_copy *akey, bool is_array)
 	return rc;
 }
 
+MAY_YIELD static int
+versions_next(struct akey_copy *akey, daos_anchor_t *anchor, crt_rpc_t **ret_rpc)
+{
+	bool is_array = akey->wanted.iod.iod_type == DAOS_IOD_ARRAY;
+
+	return rebuild_list_next(akey->copy, is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM,
+				 is_array ? OBJ_RF_REVERSE : OBJ_RF_SINGLES, &akey->wanted.dkey, &akey->wanted.iod.iod_name, anchor,
+				 ret_rpc);
+}
+
+/** Lists the versions of an old copy for may_mark_lost(). */
+MAY_YIELD static int
+theirs_list(struct akey_copy *akey)
+{
+	daos_anchor_t anchor = {0};
+	int           rc = 0;
+
+	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+		const struct obj_enum_out *out;
+		crt_rpc_t                 *rpc;
+
+		rc = versions_next(akey, &anchor, &rpc);
+		if (rc != 0)
+			break;
+		out = rpc->cr_output;
+		rc = out->epochs.nr == out->recxs.nr ? 0 : -DER_PROTO;
+		for (uint32_t i = 0; i < out->recxs.nr && rc == 0; i++) {
+			struct version version = version_in(out, i);
+
+			rc = rebuild_array_add(&akey->theirs, &version, sizeof(version));
+		}
+		crt_req_decref(rpc);
+	}
+	if (akey->theirs.nr > 0)
+		qsort(akey->theirs.v, akey->theirs.nr, sizeof(struct version), version_cmp);
+	return rc == -DER_IO ? 0 : rc; /* The copy itself takes what comes before that error. */
+}
+
 MAY_YIELD int
 rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key,
 		  const struct rebuild_punches *above)
@@ -727,13 +772,14 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	if (rc == 0 && copy->mode == REBUILD_COMPARE && akey.rights.prunes && akey.own.nr == 0)
 		rc = other_kind_remove(&akey, key->is_array);
 	akey.prunes = copy->mode == REBUILD_COMPARE && akey.rights.prunes && akey.own.nr > 0;
+	if (rc == 0 && copy->round->salvages && copy->round->gives_up && !akey.prunes && akey.own.nr > 0)
+		rc = theirs_list(&akey);
 	if (rc == 0)
 		rc = rebuild_punches_copy(copy, key, dkey, &key->key);
 	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF && akey.content != CONTENT_EQUAL) {
 		crt_rpc_t *rpc;
 
-		rc = rebuild_list_next(copy, key->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM,
-				       key->is_array ? OBJ_RF_REVERSE : OBJ_RF_SINGLES, dkey, &key->key, &anchor, &rpc);
+		rc = versions_next(&akey, &anchor, &rpc);
 		if (rc == 0) {
 			rc = page_copy(&akey, rpc->cr_output);
 			crt_req_decref(rpc);

@@ -3,7 +3,8 @@
 import os, subprocess
 import pytest
 from cluster import Cluster, wait_until
-from defects import outcome
+from defects import outcome, write_synced
+from file_trees import write_at
 from test_disk_faults import bad_disk  # noqa: F401
 from test_scrub import BLOCK, blocks_on, turn_bits, write_file
 from test_shrinking import lose_two_disks_and_use_rank_3, pool_led_by_rank_0, ranks_of, retire_rank_3
@@ -19,7 +20,12 @@ def test_only_blocks_that_stay_unreadable_are_lost(bad_disk, properties, unit): 
         pool_led_by_rank_0(c)
         c.cont('tank', 'home', '--oclass=RP_4G1', '--file-oclass=RP_2G1', f'--chunk-size={CHUNK_BLOCKS * BLOCK}', *properties)
         m = c.mount('tank', 'home', '--disable-caching')
-        files = {first: write_file(m / str(first), FILE_BLOCKS, first) for first in range(0, 6000, 100)}
+        for first in range(0, 6000, 100):  # The older bytes of a bad block must not show through.
+            write_synced(m / str(first), b'o' * FILE_BLOCKS * BLOCK)
+        c.daos('cont', 'create-snap', 'tank', 'home', check=True)
+        files = {first: write_file(c.dir / 'local', FILE_BLOCKS, first) for first in range(0, 6000, 100)}
+        for first, data in files.items():
+            write_at(m / str(first), 0, data)
         retire_rank_3(c)
         disk, real, mnt = c.dir / 'disk3', c.dir / 'real', c.dir / 'bad'
         places = blocks_on(disk)
