@@ -27,7 +27,7 @@ struct writing {
 	daos_epoch_t              epoch;
 	uint64_t                  snapshot_max;
 	bool                      has_files;
-	bool                      is_rewound; /**< the container has only earlier base snapshots than the last backup */
+	daos_epoch_t              rewound_to; /**< see series_find_rewind() */
 	struct delta              delta; /**< is used if stats->since is not 0 */
 	struct backup_key         key;
 	struct stream_out         data, objects;
@@ -156,14 +156,27 @@ has_free_snapshot(const struct writing *w)
 	       info.ci_nsnapshots < w->snapshot_max;
 }
 
+/** The snapshot that shows a rewind stays until a backup has reported it. */
+static int
+prune_unused(const struct writing *w)
+{
+	return series_prune(w->args->coh, w->series, w->rewound_to ?: backup_number(w->last, "epoch"));
+}
+
+static int
+find_rewind(struct writing *w, const char *uuid)
+{
+	if (strcmp(json_string_value(json_object_get(w->last, "container")) ?: "", uuid) != 0)
+		return 0;
+	return series_find_rewind(w->args->coh, w->series, backup_number(w->last, "epoch"), &w->rewound_to);
+}
+
 /** At the limit of snapshots, the base gives way to the new snapshot. */
 static int
 take_snapshot(struct writing *w)
 {
-	daos_epoch_t base = backup_number(w->last, "epoch"), newest;
-	int          rc = series_newest(w->args->coh, w->series, &newest) ?: series_prune(w->args->coh, w->series, base);
+	int rc = prune_unused(w);
 
-	w->is_rewound = newest != 0 && newest < base;
 	if (rc == 0 && !has_free_snapshot(w))
 		rc = series_prune(w->args->coh, w->series, 0);
 	if (rc == 0)
@@ -210,8 +223,6 @@ last_objection(const struct writing *w)
 		return "an earlier release wrote the last backup, which may lack changes" IS_FULL;
 	if (json_is_true(json_object_get(w->last, "incomplete")))
 		return "the last backup may lack objects" IS_FULL;
-	if (w->is_rewound)
-		return "the container has gone back in time, so keep the earlier backups, which have newer data" IS_FULL;
 	if (w->epoch < backup_number(w->last, "epoch"))
 		return "the snapshot is older than the last backup" IS_FULL;
 	return last_has_same_secret(w) ? NULL : "the last backup was encrypted with another secret" IS_FULL;
@@ -450,7 +461,7 @@ backup_write(const struct backup_args *args, struct backup_stats *stats, char wh
 	if (rc == 0 && !store_lock(args->store, why, BACKUP_WHY))
 		rc = -DER_IO;
 	if (rc == 0)
-		rc = find_last(&w, uuid) ?: find_series(&w);
+		rc = find_last(&w, uuid) ?: find_series(&w) ?: find_rewind(&w, uuid);
 	if (rc == 0)
 		rc = args->epoch == 0 ? take_snapshot(&w) : snapshot_check(args->coh, args->epoch);
 	if (rc == 0)
@@ -463,7 +474,9 @@ backup_write(const struct backup_args *args, struct backup_stats *stats, char wh
 	if (rc == 0)
 		keep_base(&w);
 	else if (w.epoch != args->epoch)
-		(void)!series_prune(args->coh, w.series, backup_number(w.last, "epoch"));
+		(void)!prune_unused(&w);
+	if (w.rewound_to != 0)
+		stats->notice = "the container has gone back in time, so keep the earlier backups, which have newer data" IS_FULL;
 	stats->doubt = backup_doubt(w.desc);
 	stream_out_close(&w.data);
 	stream_out_close(&w.objects);

@@ -637,7 +637,7 @@ cont_run_set_key(struct cli *cli)
 			      s->cont);
 	else if (err != 0)
 		rc = daos_cli_error(cli, "key of container", s->cont, err);
-	if (rc == CLI_OK && series_newest(s->coh, SERIES_OF_FOLLOWERS, &followed) == 0 && followed != 0)
+	if (rc == CLI_OK && series_oldest(s->coh, SERIES_OF_FOLLOWERS, &followed) == 0 && followed != 0)
 		fprintf(stderr,
 			"Warning: the copies of its followers keep their secrets. Change those before you discard the old one\n");
 	if (rc == CLI_OK && !cli->json)

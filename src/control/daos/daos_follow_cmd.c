@@ -232,6 +232,19 @@ send_record(void *arg, const struct record *record)
 	return rc == 0 && f->batch.bytes >= BATCH_BYTES ? send_batch(f, LINK_RECORDS) : rc;
 }
 
+static int
+check_not_rewound(struct follower *f)
+{
+	daos_epoch_t earlier = 0;
+	int          rc = f->wants_full ? 0 : series_find_rewind(f->coh, f->series, f->metrics.copied_epoch, &earlier);
+
+	if (earlier == 0)
+		return rc;
+	return fail_with(f, -DER_STALE,
+			 "the source has gone back in time, so the copy may have newer data. Save that data, "
+			 "and then start the follower once with --full");
+}
+
 /** Sends the changes since the state that the copy has. Without that snapshot, the copy is cleared and gets all objects. */
 static int
 send_objects(struct follower *f, daos_epoch_t epoch, bool has_files)
@@ -249,8 +262,11 @@ send_objects(struct follower *f, daos_epoch_t epoch, bool has_files)
 	if (rc == -DER_NOTSUPPORTED)
 		return fail_with(f, rc, "engines of the source run an earlier release, and cannot list changes: upgrade them");
 	if (rc == -DER_NONEXIST || rc == -DER_EP_OLD) {
-		log_line(f, "sending the whole container", "");
-		rc = send_batch(f, LINK_CLEAR) ?: export_run(&export, NULL);
+		rc = check_not_rewound(f);
+		if (rc == 0)
+			log_line(f, "sending the whole container", "");
+		if (rc == 0)
+			rc = send_batch(f, LINK_CLEAR) ?: export_run(&export, NULL);
 	} else if (rc == 0 && delta.nr > 0) {
 		export.delta = &delta;
 		rc = export_run(&export, NULL);
@@ -289,20 +305,6 @@ check_losses(struct follower *f, daos_epoch_t epoch)
 			 "and then start the follower once with --full");
 }
 
-/** A source that was restored from old images of its disks has only earlier snapshots than the one that the copy has. */
-static int
-check_not_rewound(struct follower *f)
-{
-	daos_epoch_t newest;
-	int          rc = series_newest(f->coh, f->series, &newest);
-
-	if (rc != 0 || newest == 0 || newest >= f->metrics.copied_epoch || f->wants_full)
-		return rc;
-	return fail_with(f, -DER_STALE,
-			 "the source has gone back in time, so the copy may have newer data. Save that data, "
-			 "and then start the follower once with --full");
-}
-
 /** The source may get another label. But if its successor takes the old one, the metrics would say that this one has a copy. */
 static int
 check_label(struct follower *f, const json_t *settings)
@@ -336,7 +338,7 @@ transfer_once(struct follower *f)
 	json_t      *commit, *settings = json_object();
 	daos_epoch_t epoch = 0;
 	uint64_t     layout = 0;
-	int          rc = check_source(f) ?: check_not_rewound(f) ?: series_add(f->coh, f->series, &epoch);
+	int          rc = check_source(f) ?: series_add(f->coh, f->series, &epoch);
 
 	if (rc == -DER_NOSPACE)
 		rc = fail_with(f, rc, "cannot take a snapshot of the source: its max_snapshot must leave two for the follower");

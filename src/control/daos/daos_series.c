@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/grow.h"
+#include "control/daos/daos_table.h"
 
 #define SNAPS_AT_ONCE 64
 
@@ -51,16 +52,28 @@ series_list(daos_handle_t coh, const char *prefix, struct epoch_list *list)
 }
 
 int
-series_newest(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch)
+series_oldest(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch)
 {
 	struct epoch_list list = {0};
 	int               rc = series_list(coh, prefix, &list);
 
-	*ret_epoch = 0;
-	for (size_t i = 0; i < list.nr; i++)
-		*ret_epoch = MAX_OF(*ret_epoch, list.v[i]);
+	*ret_epoch = list.nr == 0 ? 0 : list.v[0];
+	for (size_t i = 1; i < list.nr; i++)
+		*ret_epoch = MIN_OF(*ret_epoch, list.v[i]);
 	free(list.v);
 	return rc;
+}
+
+int
+series_find_rewind(daos_handle_t coh, const char *prefix, daos_epoch_t base, daos_epoch_t *ret_earlier)
+{
+	daos_epoch_t oldest;
+	int          rc = series_oldest(coh, prefix, &oldest);
+
+	if (rc == 0 && oldest != 0 && oldest < base)
+		rc = snapshot_check(coh, base);
+	*ret_earlier = rc == -DER_NONEXIST && oldest < base ? oldest : 0;
+	return *ret_earlier != 0 ? 0 : rc;
 }
 
 int

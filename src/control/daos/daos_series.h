@@ -15,6 +15,11 @@
 /** Errors: NOSPACE the container has reached its max_snapshot */
 int series_add(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** @ret_epoch is 0 if the series is empty. */
-int series_newest(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch) MUST_CHECK;
+int series_oldest(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch) MUST_CHECK;
+/**
+ * A container that was restored from old images of its disks lacks the snapshot @base, and has an earlier one of the series.
+ * @ret_earlier is that one, or 0.
+ */
+int series_find_rewind(daos_handle_t coh, const char *prefix, daos_epoch_t base, daos_epoch_t *ret_earlier) MUST_CHECK;
 /** Destroys the snapshots of the series, except the one at @keep and those that readers of a copy use. */
 int series_prune(daos_handle_t coh, const char *prefix, daos_epoch_t keep) MUST_CHECK;

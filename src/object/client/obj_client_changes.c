@@ -88,10 +88,14 @@ retry_check(const struct change_list *list, const struct obj_op *op, int last_rc
 	_Atomic uint64_t *gave_up_ns = &obj_client_of(op->obj->cl)->gave_up_ns;
 	/* Another container has just waited in vain, and many may follow. */
 	bool is_impatient = *gave_up_ns != 0 && plat_now_ns() < *gave_up_ns + list->wait_ns;
-	bool is_silent = is_unreachable || lacks_address || (op->retry_nr > 0 && last_rc == -DER_TIMEDOUT) ||
-			 (is_impatient && crt_rank_is_suspect(client_crt(op->obj->cl), rank_of(list)->rank));
+	bool is_silent = is_unreachable || lacks_address || (op->retry_nr > 0 && last_rc == -DER_TIMEDOUT);
 	bool is_late = op->retry_nr > 0 && plat_now_ns() - op->begin_ns > list->wait_ns;
 
+	/* A rank that is only suspect may have the one copy of a block, so the result is unknown without it. */
+	if (!is_silent && is_impatient && crt_rank_is_suspect(client_crt(op->obj->cl), rank_of(list)->rank)) {
+		*gave_up_ns = plat_now_ns();
+		return -DER_CANCELED;
+	}
 	if (!is_silent)
 		return is_late ? -DER_CANCELED : 0;
 	if (silent_nr_with_target(list) <= list->cont->dc_props.redun_fac)

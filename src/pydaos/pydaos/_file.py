@@ -283,7 +283,7 @@ class DaosTransaction(Transaction):  # type: ignore[misc]
 
     def __exit__(self, kind: Any, *rest: Any) -> None:
         kept_nr = self._blocks.pop()
-        if not self._blocks and kept_nr == 0:  # Earlier files are those of start_transaction(), and wait for end_transaction().
+        if not self._blocks and (kind is None or kept_nr == 0):  # A failed block spares the earlier files of start_transaction().
             self.complete(commit=kind is None)
         while kind is not None and len(self.files) > kept_nr:
             if (file := self.files.pop()).mode == 'wb':

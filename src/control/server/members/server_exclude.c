@@ -97,8 +97,9 @@ server_dead_note(struct ms_db *draft, struct ms_member *member, uint32_t by)
 	member->info = ms_db_printf(draft, "found dead by rank %u; self_heal does not exclude it", by);
 }
 
+/** Returns @in_doubt if nobody can tell. */
 static bool
-answers(struct server *srv, uint32_t rank)
+answers(struct server *srv, uint32_t rank, bool in_doubt)
 {
 	Mgmt__PingRankReq     msg = MGMT__PING_RANK_REQ__INIT;
 	struct server_engine *eng;
@@ -111,7 +112,7 @@ answers(struct server *srv, uint32_t rank)
 	msg.rank = rank;
 	if (eng == NULL ||
 	    server_engine_call(eng, DRPC_METHOD_MGMT_PING_RANK, &msg.base, &mgmt__daos_resp__descriptor, 20, &resp) != 0)
-		return true; /* nobody can tell */
+		return in_doubt;
 	alive = ((Mgmt__DaosResp *)resp)->status == 0;
 	protobuf_c_message_free_unpacked(resp, NULL);
 	return alive;
@@ -172,7 +173,7 @@ method_alive(struct server *srv, json_t *req, struct answer *a)
 	ms_db_release(db);
 	if (!is_silent)
 		return 0;
-	rc = answers(srv, look.rank) ? server_change(srv, settle_dead, &look, a) : -DER_AGAIN;
+	rc = answers(srv, look.rank, false) ? server_change(srv, settle_dead, &look, a) : -DER_AGAIN;
 	if (rc != 0 || !look.was_silent)
 		return rc;
 	server_event(srv,
@@ -193,7 +194,7 @@ exclude_dead(struct server *srv, struct answer *a)
 	dead_ranks(srv, &dead);
 	pthread_mutex_unlock(&srv->lock);
 	for (size_t i = 0; i < dead.n; i++) {
-		struct second_look look = {dead.v[i], answers(srv, dead.v[i])};
+		struct second_look look = {dead.v[i], answers(srv, dead.v[i], true)};
 		int                rc = server_change(srv, settle_dead, &look, a);
 
 		if (rc != 0)
