@@ -2,7 +2,7 @@
 """What an operator asks says what is out of reach, promises nothing that is not there, and takes nothing away unasked."""
 import os, shutil, signal, time
 import pytest
-from cluster import Cluster, stopped, wait_until
+from cluster import build, Cluster, stopped, wait_until
 
 
 def refuses(r, *words):
@@ -78,7 +78,8 @@ def test_a_health_check_waits_for_a_host_only_once(is_frozen):
     with Cluster(engines=2, targets=1) as c:
         c.up().pool('tank', '200MB', '--properties=rd_fac:0,self_heal:none', '--nsvc=1')
         c.dmg('system', 'set-prop', 'self_heal:none', check=True)
-        c.run('sh', '-ec', 'for nr in $(seq 257); do daos cont create tank box$nr; done', check=True)
+        c.run('/usr/bin/python3', '-c', 'import pydaos\nfor nr in range(257): pydaos.DCont("tank", f"box{nr}", create=True).close()',
+              env={'PYTHONPATH': str(build / 'python')}, check=True)
         rank = 1 - c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_ldr']
         engine = c.engine_pid(rank)
         if is_frozen:
