@@ -27,6 +27,7 @@
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
  * when that pass is over what finds none fails. So does at once what finds none when nothing has
  * changed since such a pass. Before it fails, the oldest history on the target gives way (cont_tgt_history.c).
+ * A target that is still catching up can reclaim none of that, so there the change fails and the history stays.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>

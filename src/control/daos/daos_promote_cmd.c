@@ -25,9 +25,9 @@ report_promotion(struct cli *cli, const struct cont_copy_df *state)
 static bool
 may_lack_data(const struct standby *copy)
 {
-	bool has_suffered, is_open;
+	bool is_damaged, is_open;
 
-	return standby_has_suffered(copy, &has_suffered) != 0 || has_suffered ||
+	return standby_is_damaged(copy, &is_damaged) != 0 || is_damaged ||
 	       salvage_doubts_source(copy->coh, copy->state.snapshot, &is_open) != 0 || is_open;
 }
 
@@ -37,7 +37,7 @@ promote_copy(struct cli *cli, struct standby *copy)
 {
 	struct daos_cli *s = cli->data;
 	char             uuid[UUID_STR_LEN];
-	bool             has_suffered;
+	bool             is_damaged;
 	int              rc = standby_peek(s->poh, s->cont, &copy->state, copy->uuid);
 
 	if (rc == -DER_BUSY)
@@ -59,10 +59,10 @@ promote_copy(struct cli *cli, struct standby *copy)
 				s->cont);
 	if (rc == 0 && copy->has_files && obj_check_secret(copy->coh) == -DER_NO_PERM)
 		return cli_fail(cli, CLI_FAILED, -DER_NO_PERM, "container %s is encrypted, and " SECRET_IS_WRONG, s->cont);
-	has_suffered = rc == 0 && may_lack_data(copy);
+	is_damaged = rc == 0 && may_lack_data(copy);
 	if (rc == 0)
 		rc = standby_promote(copy);
-	if (rc == 0 && has_suffered)
+	if (rc == 0 && is_damaged)
 		return cli_fail(cli, CLI_FAILED, -DER_DATA_LOSS,
 				"container %s is writable, but may lack data of its source, because its pool has accepted a loss. "
 				"Run `daos container list-damaged`",

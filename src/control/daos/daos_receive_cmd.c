@@ -226,7 +226,7 @@ commit_transfer(struct receiver *r, json_t *commit)
 	daos_epoch_t snapshot = r->copy.state.snapshot;
 	json_int_t   epoch;
 	json_t      *settings;
-	bool         may_lack, has_suffered = false;
+	bool         may_lack, is_damaged = false;
 	int          rc = json_unpack(commit, "{s:I, s:o}", "epoch", &epoch, "settings", &settings) == 0 ? 0 : -DER_PROTO;
 
 	if (rc == 0 && r->phase == PHASE_WRITING)
@@ -236,8 +236,8 @@ commit_transfer(struct receiver *r, json_t *commit)
 	if (rc == 0)
 		rc = table_may_lack_objects(r->copy.coh, &may_lack) ?: (may_lack ? -DER_RF : 0);
 	if (rc == 0 && !r->is_full)
-		rc = standby_has_suffered(&r->copy, &has_suffered);
-	if (has_suffered)
+		rc = standby_is_damaged(&r->copy, &is_damaged);
+	if (is_damaged)
 		return refuse_follower(r, -DER_DATA_LOSS,
 				       "a loss has hit the copy. Run `daos container accept-loss` on it, "
 				       "and then start the follower once with --full");

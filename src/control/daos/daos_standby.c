@@ -94,13 +94,13 @@ standby_open(struct standby *copy, const char *cont, unsigned flags)
 }
 
 int
-standby_has_suffered(const struct standby *copy, bool *ret_has)
+standby_is_damaged(const struct standby *copy, bool *ret_is)
 {
 	uint64_t examined = copy->state.snapshot;
 	char     path[1];
 	int      rc = dfs_find_lost_file(copy->poh, copy->coh, copy->state.snapshot, &examined, path, sizeof(path));
 
-	*ret_has = rc == ENODATA || examined > copy->state.snapshot;
+	*ret_is = rc == ENODATA || examined > copy->state.snapshot;
 	return rc == ENODATA ? 0 : daos_errno2der(rc);
 }
 

@@ -34,7 +34,7 @@ int standby_clear(const struct standby *copy) MUST_CHECK;
 int standby_repair(const struct standby *copy) MUST_CHECK;
 
 /** Has its pool accepted a loss that concerns the copy, since the last complete snapshot? It may then differ from the source. */
-int standby_has_suffered(const struct standby *copy, bool *ret_has) MUST_CHECK;
+int standby_is_damaged(const struct standby *copy, bool *ret_is) MUST_CHECK;
 /** Takes a snapshot that the caller can then record in the state. */
 int standby_snapshot(const struct standby *copy, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Destroys the snapshots that neither the state nor a reader needs. */
