@@ -38,6 +38,7 @@ struct sweep {
 	time_t                now;
 	time_t                bucket_arrival;
 	json_t               *due;
+	int                   first_error; /**< the next pass tries again */
 	struct {
 		daos_obj_id_t    oid;
 		time_t           arrival;
@@ -52,6 +53,15 @@ struct tally {
 	/** The first version that has the age of NoncurrentDays, or "". All older ones have been noncurrent for that long. */
 	char witness[S3_VERSION_BYTES];
 };
+
+/** Returns @rc. It is no error if another client has changed the object or the rules, or if a retention keeps the object. */
+static int
+note_result(struct sweep *s, int rc)
+{
+	if (s->first_error == 0 && rc != ENOENT && rc != ESTALE && rc != ECANCELED && rc != RULES_CHANGED)
+		s->first_error = rc;
+	return rc;
+}
 
 /* ---- the rule ---- */
 
@@ -136,7 +146,7 @@ is_path_expired(struct sweep *s, const char *key, const struct s3_object *obj)
 		s->dir.stamping = S3_STAMPS_WRITE;
 		rc = s3_arrival_of_path(s->b, NULL, key, obj->st.st_ino, s->dir.stamping, &s->dir.arrival);
 	}
-	s->dir.oid = rc == 0 ? dir_oid : DAOS_OBJ_NIL;
+	s->dir.oid = note_result(s, rc) == 0 ? dir_oid : DAOS_OBJ_NIL;
 	return rc == 0 && is_expired(s, s->dir.arrival);
 }
 
@@ -167,7 +177,8 @@ look_at(void *arg, const struct s3_list_item *item)
 
 	if (item->folder)
 		return 0;
-	if (s3_version_each(k.s->b, item, look_at_version, &k) == 0 && k.marker != NULL && k.tally.version_nr == 1)
+	if (note_result(k.s, s3_version_each(k.s->b, item, look_at_version, &k)) == 0 && k.marker != NULL &&
+	    k.tally.version_nr == 1)
 		json_array_append(k.s->due, k.marker);
 	json_decref(k.marker);
 	return json_array_size(k.s->due) >= REMOVE_AT ? S3_LIST_STOP : 0;
@@ -308,13 +319,13 @@ remove_entry(const struct sweep *s, const json_t *entry)
 
 /** false: the owner has changed the rules meanwhile. */
 static bool
-remove_due(const struct sweep *s)
+remove_due(struct sweep *s)
 {
 	json_t *entry;
 	size_t  i;
 
 	json_array_foreach(s->due, i, entry)
-		if (remove_entry(s, entry) == RULES_CHANGED)
+		if (note_result(s, remove_entry(s, entry)) == RULES_CHANGED)
 			return false;
 	return true;
 }
@@ -344,17 +355,17 @@ abort_uploads(struct sweep *s)
 	json_t *list, *u;
 	size_t  i;
 
-	if (s->rule->abort_days == 0 || s3_upload_list(s->b, &list) != 0)
+	if (s->rule->abort_days == 0 || note_result(s, s3_upload_list(s->b, &list)) != 0)
 		return;
 	json_array_foreach(list, i, u)
-		if (is_upload_due(s, u, 0) &&
-		    s3_upload_remove(s->b, json_string_value(json_object_get(u, "id")), confirm_upload, s) == RULES_CHANGED)
+		if (is_upload_due(s, u, 0) && note_result(s, s3_upload_remove(s->b, json_string_value(json_object_get(u, "id")),
+									      confirm_upload, s)) == RULES_CHANGED)
 			break;
 	json_decref(list);
 }
 
 static void
-apply_rule(struct sweep *s)
+apply_rule(struct sweep *s, unsigned nr)
 {
 	char                after[S3_KEY_MAX + 1] = "";
 	const char         *prefix = s->rule->prefix;
@@ -362,12 +373,13 @@ apply_rule(struct sweep *s)
 		.prefix = prefix, .delimiter = "", .after = after, .max = UINT32_MAX, .versions = true, .skips_lost = true};
 	bool                more = true;
 
+	s->first_error = 0;
 	abort_uploads(s);
 	while (more) {
 		const char *last;
 
 		s->due = json_array();
-		if (s3_list(s->b, &args, look_at, s, &more) != 0)
+		if (note_result(s, s3_list(s->b, &args, look_at, s, &more)) != 0)
 			more = false;
 		last = json_string_value(json_array_get(json_array_get(s->due, json_array_size(s->due) - 1), DUE_KEY));
 		more = remove_due(s) && more && last != NULL;
@@ -375,6 +387,9 @@ apply_rule(struct sweep *s)
 			snprintf(after, sizeof(after), "%s", last);
 		json_decref(s->due);
 	}
+	if (s->first_error != 0)
+		fprintf(stderr, "daos_s3: bucket %s: lifecycle rule %u is applied only in part: %s. The next pass tries again\n",
+			s->b->name, nr, strerror(s->first_error));
 }
 
 /** Earlier releases stored rules that are refused today. These delete nothing. */
@@ -387,15 +402,18 @@ apply_rules(struct s3_pool *pool, struct s3_bucket *b, time_t now)
 	struct s3_xml *doc = s3_xml_read(json_string_value(s.lifecycle), json_string_length(s.lifecycle), "LifecycleConfiguration");
 	char           why[256];
 	unsigned       nr = 0;
-	bool           is_dated = doc != NULL && s3_arrival_of_bucket(b, S3_STAMPS_WRITE, &s.bucket_arrival) == 0;
+	int            rc = doc == NULL ? 0 : s3_arrival_of_bucket(b, S3_STAMPS_WRITE, &s.bucket_arrival);
 
-	for (const struct s3_xml *x = s3_xml_child(doc, "Rule"); is_dated && x != NULL; x = s3_xml_next(x)) {
+	if (rc != 0)
+		fprintf(stderr, "daos_s3: bucket %s: the lifecycle rules are not applied: %s. The next pass tries again\n", b->name,
+			strerror(rc));
+	for (const struct s3_xml *x = s3_xml_child(doc, "Rule"); rc == 0 && x != NULL; x = s3_xml_next(x)) {
 		nr++;
 		if (!s3_rule_read(x, &rule, why, sizeof(why)))
 			fprintf(stderr, "daos_s3: bucket %s: lifecycle rule %u is not applied: %s. Put the lifecycle again\n",
 				b->name, nr, why);
 		else if (rule.enabled)
-			apply_rule(&s);
+			apply_rule(&s, nr);
 	}
 	s3_xml_free(doc);
 	json_decref(config);

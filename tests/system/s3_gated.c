@@ -7,10 +7,12 @@
  *     read.NAME                     It reads a directory entry.
  *     delete.NAME                   It is about to begin the transaction that deletes a key with that last name.
  *     remove.NAME, mark.NAME        A transaction has done its reads, and removes the file or sets an attribute of it.
+ *     fail.NAME                     Not a gate: the deletion of a key with that last name fails with EIO.
  *     time                          Not a gate: time() returns the modification time of this file, and the pool confirms it.
  *
  * A thread that finds its gate appends a byte to it, and waits until the test has unlocked the file.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,9 +99,12 @@ int
 __wrap_s3_commit_delete(struct s3_change *c)
 {
 	const char *slash = strrchr(c->key, '/');
+	const char *name = slash == NULL ? c->key : slash + 1;
+	char        path[PATH_MAX];
 
-	pass_gate("delete", slash == NULL ? c->key : slash + 1);
-	return __real_s3_commit_delete(c);
+	pass_gate("delete", name);
+	snprintf(path, sizeof(path), "%s/fail.%s", getenv("S3_GATES"), name);
+	return access(path, F_OK) == 0 ? EIO : __real_s3_commit_delete(c);
 }
 
 time_t

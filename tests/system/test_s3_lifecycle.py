@@ -136,9 +136,9 @@ def test_objects_that_are_brought_back_get_their_whole_time_again(site, way):
         c.daos('cont' if way == 'clone' else 'fs', way, '--src', f'daos://tank/{b}', '--dst', f'daos://tank/{back}', check=True)
     if way == 'restore':
         c.daos('cont', 'restore', 'tank', back, '--from', c.dir / b, check=True)
-    with GatedGateway(c).apply_rules(later):
+    with GatedGateway(c).apply_rules(later) as g:
         wait_for_pass(site, b)
-        assert site.keys_of(b) == uploads_of(site, b) == []
+        assert site.keys_of(b) == uploads_of(site, b) == [], c.console(g.name)
         if way == 'rollback':
             c.daos('cont', 'rollback', 'tank', b, '--snap', 'good', '--evict', check=True)
             wait_until('the bucket is open again', lambda: site.send('GET', f'/{b}').status == 200)
@@ -148,6 +148,19 @@ def test_objects_that_are_brought_back_get_their_whole_time_again(site, way):
             site.put(back, 'zz')
             wait_for_pass(site, back)
     assert site.keys_of(back) == ['empty', 'folder/k'] and len(uploads_of(site, back)) == 1
+
+
+def test_a_deletion_that_fails_is_logged_and_tried_again(site):
+    b = site.bucket('k', 'other')
+    set_rules(site, b, EXPIRE)
+    with GatedGateway(site.c) as g:
+        (g.dir / 'fail.k').touch()
+        g.apply_rules(ageing())
+        wait_for_pass(site, b)
+        assert site.keys_of(b) == ['k']
+        assert f'bucket {b}: lifecycle rule 1 is applied only in part: Input/output error' in site.c.console(g.name)
+        (g.dir / 'fail.k').unlink()
+        wait_until('the object has expired', lambda: not site.keys_of(b))
 
 
 # ---- changes during a pass ----
