@@ -130,6 +130,36 @@ def test_a_boot_does_not_found_a_system():
         assert c.set_up_storage(0, 'init')['ranks'] == [0]
 
 
+def test_a_boot_before_the_mount_makes_no_new_rank():
+    with Installed(hosts=2, disk='300MiB', targets=1) as c:
+        c.up().stop('server1')
+        state, disk = c.state_of(1), c.disks_of(1)[0]
+        for path in state, disk:
+            path.rename(f'{path}.unmounted')
+        state.mkdir()
+
+        def boot():
+            c.start_server(1)
+            wait_until('the host has decided', lambda: 'engine 0:' in c.console('server1').rsplit('listening on')[-1])
+            assert 'mount it' in c.console('server1').rsplit('listening on')[-1] and not disk.exists()
+        boot()
+        c.stop('server1')
+        with pytest.raises(AssertionError, match='has not joined.*mount it'):
+            c.set_up([*c.on_host(1), 'daos_server', 'join', c.token('storage')], 'daos_server', boot)
+        c.stop('server1')
+        shutil.rmtree(state)
+        for path in state, disk:
+            os.rename(f'{path}.unmounted', path)
+        c.start_again(1)
+        assert list(members(c)) == [0, 1] and c.rank_of(1) == 1
+
+        c.stop('server1')  # This time the storage is lost.
+        shutil.rmtree(state)
+        disk.unlink()
+        wait_until('the system misses the rank', lambda: c.joined() == 1)
+        assert c.set_up_storage(1, 'join', c.token('storage'), '--replace', '1')['ranks'] == [1]
+
+
 def test_an_emptied_first_host_returns_to_its_system():
     with Renumbered() as c:
         c.up().pool('tank', '300MB', '--properties=rd_fac:1')

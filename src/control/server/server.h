@@ -85,12 +85,13 @@ struct ctl_admission;
 struct status_cache;
 struct server {
 	struct server_config   *cfg;
+	const char              *config_path;
 	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
 	_Atomic uint32_t         agent_key_serial; /**< of the last agent key that this server has issued */
 	pthread_mutex_t         lock;
 	pthread_cond_t          changed;   /**< any engine's state, or quit */
 	bool                    quit;
-	bool                    formats; /**< storage that is not formatted is, when the server has started */
+	bool                     formats; /**< server_auto_format() runs when the server has started */
 	struct server_engine   *engines;
 	struct server_engine    elsewhere; /**< stands for those of other hosts (server_relay.h) */
 	char                    addr[300]; /**< "host:port" as others reach it */
@@ -207,8 +208,8 @@ int  method_storage_replace(struct server *srv, json_t *req, struct answer *a);
 /** {"path", "old", "force"}: both of the above in one call. "old" is a UUID or a path; by default it is the only faulty disk. */
 int  method_storage_replace_disk(struct server *srv, json_t *req, struct answer *a);
 
-/** Format those that are not, and start them. */
-void server_auto_format(struct server *srv);
+/** Format those that are not, and start them. Unless @is_ordered, they only say why they wait. */
+void server_auto_format(struct server *srv, bool is_ordered);
 
 /* ---- server_host.c ---- */
 int  method_hardware_scan(struct server *srv, json_t *req, struct answer *a);

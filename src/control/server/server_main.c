@@ -49,7 +49,7 @@
 
 enum start_mode {
 	START_PLAIN, /**< the server waits for `dmg storage format` */
-	START_BOOT,  /**< with a configuration that was generated earlier: it formats storage, but only for a system that exists */
+	START_BOOT,  /**< with a configuration that was generated earlier: it formats only by an order, for a system that exists */
 	START_FOUNDING, /**< it formats storage, and may begin a new system */
 };
 
@@ -256,9 +256,10 @@ await_engines(struct server *srv)
 }
 
 static int
-serve(struct server_config *cfg, enum start_mode mode)
+serve(struct server_config *cfg, const char *config_path, enum start_mode mode)
 {
-	struct server srv = {.cfg = cfg, .formats = mode != START_PLAIN, .wake_fd = -1};
+	struct server srv = {.cfg = cfg, .config_path = config_path, .formats = mode != START_PLAIN, .wake_fd = -1};
+	bool          is_ordered = mode == START_FOUNDING || server_format_order_stands(config_path);
 	sigset_t      set;
 	int           sig, rc;
 
@@ -281,7 +282,7 @@ serve(struct server_config *cfg, enum start_mode mode)
 			   cfg->transport_config.allow_insecure ? " without certificates" : "", cfg->engines_count,
 			   cfg->engines_count == 1 ? "" : "s", server_ms_is_here(&srv) ? "; has the system database" : "");
 		if (srv.formats) { /* who waits for the start can make a pool then */
-			server_auto_format(&srv);
+			server_auto_format(&srv, is_ordered);
 			await_engines(&srv);
 		}
 		ctl_notify_ready();
@@ -383,7 +384,7 @@ start_with(struct cli *cli, const char *path)
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "log file %s cannot be opened", cfg->control_log_file ? cfg->control_log_file : "");
 	curl_global_init(CURL_GLOBAL_DEFAULT);
-	rc = serve(cfg, mode);
+	rc = serve(cfg, path, mode);
 	if (rc != 0)
 		rc = cli_fail(cli, CLI_FAILED, rc, "cannot start: %s", d_errdesc(rc));
 	clearerr(stdout); /* a lost message is not a failure of a daemon */

@@ -30,6 +30,7 @@
 #include "control/server/pools/server_pool_service.h"
 #include "control/server/server_relay.h"
 #include "control/server/members/server_remove.h"
+#include "control/server/setup/server_auto.h"
 #include "control/server/setup/server_import.h"
 #include "control/server/setup/server_renew.h"
 #include "control/server/setup/server_token.h"
@@ -166,6 +167,7 @@ reset_format(struct server *srv, json_t *req, struct answer *a)
 {
 	json_t  *results = json_array();
 	char     error[1024];
+	bool     is_erased = true;
 	uint32_t i;
 	int      rc;
 
@@ -187,7 +189,10 @@ reset_format(struct server *srv, json_t *req, struct answer *a)
 		json_array_append_new(results, json_pack("{s:s, s:I, s:s, s:b, s:s, s:s}", "addr", srv->addr, "rank",
 							 (json_int_t)rank, "action", "reset format", "errored", rc != 0, "msg",
 							 error, "state", engine_state_name(eng->state)));
+		is_erased = is_erased && rc == 0;
 	}
+	if (is_erased && srv->formats && server_format_order_give(srv->config_path, error, sizeof(error)) != 0)
+		server_say("WARNING: %s; the storage waits for `dmg storage format`", error);
 	a->response = json_pack("{s:o}", "results", results);
 	return 0;
 }

@@ -188,9 +188,7 @@ def lose_disk(life, host, dice):
     system.make_blank(system.disk_of(host))
     yield
     wait_until('the system misses the rank', lambda: system.joined() == len(system.members) - 1, 120)
-    system.formats_by_itself = False  # That would make it a new rank.
     system.start_server(host)
-    system.formats_by_itself = True
     wait_until('the host finds its system', lambda: 'Joined' in system.dmg('-l', address(host), 'system', 'query').out, 120)
     system.dmg('-l', address(host), 'storage', 'format', '--replace', check=True, timeout=300)
 

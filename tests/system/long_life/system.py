@@ -28,10 +28,7 @@ class System(WrongClocks, Installed):
     def __init__(self, hosts, targets):
         super().__init__(hosts=hosts, spares=HOSTS_MAX - hosts, disk=DISK, targets=targets)
         self.members, self.spares = list(range(hosts)), list(range(hosts, HOSTS_MAX))
-        self.new_disks, self.formats_by_itself = {}, True
-
-    def server_command(self, i):
-        return [word for word in super().server_command(i) if word != '--auto' or self.formats_by_itself]
+        self.new_disks = {}
 
     def disk_of(self, host):
         return self.new_disks.get(host, self.disks_of(host)[0])

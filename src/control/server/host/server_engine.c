@@ -32,6 +32,7 @@
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/server_relay.h"
+#include "control/server/setup/server_auto.h"
 #include "control/server/setup/server_import.h"
 #include "control/server/members/server_witness.h"
 #include "control/server/sysdb/server_own_system.h"
@@ -416,10 +417,12 @@ join_engine(struct server_engine *eng)
 	Mgmt__SetRankReq  set_rank = MGMT__SET_RANK_REQ__INIT;
 	Mgmt__Empty       empty = MGMT__EMPTY__INIT;
 	struct answer     a = {0};
-	char              uuid[37];
+	char              uuid[37], why[1024];
 	json_t           *req;
 	int               rc;
 
+	if (server_format_order_end(srv->config_path, why, sizeof(why)) != 0)
+		server_say("WARNING: %s", why);
 	uuid_unparse_lower(eng->uuid, uuid);
 	req = join_request(eng, uuid);
 	rc = server_ms_call(srv, "system/join", req, &a);

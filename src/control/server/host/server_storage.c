@@ -451,8 +451,19 @@ format_engine(struct server_engine *eng, bool force, bool replace, char *error, 
 	return 0;
 }
 
+static void
+explain_no_format(const struct server_engine *eng, char *error, size_t error_bytes)
+{
+	snprintf(error, error_bytes,
+		 "nothing was formatted: this host was set up earlier, but %s has no superblock. If that folder is not mounted, "
+		 "mount it, and restart daos_server. If only the folder is lost, run `daos_server storage recover`. For blank "
+		 "disks, "
+		 "run `dmg -l %s storage format`, with --replace to keep the rank",
+		 server_ram_tier(eng->cfg)->scm_mount, eng->srv->addr);
+}
+
 void
-server_auto_format(struct server *srv)
+server_auto_format(struct server *srv, bool is_ordered)
 {
 	char     error[1024];
 	uint32_t i;
@@ -464,8 +475,10 @@ server_auto_format(struct server *srv)
 		pthread_mutex_lock(&srv->lock);
 		wanted = eng->state == ENGINE_AWAIT_FORMAT;
 		pthread_mutex_unlock(&srv->lock);
-		if (!wanted || format_engine(eng, false, false, error, sizeof(error)) == 0)
+		if (!wanted || (is_ordered && format_engine(eng, false, false, error, sizeof(error)) == 0))
 			continue;
+		if (!is_ordered)
+			explain_no_format(eng, error, sizeof(error));
 		server_say("engine %u: %s", eng->idx, error);
 		pthread_mutex_lock(&srv->lock);
 		snprintf(eng->error, sizeof(eng->error), "%.*s", (int)sizeof(eng->error) - 1, error);

@@ -33,6 +33,7 @@
 #include "platform/platform_cgroup.h"
 
 #define OURS          "# Written by `daos_server start --auto`, which formats the storage below if it is not formatted."
+#define ORDER_SUFFIX  ".format"
 #define ALONE         "# It is for this host alone"
 #define DEVICES_MAX   15 /* each is a tier, and an engine has at most 16 with that of class ram */
 #define DATABASE      "engine0/daos_system.json"
@@ -388,7 +389,7 @@ print_imported(FILE *f, const struct plan *p)
 static void
 print_server(FILE *f, const struct plan *p)
 {
-	fputs(OURS "\n", f);
+	fputs(OURS "\n# Once this host has joined, that needs `dmg storage format`.\n", f);
 	if (p->wanted->system != NULL)
 		ctl_join_print_settings(f, p->wanted->system);
 	else
@@ -465,6 +466,16 @@ make_certs(const struct plan *p, char *error, size_t bytes)
 }
 
 static int
+write_order(const char *config, char *error, size_t bytes)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s" ORDER_SUFFIX, config);
+	return ctl_new_file_write(path, 0644, "While this file exists, `daos_server start --auto` formats blank storage.\n", error,
+				  bytes);
+}
+
+static int
 write_files(const struct server_auto *a, const struct plan *p, char *error, size_t bytes)
 {
 	char path[PATH_MAX];
@@ -476,6 +487,8 @@ write_files(const struct server_auto *a, const struct plan *p, char *error, size
 	snprintf(path, sizeof(path), "%s/daos_control.yml", p->dir);
 	if (rc == 0 && !p->is_etc && access(path, F_OK) != 0)
 		rc = write_file(path, print_control, p, error, bytes);
+	if (rc == 0 && a->imported == NULL)
+		rc = write_order(a->config, error, bytes);
 	return rc != 0 ? rc : write_file(a->config, print_server, p, error, bytes);
 }
 
@@ -538,6 +551,41 @@ server_auto_prepare(const struct server_auto *a, bool *ret_ours, char *error, si
 	free(p);
 	*ret_ours = rc == 0;
 	return rc;
+}
+
+int
+server_format_order_give(const char *config, char *error, size_t error_bytes)
+{
+	bool is_ours = false;
+	int  rc = check_there(&(struct server_auto){.config = config}, &is_ours, error, error_bytes);
+
+	return rc == 0 && is_ours ? write_order(config, error, error_bytes) : rc;
+}
+
+bool
+server_format_order_stands(const char *config)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s" ORDER_SUFFIX, config);
+	return access(path, F_OK) == 0;
+}
+
+int
+server_format_order_end(const char *config, char *error, size_t error_bytes)
+{
+	char path[PATH_MAX];
+	int  err;
+
+	if (!server_format_order_stands(config))
+		return 0;
+	snprintf(path, sizeof(path), "%s" ORDER_SUFFIX, config);
+	err = unlink(path) == 0 || errno == ENOENT ? d_file_sync_name(path) : errno;
+	if (err == 0)
+		return 0;
+	return fail(error, error_bytes, -DER_IO,
+		    "cannot remove %s: %s. Remove it, or a start will format new storage in a folder that is not mounted", path,
+		    strerror(err));
 }
 
 /** Such a database holds nothing that the disks lack. */

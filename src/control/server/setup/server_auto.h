@@ -24,10 +24,17 @@ struct server_auto {
 /**
  * Write @config with what it needs, if it does not exist: certificates in a folder `certs` beside it; elsewhere than in /etc/daos
  * also daos_agent.yml and daos_control.yml, and all state below the same folder.
- * @ret_ours: this has written @config, now or earlier, so its storage is to be formatted if it is not.
+ * @ret_ours: this has written @config, now or earlier. A new one comes with the order to format its storage.
  * Errors: INVAL | EXIST there is something on the storage, or another one is configured | NO_PERM | NOSPACE; @error says what to do
  */
 int server_auto_prepare(const struct server_auto *a, bool *ret_ours, char *error, size_t error_bytes) MUST_CHECK;
+/**
+ * A folder that is not mounted yet looks like new storage. So a start formats only by an order, which lasts until an engine joins.
+ * It is a file beside @config, where no mount of the storage can hide it. A hand-written configuration gets none.
+ */
+int  server_format_order_give(const char *config, char *error, size_t error_bytes) MUST_CHECK;
+bool server_format_order_stands(const char *config);
+int  server_format_order_end(const char *config, char *error, size_t error_bytes) MUST_CHECK;
 /** Checks the storage as server_auto_prepare() does, and also that it holds no engine of another system. It writes no file. */
 int server_auto_check_unused(const struct server_auto *a, char *error, size_t error_bytes) MUST_CHECK;
 /** Copies the first path of a list, and returns the rest, or NULL. A comma is part of a name if the whole text exists as a path. */

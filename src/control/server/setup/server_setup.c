@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The commands write daos_server.yml (server_auto.h), and start the server, which formats blank storage. Each step keeps the
+ * The commands write daos_server.yml (server_auto.h), and start the server, which formats new storage. Each step keeps the
  * result of an earlier run, so a command that failed or was interrupted can be repeated.
  */
 #include "control/server/setup/server_setup.h"
@@ -175,16 +175,20 @@ write_client_configs(struct setup *s)
 	return rc;
 }
 
-/** A server formats only at its start. So it has to start again if an earlier run of the command left it without a format. */
-static int
-stop_unformatted_server(struct setup *s)
+static bool
+lacks_superblock(const struct setup *s)
 {
 	char superblock[4200];
 
 	snprintf(superblock, sizeof(superblock), "%s/superblock.json", server_ram_tier(&s->cfg->engines[0])->scm_mount);
-	if (s->cfg->engines_count > 1 || !d_file_is_absent(superblock))
-		return 0;
-	return ctl_service_stop(CTL_SERVICE_SERVER, s->why);
+	return d_file_is_absent(superblock);
+}
+
+/** A server formats only at its start. So it has to start again if an earlier run of the command left it without a format. */
+static int
+stop_unformatted_server(struct setup *s)
+{
+	return s->cfg->engines_count == 1 && lacks_superblock(s) ? ctl_service_stop(CTL_SERVICE_SERVER, s->why) : 0;
 }
 
 static int
@@ -315,6 +319,20 @@ create_token(struct setup *s, enum ctl_token_role role, const char *key)
 	return rc;
 }
 
+/** A new system needs a format, also if the configuration remains from an earlier one. */
+static int
+found_system(struct setup *s)
+{
+	char db[4200];
+	bool had_db;
+	int  rc;
+
+	snprintf(db, sizeof(db), "%s/daos_system.json", server_db_dir(s->cfg));
+	had_db = !d_file_is_absent(db);
+	rc = server_ms_found(s->cfg, s->why);
+	return rc != 0 || had_db || d_file_is_absent(db) ? rc : server_format_order_give(CONFIG_PATH, s->why, sizeof(s->why));
+}
+
 static int
 init_steps(struct setup *s)
 {
@@ -326,7 +344,7 @@ init_steps(struct setup *s)
 		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
 	rc = d_file_is_absent(CONFIG_PATH) ? create_system(s) : open_system(s);
 	if (rc == 0)
-		rc = server_ms_found(s->cfg, s->why);
+		rc = found_system(s);
 	if (rc == 0)
 		rc = enter_service(s);
 	if (rc == 0)
@@ -448,6 +466,8 @@ join_steps(struct setup *s)
 		rc = server_rank_claim_drop(s->cfg, s->why);
 	if (rc == 0 && cli_has(s->cli, "replace"))
 		rc = server_replace_ask(s->cfg, s->replaced_rank, cli_has(s->cli, "force"), s->why);
+	if (rc == 0 && cli_has(s->cli, "replace") && lacks_superblock(s))
+		rc = server_format_order_give(CONFIG_PATH, s->why, sizeof(s->why));
 	if (rc == 0)
 		rc = enter_service(s);
 	if (rc == 0 && cli_has(s->cli, "replace"))

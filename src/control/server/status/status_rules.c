@@ -372,6 +372,7 @@ advise_format(struct verdict *v, const struct status_engine *eng)
 			"database\" in the manual.");
 		return;
 	}
+	add_advice(v, "If its folder is not mounted, mount it, and restart the server on %s.", eng->host->name);
 	add_advice(v, "If its disks are intact, stop the server on %s, run `daos_server storage recover`, and start the server.",
 		   eng->host->name);
 	add_advice(v, "If it has new disks, run `dmg -l %s storage format --replace`.", eng->host->addr);
