@@ -6,6 +6,9 @@
  *
  *   - of a write to a file with write-back, pages that are written in part. It writes back whole pages, so another program that
  *     writes the rest of such a page at the same time would bring the old bytes back.
+ *
+ * The highest stored chunk gives a file its size. So a write stores its chunks beyond the end one after the other: wherever it
+ * stops, no chunk is missing within the size.
  */
 #include "intercept/il_io.h"
 
@@ -72,18 +75,24 @@ part_failed(struct call *c)
 }
 
 static bool
-part_by_kernel(struct call *c, size_t end)
+part_by_kernel_with(struct call *c, size_t end, int flags)
 {
 	ssize_t bytes;
 
 	if (c->done == end)
 		return true;
 	part_select(c, end);
-	bytes = (c->write ? pwritev : preadv)(c->fd, c->part, c->part_nr, c->offset + (off_t)c->done);
+	bytes = (c->write ? pwritev2 : preadv2)(c->fd, c->part, c->part_nr, c->offset + (off_t)c->done, flags);
 	if (bytes < 0)
 		return part_failed(c);
 	c->done += (size_t)bytes;
 	return c->done == end;
+}
+
+static bool
+part_by_kernel(struct call *c, size_t end)
+{
+	return part_by_kernel_with(c, end, 0);
 }
 
 /** With write-back the kernel takes the time of an open file from no one but its writers. Setting it costs as much as a write. */
@@ -163,35 +172,84 @@ part_admit(struct call *c, size_t end)
 	return rc == 0;
 }
 
+/** Where the step of a write ends that begins at what is done. It has at most one chunk that makes the file longer. */
+static size_t
+step_end(const struct call *c, size_t end)
+{
+	uint64_t chunk_bytes = il_client_store()->chunk_bytes(c->file->object);
+	uint64_t new_from = MAX_OF((uint64_t)c->offset + c->done, (uint64_t)c->stx.stx_size);
+
+	return MIN_OF(end, (size_t)(new_from - new_from % chunk_bytes + chunk_bytes - (uint64_t)c->offset));
+}
+
+static void
+client_failed(const struct call *c, int error)
+{
+	il_report_fault(c->write ? "a write failed" : "a read failed", strerror(error));
+	il_file_forget(c->fd);
+}
+
+/** The mount may free space. Its buffer would accept the chunk that does not fit, and store those behind it. */
+static bool
+write_without_space(struct call *c, size_t end)
+{
+	while (c->done < end)
+		if (!part_by_kernel_with(c, step_end(c, end), RWF_DSYNC))
+			return false;
+	return true;
+}
+
+static bool
+write_by_client(struct call *c, size_t end)
+{
+	size_t from = c->done, bytes;
+	int    rc = 0;
+
+	if (c->file->write_back)
+		mtime_keep_up(c);
+	while (rc == 0 && c->done < end) {
+		part_select(c, il_options.unordered ? end : step_end(c, end));
+		rc = il_client_store()->transfer(c->file->object, true, c->part, c->part_nr, c->offset + (off_t)c->done, &bytes);
+		c->done += rc == 0 ? bytes : 0;
+	}
+	if (c->done > from && !mount_tell(c, c->offset + (off_t)from, c->done - from)) {
+		c->done = from;
+		return part_failed(c);
+	}
+	if (rc == 0) {
+		il_report_call(true, c->bytes);
+		return true;
+	}
+	client_failed(c, rc);
+	return rc == ENOSPC ? write_without_space(c, end) : part_by_kernel(c, end);
+}
+
+static bool
+read_by_client(struct call *c, size_t end)
+{
+	size_t bytes = 0;
+	int    rc = il_client_store()->transfer(c->file->object, false, c->part, c->part_nr, c->offset + (off_t)c->done, &bytes);
+
+	if (rc != 0) {
+		client_failed(c, rc);
+		return part_by_kernel(c, end);
+	}
+	c->error = il_file_confirm_read(c->file, c->fd);
+	if (c->error != 0)
+		return false;
+	il_report_call(false, c->bytes);
+	c->done += bytes;
+	return part_by_kernel(c, end); /* after a short read, only the mount knows whether the file ends here or was removed */
+}
+
 static bool
 part_by_client(struct call *c, size_t end)
 {
-	off_t  offset = c->offset + (off_t)c->done;
-	size_t bytes = 0;
-	int    rc;
+	bool is_admitted = c->write && c->done == 0; /* by call_run(), and no part has made a page dirty since */
 
-	if (c->write && c->done == 0) /* call_run() has admitted it, and no part has made a page dirty since */
-		part_select(c, end);
-	else if (!part_admit(c, end))
+	if (!is_admitted && !part_admit(c, end))
 		return c->error == 0 && part_by_kernel(c, end);
-	if (c->write && c->file->write_back)
-		mtime_keep_up(c);
-	rc = il_client_store()->transfer(c->file->object, c->write, c->part, c->part_nr, offset, &bytes);
-	if (rc != 0) {
-		il_report_fault(c->write ? "a write failed" : "a read failed", strerror(rc));
-		il_file_forget(c->fd);
-		return part_by_kernel(c, end);
-	}
-	if (c->write && !mount_tell(c, offset, bytes))
-		return part_failed(c);
-	if (!c->write) {
-		c->error = il_file_confirm_read(c->file, c->fd);
-		if (c->error != 0)
-			return false;
-	}
-	il_report_call(c->write, c->bytes);
-	c->done += bytes;
-	return part_by_kernel(c, end); /* after a short read, only the mount knows whether the file ends here or was removed */
+	return c->write ? write_by_client(c, end) : read_by_client(c, end);
 }
 
 /* ---- calls ---- */
@@ -214,11 +272,29 @@ parts_run(struct call *c)
 		(void)part_by_kernel(c, c->bytes);
 }
 
-/** If another writer has taken the next range, a later write would overwrite its bytes. A reader must skip no bytes. */
+/**
+ * If another writer has taken the next range, a later write would overwrite its bytes. No call compares the position and sets it,
+ * but the kernel refuses to move it beyond the largest offset. So the move there succeeds only if nobody has gone on, and nobody
+ * can go on from there: a write fails until the position is back.
+ */
+static void
+write_give_back(const struct call *c)
+{
+	off_t end = c->offset + (off_t)c->bytes, detour = INT64_MAX - end, reached;
+
+	if (lseek(c->fd, 0, SEEK_CUR) != end)
+		return;
+	reached = lseek(c->fd, detour, SEEK_CUR);
+	if (reached >= 0)
+		(void)lseek(c->fd, -detour - (reached == INT64_MAX ? (off_t)(c->bytes - c->done) : 0), SEEK_CUR);
+}
+
 static void
 position_give_back(const struct call *c)
 {
-	if (!c->write || lseek(c->fd, 0, SEEK_CUR) == c->offset + (off_t)c->bytes)
+	if (c->write)
+		write_give_back(c);
+	else /* a reader must skip no bytes */
 		(void)lseek(c->fd, -(off_t)(c->bytes - c->done), SEEK_CUR);
 }
 

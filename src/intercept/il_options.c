@@ -52,6 +52,7 @@ options_read(void)
 		il_options.ctx_nr_max = value == 0 ? 1 : (uint32_t)MIN_OF(value, (long)INT32_MAX);
 	il_options.eager = number_get("D_IL_EAGER", 0, &value) && value != 0;
 	il_options.eager_names = il_options.eager || (number_get("D_IL_NO_BYPASS", 0, &value) && value != 0);
+	il_options.unordered = number_get("D_IL_UNORDERED", 0, &value) && value != 0;
 	il_options.pages_wait = kernel_is_at_least(6, 16);
 	if (il_options.report && secure_getenv("D_IL_MOUNT_POINT") != NULL)
 		dprintf(STDERR_FILENO, "[" IL_LIBRARY "] D_IL_MOUNT_POINT is ignored: mount the container there with dfuse\n");

@@ -11,6 +11,7 @@ struct il_options {
 	uint32_t ctx_nr_max;  /**< D_IL_MAX_EQ; 0: the client's default */
 	bool     eager;       /**< D_IL_EAGER */
 	bool     eager_names; /**< the same, or D_IL_NO_BYPASS */
+	bool     unordered;   /**< D_IL_UNORDERED */
 	bool     pages_wait;  /**< the kernel counts a page of a mount as written when dfuse has answered, not before: Linux 6.16 */
 };
 

@@ -178,6 +178,14 @@ store_transfer(struct il_object *object, bool write, const struct iovec *iovs, i
 }
 
 static uint64_t
+store_chunk_bytes(struct il_object *object)
+{
+	daos_size_t bytes;
+
+	return dfs_get_chunk_size(object->obj, &bytes) == 0 ? bytes : DFS_DEFAULT_CHUNK_SIZE;
+}
+
+static uint64_t
 store_written_at(struct il_object *object)
 {
 	struct timespec mtime;
@@ -233,6 +241,7 @@ __attribute__((visibility("default"))) const struct il_store il_store __asm__(IL
 	.open = store_open,
 	.close = store_close,
 	.transfer = store_transfer,
+	.chunk_bytes = store_chunk_bytes,
 	.written_at = store_written_at,
 	.stat = store_stat,
 };

@@ -10,7 +10,7 @@
 #include "dfuse/dfuse_bypass.h"
 
 #define IL_STORE_LIBRARY "libdaos_il.so.2"
-#define IL_STORE_SYMBOL  "il_store_2" /* another number when the struct changes */
+#define IL_STORE_SYMBOL  "il_store_3" /* another number when the struct changes */
 
 struct il_object;
 
@@ -25,6 +25,8 @@ struct il_store {
 	/** Read or write at @offset. Fewer bytes only at the end of the file. */
 	int (*transfer)(struct il_object *object, bool write, const struct iovec *iovs, int iov_nr, off_t offset,
 			size_t *ret_bytes);
+	/** A write within one chunk is stored whole or not at all. */
+	uint64_t (*chunk_bytes)(struct il_object *object);
 	/** The epoch of the newest write through it; 0: none. */
 	uint64_t (*written_at)(struct il_object *object);
 	/** Attributes of a name. @wanted sees what the entry says, before the size is asked for. ENOENT | ECANCELED: not wanted */

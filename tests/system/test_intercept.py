@@ -137,10 +137,11 @@ def test_a_killed_program_loses_nothing() -> None:
 
 
 @contextlib.contextmanager
-def waiting_writer(c: cluster.Cluster, fd: int, size: int, before: Callable[[], object] = lambda: None) -> Iterator[subprocess.Popen]:
+def waiting_writer(c: cluster.Cluster, fd: int, size: int, before: Callable[[], object] = lambda: None,
+                   preload: str = '') -> Iterator[subprocess.Popen]:
     """A child that shares @fd writes 4 MiB. After @before, its write of @size bytes waits for the engines until the block ends."""
     code = f'import os\nprint(os.write({fd}, b"w" * {4 * MIB}), flush=True)\ninput()\nos.write({fd}, b"w" * {size})'
-    env = {**c.env, 'LD_PRELOAD': str(LIBRARY)}
+    env = {**c.env, 'LD_PRELOAD': f'{LIBRARY} {preload}'}
     with subprocess.Popen([sys.executable, '-c', code], env=env, pass_fds=[fd], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
         assert int(p.stdout.readline()) == 4 * MIB
         before()
@@ -151,26 +152,47 @@ def waiting_writer(c: cluster.Cluster, fd: int, size: int, before: Callable[[], 
             yield p
 
 
-def test_a_failed_write_gives_back_no_range_of_another() -> None:
-    c = system()
-    c.cont('tank', 'evicted')
-    mount = c.mount('tank', 'evicted', '--disable-caching', name='evicted')
+OVERTAKER = '''
+#include <sys/syscall.h>
+#include <unistd.h>
+/* Another writer takes 1 MiB just after the library has looked at the position. */
+off_t lseek(int fd, off_t offset, int whence)
+{
+    off_t at = syscall(SYS_lseek, fd, offset, whence);
+
+    if (offset == 0 && whence == SEEK_CUR && at == 5 << 20)
+        syscall(SYS_lseek, fd, 1L << 20, SEEK_CUR);
+    return at;
+}
+off_t lseek64(int, off_t, int) __attribute__((alias("lseek")));
+'''
+
+
+@pytest.mark.parametrize('other_writes, end', [('never', 4 * MIB), ('before', 6 * MIB), ('meanwhile', 6 * MIB)])
+def test_a_failed_write_gives_back_no_range_of_another(other_writes: str, end: int) -> None:
+    c, name = system(), f'evicted-{other_writes}'
+    preload = str(c.dir / 'overtaker.so') if other_writes == 'meanwhile' else ''
+    if preload:
+        c.run('gcc', '-shared', '-fPIC', '-xc', '-', '-o', preload, input=OVERTAKER, check=True)
+    c.cont('tank', name)
+    mount = c.mount('tank', name, '--disable-caching', name=name)
     try:
         with contextlib.suppress(OSError), open(mount / 'file', 'wb', 0) as f:
-            with waiting_writer(c, f.fileno(), MIB, lambda: c.daos('cont', 'evict', 'tank', 'evicted', '--all', check=True)) as p:
-                end = f.seek(MIB, os.SEEK_CUR)  # as another intercepted write
+            with waiting_writer(c, f.fileno(), MIB, lambda: c.daos('cont', 'evict', 'tank', name, '--all', check=True),
+                                preload) as p:
+                f.seek(MIB if other_writes == 'before' else 0, os.SEEK_CUR)  # as another intercepted write
             position = f.tell()
         assert p.returncode == 1 and position == end
     finally:
         c.umount(mount)
 
 
-@pytest.mark.known_defect('intercepted-write-leaves-zeros')
-@pytest.mark.parametrize('cause', ['chunks', 'position'])
+@pytest.mark.parametrize('cause', [
+    'chunks', pytest.param('position', marks=pytest.mark.known_defect('intercepted-write-leaves-zeros'))])
 def test_a_killed_writer_leaves_no_zeros(cause: str) -> None:
     """The bytes of the second chunk travel in their request. Those of the first die with the writer."""
     path = system().dir / f'uncached/zeros-{cause}'
-    for _ in attempts():
+    for _ in attempts() if cause == 'position' else range(3):
         with open(path, 'wb', 0) as f:
             chunk = path.stat().st_blksize
             with waiting_writer(system(), f.fileno(), chunk - 4 * MIB % chunk + (100 if cause == 'chunks' else 0)) as p:
@@ -179,6 +201,36 @@ def test_a_killed_writer_leaves_no_zeros(cause: str) -> None:
             if cause == 'position':
                 f.write(b'next')
         cluster.expect_right(0 not in path.read_bytes(), 'the file has zeros that no program wrote')
+
+
+@pytest.mark.parametrize('options', [[], ['--disable-caching']], ids=['cached', 'uncached'])
+def test_a_full_target_leaves_no_zeros(options: list[str]) -> None:
+    """Another file fills the targets of one group. The other groups would still take their chunks."""
+    c = system()
+    c.pool('tiny', '100MB')
+    c.cont('tiny', 'full')
+    c.cont('tiny', 'filler', '--file-oclass', 'S1', '--properties', 'rd_fac:0')
+    mount, filler = c.mount('tiny', 'full', *options, name='full'), c.mount('tiny', 'filler', '--disable-caching', name='filler')
+    try:
+        c.run('dd', 'if=/dev/zero', f'of={filler}/file', 'bs=1M')
+        (c.dir / 'letters').write_bytes(b'w' * 32 * MIB)
+        r = run('dd', f'if={c.dir}/letters', f'of={mount}/file', 'bs=32M', check=False)
+        assert r.rc == 1 and 'No space left' in r.err, r
+        assert (mount / 'file').read_bytes().count(0) == 0
+    finally:
+        c.umount(mount)
+        c.umount(filler)
+        c.dmg('pool', 'destroy', 'tiny', '--force', '--recursive', check=True)
+
+
+@pytest.mark.parametrize('unordered', ['0', '1'])
+def test_a_write_overwrites_and_extends(unordered: str) -> None:
+    c, data = system(), os.urandom(5 * MIB + 7)
+    (c.dir / 'longer').write_bytes(data)
+    (c.dir / 'cached/extended').write_bytes(b'o' * (2 * MIB + 5))
+    r = run('dd', f'if={c.dir}/longer', f'of={c.dir}/cached/extended', 'bs=8M', 'seek=3', 'oflag=seek_bytes', 'conv=notrunc',
+            D_IL_UNORDERED=unordered)
+    assert counts(r) == (0, 1, 1) and (c.dir / 'cached/extended').read_bytes() == b'ooo' + data
 
 
 def test_descriptors_and_signals_stay_the_programs() -> None:
