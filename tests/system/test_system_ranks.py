@@ -2,7 +2,8 @@
 """`dmg system` about ranks and all pools: exclude, drain, reintegrate, rebuild, self-heal and cleanup."""
 import contextlib, os, signal, socket
 import pytest
-from cluster import Cluster, store, wait_until
+from cluster import Cluster, stopped, store, wait_until
+from test_membership import post
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
@@ -162,6 +163,23 @@ def test_a_dead_rank_that_stays_in_the_system_counts_again_when_it_answers():
         wait_until('the system knows', lambda: 'rank 3 answers again' in c.dmg('system', 'events').out, 30)
         assert 'found dead' not in c.dmg('system', 'query', '-v').out
         c.dmg('system', 'stop', '--ranks=2', check=True)  # The pool can rely on rank 3.
+
+
+def test_a_removal_drains_a_rank_whose_return_nobody_has_reported():
+    """Engines of release 3 report deaths alone. Here the engines notice neither."""
+    with Cluster(engines=2, targets=1) as c:
+        c.env['SWIM_SUSPECT_TIMEOUT'] = '600000'
+        c.up().pool('tank', '300MB', '--properties=rd_fac:0,svc_rf:0')
+        c.daos('cont', 'create', 'tank', 'keys', check=True)
+        for key in 'abcdefgh':
+            c.daos('kv', 'put', 'tank', 'keys', key, key, check=True)
+        c.dmg('system', 'set-prop', 'self_heal:pool_rebuild', check=True)
+        with stopped(c.engine_pid(1)):
+            assert post('system/dead', {'rank': 1, 'by': 0})['status'] == 0
+        assert 'found dead' in c.dmg('system', 'query', '-v').out
+        c.dmg('system', 'remove', '--ranks=1', check=True, timeout=120)
+        assert list(states(c)) == [0]
+        assert [c.daos('kv', 'get', 'tank', 'keys', key, check=True).out.strip() for key in 'abcdefgh'] == list('abcdefgh')
 
 
 @pytest.mark.parametrize('is_draining', [False, True])

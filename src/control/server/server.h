@@ -258,6 +258,8 @@ int method_self_heal_eval(struct server *srv, json_t *req, struct answer *a);
 int server_pools_heal_eval(struct server *srv, struct answer *a);
 /** A member was found dead, and is not excluded for that. */
 void server_dead_note(struct ms_db *draft, struct ms_member *member, uint32_t by);
+/** Asks such a member, and takes the note back if it answers. Without the lock. Errors: AGAIN it does not answer */
+int server_dead_revive(struct server *srv, uint32_t rank, struct answer *a) MUST_CHECK;
 /** Is there such a member? Nobody should wait for its answer. With the lock. */
 bool server_dead_any(struct server *srv);
 int method_attach_info(struct server *srv, json_t *req, struct answer *a);

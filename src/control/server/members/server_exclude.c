@@ -160,11 +160,10 @@ settle_dead(struct ms_db *draft, void *arg, struct answer *a)
 	return 0;
 }
 
-/** The report may be older than a further death, so the rank has to answer now. */
 int
-method_alive(struct server *srv, json_t *req, struct answer *a)
+server_dead_revive(struct server *srv, uint32_t rank, struct answer *a)
 {
-	struct second_look      look = {.rank = (uint32_t)db_int(req, "rank"), .alive = true};
+	struct second_look      look = {.rank = rank, .alive = true};
 	const struct ms_db     *db = server_db_get(srv);
 	const struct ms_member *member = ms_db_member(db, look.rank);
 	bool                    is_silent = ms_member_is(member, MS_MEMBER_JOINED) && member->silent;
@@ -182,6 +181,13 @@ method_alive(struct server *srv, json_t *req, struct answer *a)
 		     "rank %u answers again", look.rank);
 	server_ms_distribute_soon(srv);
 	return 0;
+}
+
+/** The report may be older than a further death, so the rank has to answer now. */
+int
+method_alive(struct server *srv, json_t *req, struct answer *a)
+{
+	return server_dead_revive(srv, (uint32_t)db_int(req, "rank"), a);
 }
 
 /** What self_heal's `exclude` would have done. */

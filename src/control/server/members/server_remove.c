@@ -22,6 +22,7 @@
 struct removal {
 	struct server      *srv;
 	struct rank_array   ranks;
+	struct rank_array   asked; /**< the silent ones that did not answer in this request */
 	json_t             *hosts; /**< {address: true} of the hosts that keep no rank */
 	const struct ms_db *db;    /**< when the request began */
 	bool                force;
@@ -107,6 +108,28 @@ note_progress(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQu
 	return query->verdict != 0 || query->next == POOL_QUERY_NEXT_WAITS ? answer_fail(a, -DER_BUSY, "%s", rm->waits_for) : 0;
 }
 
+/**
+ * Engines of release 3 do not report that a dead rank has returned, and an exclusion would give up what a drain can save.
+ * Errors: ALREADY one has returned, so rm->db is out of date
+ */
+static int
+ask_silent_ranks(struct removal *rm, const Mgmt__PoolQueryResp *query, struct answer *a)
+{
+	MS_EACH(rank, pool_ranks_view(&rm->ranks)) {
+		const struct ms_member *member = ms_db_member(rm->db, *rank);
+		int                     rc;
+
+		if (member->state != MS_MEMBER_JOINED || !member->silent || !pool_facts_serves(query, *rank) ||
+		    contains_rank(rm->asked.v, rm->asked.n, *rank))
+			continue;
+		rc = server_dead_revive(rm->srv, *rank, a);
+		if (rc != -DER_AGAIN)
+			return rc ?: -DER_ALREADY;
+		rm->asked.v[rm->asked.n++] = *rank;
+	}
+	return 0;
+}
+
 static int
 advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
 {
@@ -144,7 +167,13 @@ leave_pool(struct removal *rm, const struct ms_pool *pool, struct answer *a)
 	json_decref(req);
 	if (rc != 0)
 		return rc;
-	rc = advance_pool(rm, pool, (Mgmt__PoolQueryResp *)call.resp, a);
+	rc = ask_silent_ranks(rm, (Mgmt__PoolQueryResp *)call.resp, a);
+	if (rc == 0) {
+		rc = advance_pool(rm, pool, (Mgmt__PoolQueryResp *)call.resp, a);
+	} else if (rc == -DER_ALREADY) {
+		snprintf(rm->waits_for, sizeof(rm->waits_for), "a rank that was found dead answers again");
+		rc = 0;
+	}
 	pool_call_end(&call);
 	return rc;
 }
