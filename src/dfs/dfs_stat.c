@@ -449,6 +449,8 @@ set_prepare(struct set_job *job, daos_handle_t th)
 	job->set->is_resized = rc == 0;
 	rc = rc ?: data_stat(obj->dfs, obj->mode, obj->oh, &job->data);
 	job->set->resized_at = job->data.newest;
+	if (job->set->flags & DFS_SET_ATTR_MTIME_NOW) /* That may be another client's write, and this time replaces its time. */
+		job->set->st->st_mtim = dfs_now();
 	return rc;
 }
 
@@ -519,14 +521,14 @@ setattr_cached(dfs_obj_t *obj, const struct setting *set)
 int
 dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 {
-	return flags & DFS_SET_ATTR_CLEARS_IDS ? EINVAL : dfs_osetattr_as_owner(dfs, obj, stbuf, flags, 0);
+	return flags & DFS_SET_ATTR_INTERNAL ? EINVAL : dfs_osetattr_as_owner(dfs, obj, stbuf, flags, 0);
 }
 
 int
 dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner)
 {
 	struct setting set = {.st = stbuf, .flags = flags, .owner = owner};
-	int            rc = set_check(dfs, obj, stbuf, flags & ~DFS_SET_ATTR_CLEARS_IDS);
+	int            rc = set_check(dfs, obj, stbuf, flags & ~DFS_SET_ATTR_INTERNAL);
 
 	if (rc == 0)
 		rc = setattr_cached(obj, &set);

@@ -31,6 +31,9 @@ dfs_permit_covers(const struct dfs_permit *permit, ino_t ino, mode_t mode, uid_t
 
 /** With DFS_SET_ATTR_MODE, for the next function: the stored mode only loses the set-ID bits that the given one lacks. */
 #define DFS_SET_ATTR_CLEARS_IDS (1 << 30)
+/** With a size and a modification time, for the next function: the time is that at which the truncation has ended. */
+#define DFS_SET_ATTR_MTIME_NOW (1 << 29)
+#define DFS_SET_ATTR_INTERNAL  (DFS_SET_ATTR_CLEARS_IDS | DFS_SET_ATTR_MTIME_NOW)
 
 /** Like dfs_osetattr(). DFS_NOT_OWNER: @owner is neither 0 nor the stored owner at the moment of the change */
 int dfs_osetattr_as_owner(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags, uid_t owner) MUST_CHECK;

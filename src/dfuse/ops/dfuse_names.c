@@ -336,7 +336,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	else if (flags == DFS_SET_ATTR_SIZE && fi != NULL && dfuse_direct_take_failure(inode, fi->fh))
 		rc = truncation_refuse(inode, &st);
 	else if (flags & DFS_SET_ATTR_SIZE)
-		rc = set_size(run, inode, &st, flags, fi == NULL);
+		rc = set_size(run, inode, &st, flags | (to_set & FUSE_SET_ATTR_MTIME_NOW ? DFS_SET_ATTR_MTIME_NOW : 0), fi == NULL);
 	else
 		rc = set_attr(inode, &st, flags, needs_owner(to_set) ? fuse_req_ctx(req)->uid : 0);
 	if (rc != 0)

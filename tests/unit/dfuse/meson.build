@@ -18,6 +18,7 @@ if is_variable('testcluster_dep')
   endforeach
   test('dfuse/behind',
     executable('dfuse_behind_test', 'dfuse_behind_test.c', 'mount_util.c', include_directories: inc,
-      link_args: '-Wl,--wrap=dfs_write,--wrap=dfs_session_confirm_pin', dependencies: [dfuse_dep, testcluster_dep]),
+      link_args: '-Wl,--wrap=dfs_write,--wrap=dfs_session_confirm_pin,--wrap=dfuse_op_setattr,--wrap=dfs_size_set',
+      dependencies: [dfuse_dep, testcluster_dep]),
     suite: 'dfuse', protocol: 'exitcode', timeout: 300)
 endif
