@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What an operator asks says what is out of reach, promises nothing that is not there, and takes nothing away unasked."""
-import os, shutil, signal, time
+import os, re, shutil, signal, time
 import pytest
 from cluster import build, Cluster, stopped, wait_until
 
@@ -93,6 +93,21 @@ def test_a_health_check_waits_for_a_host_only_once(is_frozen):
         finally:
             if is_frozen:
                 os.kill(engine, signal.SIGCONT)
+
+
+def test_all_pools_wait_for_a_frozen_host_side_by_side():
+    def waiting():
+        return set(re.findall(r'pool (\S+): rank 1 did not report its space: DER_TIMEDOUT', (c.dir / 'engine0.log').read_text()))
+    with Cluster(engines=2, targets=1, disk='3500MiB') as c:
+        c.env['SWIM_SUSPECT_TIMEOUT'] = '600000'  # Nobody waits for a rank that was found dead.
+        c.up()
+        for nr in range(17):
+            c.pool(f'pool{nr}', '50MB', '--properties=rd_fac:0', '--nsvc=1')
+        c.dmg('server', 'set-logmasks', 'WARN', check=True)
+        with stopped(c.engine_pid(1)):
+            check = c.start('health', 'daos', 'health', 'check')
+            wait_until('all pools have waited in the first round', lambda: len(waiting()) == 17, 14)
+        assert check.wait(60) == 0 and c.console('health').count('No containers in pool') == 17
 
 
 def test_the_status_waits_for_the_address_of_a_rank_that_has_returned():

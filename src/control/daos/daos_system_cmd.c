@@ -3,6 +3,7 @@
 #include <daos_damage.h>
 #include <daos_mgmt.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,8 +15,8 @@
 #include "control/daos/daos_health_cmd.h"
 #include "control/daos/daos_pool_cmd.h"
 
-#define THREAD_NR_MAX      64u /**< For the containers of one pool. */
-#define POOL_THREAD_NR_MAX 16u
+#define CONT_THREAD_NR_MAX 64u   /**< For the containers of one pool. */
+#define THREAD_NR_MAX      1024u /**< For all pools, and again for all containers. */
 
 /* ---- threads ---- */
 
@@ -24,6 +25,7 @@ struct jobs {
 	void               *arg;
 	daos_size_t         nr;
 	_Atomic daos_size_t next;
+	sem_t              *spare; /**< NULL, or counts the threads that these jobs share with others */
 };
 
 static void *
@@ -36,6 +38,18 @@ jobs_take(void *arg)
 	return NULL;
 }
 
+static bool
+jobs_add_thread(struct jobs *jobs, pthread_t *ret_thread)
+{
+	if (jobs->spare != NULL && sem_trywait(jobs->spare) != 0)
+		return false;
+	if (pthread_create(ret_thread, NULL, jobs_take, jobs) == 0)
+		return true;
+	if (jobs->spare != NULL)
+		sem_post(jobs->spare);
+	return false;
+}
+
 /** Each pool and each container waits for a silent target, so they do that side by side. */
 static void
 jobs_run(struct jobs *jobs, size_t thread_nr)
@@ -43,12 +57,14 @@ jobs_run(struct jobs *jobs, size_t thread_nr)
 	pthread_t others[THREAD_NR_MAX - 1];
 	size_t    nr = 0;
 
-	while (nr < ARRAY_NR(others) && nr + 1 < MIN_OF(jobs->nr, thread_nr) &&
-	       pthread_create(&others[nr], NULL, jobs_take, jobs) == 0)
+	while (nr < ARRAY_NR(others) && nr + 1 < MIN_OF(jobs->nr, thread_nr) && jobs_add_thread(jobs, &others[nr]))
 		nr++;
 	jobs_take(jobs);
-	while (nr > 0)
+	while (nr > 0) {
 		pthread_join(others[--nr], NULL);
+		if (jobs->spare != NULL)
+			sem_post(jobs->spare);
+	}
 }
 
 /* ---- pools ---- */
@@ -119,6 +135,8 @@ cont_health(daos_handle_t poh, const uuid_t uuid)
 	return daos_health_str(health);
 }
 
+static sem_t cont_threads; /* The pools share them, or each would multiply the threads. */
+
 struct examination {
 	daos_handle_t               poh;
 	struct daos_pool_cont_info *list;
@@ -149,7 +167,7 @@ add_conts(daos_handle_t poh, json_t *conts)
 		free(ex.list);
 		return -DER_NOMEM;
 	}
-	jobs_run(&(struct jobs){.fn = cont_examine, .arg = &ex, .nr = ex.nr}, THREAD_NR_MAX);
+	jobs_run(&(struct jobs){.fn = cont_examine, .arg = &ex, .nr = ex.nr, .spare = &cont_threads}, CONT_THREAD_NR_MAX);
 	for (daos_size_t i = 0; i < ex.nr; i++)
 		json_array_append_new(conts, json_pack("{s:s, s:s, s:s}", "container_uuid", uuid_text(ex.list[i].pci_uuid, uuid),
 						       "container_label", ex.list[i].pci_label, "health", ex.healths[i]));
@@ -312,7 +330,9 @@ add_pools(struct cli *cli, json_t *doc)
 		rc = -DER_NOMEM;
 	for (daos_size_t i = 0; i < nr; i++)
 		checks[i] = (struct pool_check){.cli = cli, .info = &pools.v[i], .conts = json_array()};
-	jobs_run(&(struct jobs){.fn = pool_examine, .arg = checks, .nr = nr}, POOL_THREAD_NR_MAX);
+	sem_init(&cont_threads, 0, THREAD_NR_MAX);
+	jobs_run(&(struct jobs){.fn = pool_examine, .arg = checks, .nr = nr}, THREAD_NR_MAX);
+	sem_destroy(&cont_threads);
 	for (daos_size_t i = 0; i < nr; i++) {
 		uuid_text(pools.v[i].mgpi_uuid, uuid);
 		json_object_set_new(all, uuid, checks[i].doc);
