@@ -9,6 +9,7 @@ from defects import attempts
 
 ANN, BOB, TEAM = 1001, 1002, 2000
 RENAME_EXCHANGE, AT_FDCWD, CAP_CHOWN, CAP_FOWNER, PR_SET_KEEPCAPS = 2, -100, 0, 3, 8
+CLONE_NEWUSER = 0x10000000
 libc = ctypes.CDLL(None, use_errno=True)
 needs_users = pytest.mark.skipif(pathlib.Path('/proc/self/uid_map').read_text().split()[2] == '1', reason='needs root')
 
@@ -256,6 +257,51 @@ def test_a_descriptor_keeps_no_right_of_a_former_owner(top, call):
                 os.lockf(f.fileno(), os.F_LOCK, 0)
             assert as_user(ANN, '/', lambda: OWNERS_CALLS[call](f.fileno())) == 'EPERM'
         assert (c.plain / top / f'{locks}').stat() == before
+
+
+refused_in_a_pod = pytest.mark.known_defect('capable-former-owner-is-refused', under='pod')
+
+
+@needs_users
+@refused_in_a_pod
+@pytest.mark.parametrize('call', OWNERS_CALLS)
+def test_a_former_owner_keeps_the_rights_of_its_capabilities(top: str, call: str) -> None:
+    c = system()
+    needed, useless = (CAP_CHOWN, CAP_FOWNER) if call in ('chown', 'chgrp') else (CAP_FOWNER, CAP_CHOWN)
+    make(c.plain / top / 'file', ANN, 0o644)
+    with open(c.leased / top / 'file', 'r+b', 0) as f:
+        os.chown(c.plain / top / 'file', BOB, BOB)
+        before = (c.plain / top / 'file').stat()
+        assert as_user(ANN, '/', lambda: OWNERS_CALLS[call](f.fileno()), capabilities=1 << useless) == 'EPERM'
+        assert (c.plain / top / 'file').stat().st_ctime_ns == before.st_ctime_ns
+        result = as_user(ANN, '/', lambda: OWNERS_CALLS[call](f.fileno()), capabilities=1 << needed)
+    cluster.expect_right(result is None, f'the call fails with {result}')
+    assert (c.plain / top / 'file').stat().st_ctime_ns != before.st_ctime_ns
+
+
+@needs_users
+@pytest.mark.parametrize('call, users, groups, is_allowed', [
+    ('chmod', 1, 1, False), pytest.param('chmod', 2, 1, True, marks=refused_in_a_pod),
+    ('chgrp', 2, 1, False), pytest.param('chgrp', 2, 2, True, marks=refused_in_a_pod)])
+def test_capabilities_of_a_container_cover_only_its_own_users(top: str, call: str, users: int, groups: int, is_allowed: bool) -> None:
+    """Ann is root there. Bob is the second user and the second group, if it has two."""
+    c = system()
+    make(c.plain / top / 'file', ANN, 0o644)
+    with open(c.leased / top / 'file', 'r+b', 0) as f:
+        code = f'''import ctypes, os
+assert ctypes.CDLL(None).unshare({CLONE_NEWUSER}) == 0
+input('unshared\\n')
+os.setgid(0), os.setuid(0)
+{'os.fchmod(%d, 0o600)' if call == 'chmod' else 'os.fchown(%d, -1, 0)'}''' % f.fileno()
+        with subprocess.Popen([sys.executable, '-uc', code], pass_fds=[f.fileno()], text=True, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as p:
+            assert p.stdout.readline() == 'unshared\n'
+            pathlib.Path(f'/proc/{p.pid}/uid_map').write_text(f'0 {ANN} {users}')
+            pathlib.Path(f'/proc/{p.pid}/gid_map').write_text(f'0 {ANN} {groups}')
+            os.chown(c.plain / top / 'file', BOB, BOB)
+            said = p.communicate('\n')[1]
+    assert said == '' or 'Operation not permitted' in said, said
+    cluster.expect_right((said == '') == is_allowed, said or 'the call is allowed')
 
 
 @needs_users

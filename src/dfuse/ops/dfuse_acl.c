@@ -18,7 +18,7 @@ dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const
 	bool        is_access = strcmp(name, DFS_ACL_ACCESS) == 0;
 	bool        clears = is_access && dfuse_loses_sgid(fuse_req_ctx(req), &inode->st);
 	struct stat st;
-	int         rc = dfs_acl_is_valid(acl, bytes) ? dfuse_owner_confirm(inode, fuse_req_ctx(req)->uid) : EINVAL;
+	int         rc = dfs_acl_is_valid(acl, bytes) ? dfuse_owner_confirm(inode, fuse_req_ctx(req)) : EINVAL;
 
 	ult_rwlock_wrlock(&inode->lock);
 	st = inode->st;

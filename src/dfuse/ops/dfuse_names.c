@@ -318,6 +318,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
 	uint64_t            ticket = readlease_ticket(inode->cont);
 	struct stat         st    = *attr;
+	uid_t                           owner;
 	int                 flags = set_flags(to_set), rc;
 
 	dfuse_mark_set(dfuse_of(req), inode);
@@ -339,6 +340,8 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		rc = set_size(run, inode, &st, flags | (to_set & FUSE_SET_ATTR_MTIME_NOW ? DFS_SET_ATTR_MTIME_NOW : 0), fi == NULL);
 	else
 		rc = set_attr(inode, &st, flags, needs_owner(to_set) ? fuse_req_ctx(req)->uid : 0);
+	if (rc == DFS_NOT_OWNER)
+		rc = dfuse_capable_confirm(inode, fuse_req_ctx(req), flags, &owner) ?: set_attr(inode, &st, flags, owner);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_inode_error(rc));
 	else

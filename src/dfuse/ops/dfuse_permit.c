@@ -11,6 +11,8 @@
 
 #include <daos_uns.h>
 #include <fcntl.h>
+#include <linux/capability.h>
+#include "dfuse/dfuse_groups.h"
 #include "platform/platform.h"
 
 #define TRY_NR_MAX 8
@@ -137,18 +139,40 @@ dfuse_owner_tell(struct dfuse_inode *inode, uid_t owner)
 	ult_rwlock_unlock(&inode->lock);
 }
 
+/** The rules of the kernel's setattr_prepare(), for a user who does not own the file. */
+static MAY_YIELD bool
+is_capable(const struct fuse_ctx *who, const struct stat *st, int flags)
+{
+	int      gives = flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID);
+	uint64_t caps = (gives ? 1u << CAP_CHOWN : 0) | (flags != gives ? 1u << CAP_FOWNER : 0);
+
+	return dfuse_caps_cover(who->pid, who->uid, caps, st->st_uid, gives ? st->st_gid : (gid_t)-1);
+}
+
 MAY_YIELD int
-dfuse_owner_confirm(struct dfuse_inode *inode, uid_t caller)
+dfuse_capable_confirm(struct dfuse_inode *inode, const struct fuse_ctx *who, int flags, uid_t *ret_owner)
+{
+	struct stat st;
+	int         rc = dfuse_inode_stat(inode, &st);
+
+	if (rc != 0)
+		return rc;
+	*ret_owner = st.st_uid;
+	return is_capable(who, &st, flags) ? 0 : DFS_NOT_OWNER;
+}
+
+MAY_YIELD int
+dfuse_owner_confirm(struct dfuse_inode *inode, const struct fuse_ctx *who)
 {
 	struct stat st;
 	uid_t       owner;
 	int         rc;
 
 	ult_rwlock_rdlock(&inode->lock);
-	owner = dfuse_presumed_owner(inode, caller);
+	owner = dfuse_presumed_owner(inode, who->uid);
 	ult_rwlock_unlock(&inode->lock);
 	if (owner == 0)
 		return 0;
 	rc = dfuse_inode_stat(inode, &st);
-	return rc == 0 && st.st_uid != owner ? DFS_NOT_OWNER : rc;
+	return rc == 0 && st.st_uid != owner && !is_capable(who, &st, DFS_SET_ATTR_MODE) ? DFS_NOT_OWNER : rc;
 }

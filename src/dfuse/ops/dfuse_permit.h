@@ -27,7 +27,7 @@ MAY_YIELD bool dfuse_permits_extend(struct dfuse_permits *p, int rc);
 bool dfuse_permits_open(const struct fuse_ctx *who, const struct dfuse_inode *dir, const dfs_obj_t *obj, const struct stat *st,
 			int flags);
 
-/** Users can share a bit. That can only make dfuse refuse a program that has CAP_FOWNER and is not root. */
+/** Users can share a bit. That only makes dfuse check the capabilities of a program for which the kernel has done so. */
 static inline uint64_t
 dfuse_owner_bit(uid_t uid)
 {
@@ -41,5 +41,10 @@ dfuse_owner_bit(uid_t uid)
 uid_t dfuse_presumed_owner(const struct dfuse_inode *inode, uid_t caller);
 /** The reply to a lookup is going to tell the kernel @owner. */
 MAY_YIELD void dfuse_owner_tell(struct dfuse_inode *inode, uid_t owner);
-/** Checks that presumption. DFS_NOT_OWNER */
-MAY_YIELD int dfuse_owner_confirm(struct dfuse_inode *inode, uid_t caller) MUST_CHECK;
+/** Before a change of an ACL: checks that presumption, unless @who need not be the owner. DFS_NOT_OWNER */
+MAY_YIELD int dfuse_owner_confirm(struct dfuse_inode *inode, const struct fuse_ctx *who) MUST_CHECK;
+/**
+ * The presumption was wrong. Do the capabilities of @who allow the DFS_SET_ATTR_* of @flags anyway? DFS_NOT_OWNER
+ * @param ret_owner  they do only while the file has this owner
+ */
+MAY_YIELD int dfuse_capable_confirm(struct dfuse_inode *inode, const struct fuse_ctx *who, int flags, uid_t *ret_owner) MUST_CHECK;

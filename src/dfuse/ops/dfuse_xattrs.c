@@ -264,7 +264,7 @@ dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 	int                 rc    = ENODATA;
 
 	if (inode->cont != NULL && !is_refused(name) && !is_known_missing(inode, name)) {
-		rc = dfs_acl_is_name(name) ? dfuse_owner_confirm(inode, fuse_req_ctx(req)->uid) : 0;
+		rc = dfs_acl_is_name(name) ? dfuse_owner_confirm(inode, fuse_req_ctx(req)) : 0;
 		ult_rwlock_wrlock(&inode->lock);
 		if (rc == 0)
 			rc = inode->gone_set ? ENODATA : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
