@@ -10,7 +10,6 @@ import os
 import pathlib
 import subprocess
 import sys
-import weakref
 import fsspec
 import pytest
 import pydaos.torch
@@ -112,76 +111,6 @@ def closed_by_a_dropped_generator(opener):
     left_in_a_dropped_generator(lambda: contextlib.closing(opener()))
 
 
-class Owner:
-    """Like PyArrow's ParquetWriter."""
-
-    def __init__(self, f):
-        self.f = f
-
-    def __del__(self):
-        self.f.close()
-
-
-def left_to_its_owner(opener):
-    write_and_fail((owner := Owner(opener())).f)
-    owner.f.close()
-
-
-def left_to_its_owner_in_a_cycle(opener):
-    owner = Owner(opener())
-    owner.cycle = owner
-    write_and_fail(owner.f)
-
-
-def left_to_a_stream(opener):
-    class Stream(io.RawIOBase):
-        def close(self):
-            self.f.close()
-    stream = Stream()
-    stream.f = opener()
-    write_and_fail(stream.f)
-
-
-def left_to_a_weak_reference(opener):
-    def owner():
-        pass
-    weakref.finalize(owner, (f := opener()).close)
-    write_and_fail(f)
-
-
-def closed_after_its_owner_is_gone(opener):
-    with opener() as f:
-        Owner(f)
-        write(f)
-
-
-def closed_by_a_call_of_the_finalizer(opener):
-    owner = Owner(opener())
-    write(owner.f)
-    owner.__del__()
-
-
-def closed_by_another_name_of_the_finalizer(opener):
-    class Aliased(Owner):
-        close = Owner.__del__
-    owner = Aliased(opener())
-    write(owner.f)
-    owner.close()
-
-
-def closed_by_a_call_of_finalize(opener):
-    close = weakref.finalize(opener, (f := opener()).close)
-    write(f)
-    close()
-
-
-def saved_by_a_finalizer(opener):
-    class Saver:
-        def __del__(self):
-            closed(opener)
-    Saver()
-
-
 def closed(opener):
     f = opener()
     try:
@@ -222,11 +151,8 @@ def closed_by_a_generator(opener):
 
 
 KEEP_THE_OLD = [never_closed, never_closed_in_a_cycle, fails_in_with, fails_in_closing, fails_before_finally, fails_and_raises_again,
-                fails_in_async_with, fails_before_finally_that_awaits, left_in_a_dropped_generator, closed_by_a_dropped_generator,
-                left_to_its_owner, left_to_its_owner_in_a_cycle, left_to_a_stream, left_to_a_weak_reference]
-PUBLISH = [closed, closed_after_catching, saved_because_of_an_exception, closed_by_a_generator, closed_after_its_owner_is_gone,
-           closed_by_a_call_of_the_finalizer, closed_by_another_name_of_the_finalizer, closed_by_a_call_of_finalize,
-           saved_by_a_finalizer]
+                fails_in_async_with, fails_before_finally_that_awaits, left_in_a_dropped_generator, closed_by_a_dropped_generator]
+PUBLISH = [closed, closed_after_catching, saved_because_of_an_exception, closed_by_a_generator]
 
 
 # From Python 3.12 on, gzip itself complains when it is collected in a cycle, whatever its file is.
@@ -252,7 +178,7 @@ def test_only_a_close_that_is_meant_publishes(daos, folder, kind, caplog):
 def test_a_program_for_an_earlier_release_needs_no_close(daos, folder, kind, monkeypatch):
     for release, stored in (('3', True), ('d558e95', True), ('2', True), ('4', False)):
         monkeypatch.setenv('DAOS_COMPAT', release)
-        for program in (never_closed, fails_before_finally, left_to_its_owner):
+        for program in (never_closed, fails_before_finally):
             path = f'{folder}/{release}-{program.__name__}'
             with contextlib.suppress(MemoryError):
                 program(lambda: WRITERS[kind](daos, path))

@@ -147,9 +147,8 @@ def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
         import contextlib, fsspec
         fs = fsspec.filesystem('daos')
         class Writer:
-            def close(self):
+            def __del__(self):
                 self.file.close()
-            __del__ = close
         def save():
             writer = Writer()
             writer.file = fs.open('tank/finalized/f', 'wb')

@@ -87,9 +87,6 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
     def needs_explicit_close(self) -> bool:
         return self.mode == 'wb' and self._writer.needs_explicit_close
 
-    def ignores_close(self) -> bool:
-        return self.mode == 'wb' and self._writer.ignores_close()
-
     def _fetch_range(self, start: int, end: int) -> bytes:
         with errors_naming(self.path):
             return self._reader.read(start, end)
@@ -140,7 +137,7 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
             super().close()
             if self.closed:
                 self._reader.close()
-        elif not self.closed and not getattr(self, '_unclosable', False) and not self.ignores_close():
+        elif not self.closed and not getattr(self, '_unclosable', False):
             self._close_writer()
 
     def _close_writer(self) -> None:
@@ -226,7 +223,7 @@ class CompressedFile(io.BufferedIOBase):
     def close(self) -> None:
         if self._skips_close:
             self._skips_close = False
-        elif not self.closed and not self._file.ignores_close():
+        elif not self.closed:
             try:
                 with self._file:
                     self._codec.close()

@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 
 from ._driver import Attrs, Buffer, Handle, Stat
-from ._unwinding import exception_given_to_fsspec, handled_exception, is_unwinding, running_finalizer, understands_bytecode
+from ._unwinding import exception_given_to_fsspec, handled_exception, is_unwinding, understands_bytecode
 
 Opener = Callable[[], tuple[Handle, Stat]]
 _log = logging.getLogger('pydaos')
@@ -70,7 +70,6 @@ class FileWriter:
         self._failure = OSError(errno.EBADF, 'The file cannot be written: it was discarded, the client has stopped, or another '
                                 'process opened it', name)
         self._older_exception = handled_exception()  # a program may well save its state because of an exception
-        self._opening_finalizer = running_finalizer()  # or in a finalizer
         self.needs_explicit_close = os.environ.get('DAOS_COMPAT') not in _EVERY_CLOSE_PUBLISHED
 
     def _open_handle(self) -> Handle:
@@ -81,7 +80,7 @@ class FileWriter:
 
     def _end(self, state: WriterState) -> None:
         if self.state is WriterState.OPEN:
-            self.state, self._handle, self._older_exception, self._opening_finalizer = state, None, None, None
+            self.state, self._handle, self._older_exception = state, None, None
 
     def fail(self, cause: BaseException) -> None:
         """The file lacks bytes now. Each later write, and publish(), fails in the same way."""
@@ -127,11 +126,6 @@ class FileWriter:
         """For a write() that only fills a buffer."""
         if self.is_inherited():
             raise self._failure
-
-    def ignores_close(self) -> bool:
-        """For close(): the finalizer of another object cannot know that the file is complete. The program may still close it."""
-        return self.state is WriterState.OPEN and self.needs_explicit_close and \
-            running_finalizer() not in (None, self._opening_finalizer)
 
     def discard_if_unwinding(self) -> bool:
         """For close(): discards the file if the call is the clean-up for an exception that has ended its writing."""

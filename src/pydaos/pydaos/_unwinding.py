@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Tells whether code runs as the clean-up for an exception, or for an object that the program has dropped.
+"""Tells whether code runs as the clean-up for an exception.
 
 pandas, gzip and fsspec.open() close a file also when an exception has ended its writing, and do not tell it so. A program that
 catches an exception and then closes its file means what it does. sys.exc_info() is the same in both cases. The difference is in
@@ -10,9 +10,7 @@ import contextlib
 import dis
 import functools
 import inspect
-import io
 import sys
-import weakref
 from types import FrameType
 
 _RAISES = {'RERAISE', 'RAISE_VARARGS'}
@@ -34,36 +32,6 @@ def exception_given_to_fsspec() -> type[BaseException] | None:
             return values[rest][0] if rest and values[rest] else None
         frame = frame.f_back
     return None
-
-
-def running_finalizer() -> FrameType | None:
-    """The innermost caller that Python itself has called, because an object is gone or the program ends."""
-    frame: FrameType | None = sys._getframe()
-    while frame is not None and not _is_finalizer(frame):
-        frame = frame.f_back
-    return frame
-
-
-def _is_finalizer(frame: FrameType) -> bool:
-    code = frame.f_code
-    if code is weakref.finalize.__call__.__code__:  # Only a dying object passes an argument.
-        return _argument(frame, 1) is not None or (frame.f_back is not None and frame.f_back.f_code.co_name == '_exitfunc')
-    if code.co_name == 'close' and issubclass(type(stream := _argument(frame, 0)), io.IOBase):
-        with contextlib.suppress(AttributeError):  # The finalizer of io.IOBase has no frame, but it sets this.
-            return object.__getattribute__(stream, '_finalizing') is True
-    return code.co_name == '__del__' and not _may_be_called_by_program(frame)
-
-
-def _may_be_called_by_program(frame: FrameType) -> bool:
-    """Some classes close by calling their __del__(), or give it a second name."""
-    if frame.f_back is not None and '__del__' in frame.f_back.f_code.co_names:
-        return True
-    return any(name != '__del__' and inspect.isfunction(member) and member.__code__ is frame.f_code
-               for kind in type(_argument(frame, 0)).__mro__ for name, member in vars(kind).items())
-
-
-def _argument(frame: FrameType, index: int) -> object:
-    return frame.f_locals.get(frame.f_code.co_varnames[index]) if index < frame.f_code.co_argcount else None
 
 
 def is_unwinding(exception: BaseException) -> bool:

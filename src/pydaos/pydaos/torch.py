@@ -27,7 +27,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from ._client import DaosClient, Pool  # noqa: F401 (programs for DAOS 2.8 import DaosClient from here)
 from ._driver import Access, Handle, NewFile
-from ._open_file import FileReader, FileWriter, WriterState, current_umask
+from ._open_file import FileReader, FileWriter, current_umask
 
 _data: Any = None  # without PyTorch data sets are sequences all the same
 if importlib.util.find_spec('torch') is not None:
@@ -289,12 +289,11 @@ class WriteBuffer(io.BufferedIOBase):
         super().close()
 
     def close(self) -> None:
-        if self._skips_close or self._writer.ignores_close():
+        if self._skips_close:
             self._skips_close = False
             return
         try:
-            is_over = self.closed or self._writer.state is WriterState.DISCARDED
-            if not (is_over or self._writer.is_inherited() or self._writer.discard_if_unwinding()):
+            if not (self.closed or self._writer.is_inherited() or self._writer.discard_if_unwinding()):
                 self._writer.write(self._offset, memoryview(self._buffer))
                 for chunk in self._in_flight:
                     chunk.result()
