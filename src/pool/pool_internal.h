@@ -54,6 +54,8 @@ struct pool_heal_job {
 	uint64_t epoch;
 	bool     running;
 	int      rc; /**< how it ended */
+
+	_Atomic uint64_t kept_nr; /**< as in the reply; the targets add to it */
 };
 /** What the engine knows about one of its shards of a pool, whether that is open or not. */
 struct pool_shard {

@@ -265,18 +265,23 @@ enum pool_heal {
 	POOL_HEAL_SALVAGE,       /**< After an accepted loss, members fetch the old copies that other targets have. */
 	POOL_HEAL_SALVAGE_CELLS, /**< Leaders then reconstruct their own cells of those stripes. */
 };
-/** As the @epoch of CLEAN or READY: no drain is about to begin, so a target need not check that it could be drained. */
+/**
+ * As the @epoch of CLEAN or READY: no drain is about to begin, so a target need not check that it could be drained.
+ * An engine that keeps old copies also gets higher values, each of which repeats CLEAN.
+ */
 #define POOL_HEAL_NO_DRAIN 1
 /**
  * Runs a job under map @version. @objs, @recs, @bytes: what was copied so far; of @todo objects, 0: not counted yet.
  * With @returns_partly, the sender leaves the targets @unusable out of service, so the others of the rank may return.
+ * @kept_nr: CLEAN has left so many shards (rebuild/rebuild_kept.c).
  * Errors: INPROGRESS ask again | AGAIN the map differs | UNINIT the engine has restarted since it got ready |
  * NONEXIST its shards are gone | NVME_IO a disk is faulty | EP_OLD a target has ended this round of copying | NOSPACE
  */
 #define POOL_TGT_HEAL_IN(F) F(uuid, pool) F(uint32_t, what) F(uint32_t, version) F(uint64_t, epoch) F(bool, returns_partly)
 #define POOL_TGT_HEAL_OUT(F) \
-	F(int32_t, rc) F(uint64_t, objs) F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo) F(u32s, unusable) \
-	F(bool, is_release_4)
+	F(int32_t, rc) \
+	F(uint64_t, objs) \
+	F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo) F(u32s, unusable) F(bool, is_release_4) F(uint64_t, kept_nr)
 CRT_RPC_DECLARE(pool_tgt_heal, POOL_TGT_HEAL_IN, POOL_TGT_HEAL_OUT)
 
 /** What a target is about to do in a group that lacks a member. */

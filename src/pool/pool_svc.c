@@ -116,6 +116,7 @@ svc_free(struct rsvc *rsvc)
 
 	D_ASSERT(svc->ps_map == NULL && d_list_empty(&svc->ps_running));
 	free(svc->ps_faulty.rl_ranks);
+	free(svc->ps_keepers.rl_ranks);
 	free(svc->ps_dying.rl_ranks);
 	free(svc);
 }

@@ -68,6 +68,7 @@ struct pool_svc {
 	struct pool_copied ps_copied;
 	d_rank_t           ps_full;          /**< a rank that has no room for what is copied to it; CRT_NO_RANK: none */
 	d_rank_list_t          ps_faulty;        /**< ranks that said they cannot return, because a device is faulty */
+	d_rank_list_t          ps_keepers;       /**< ranks that keep old copies (rebuild/rebuild_kept.c) */
 	uint64_t           ps_copy_ns;       /**< when it began, plat_boot_ns() */
 	uint64_t           ps_down_ns;       /**< when a rank was seen to be out of service first; 0: none is */
 	uint64_t           ps_heal_term;     /**< a ULT brings ranks back, as long as this term lasts; 0: none */

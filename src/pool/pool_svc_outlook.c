@@ -60,12 +60,19 @@ is_of(const struct outlook *o, const struct pool_target *tgt, struct kind kind)
 	       (kind.alive < 0 || (d_rank_list_find(o->members, tgt->rank) >= 0) == (kind.alive != 0));
 }
 
+static void
+subject_add(struct subject *s, d_rank_t rank)
+{
+	size_t len = strlen(s->text);
+
+	if (s->nr++ < 16)
+		snprintf(s->text + len, sizeof(s->text) - len, "%s%u", s->nr > 1 ? "," : "", rank);
+}
+
 /** Ranks that have such targets. */
 static uint32_t
 find(const struct outlook *o, struct kind kind, struct subject *ret)
 {
-	size_t len = 0;
-
 	*ret = (struct subject){0};
 	for (uint32_t i = 0; i < pool_map_rank_nr(o->map); i++) {
 		const struct pool_domain *dom = pool_map_domain(o->map, i);
@@ -73,9 +80,8 @@ find(const struct outlook *o, struct kind kind, struct subject *ret)
 
 		for (uint32_t t = 0; t < dom->tgt_nr; t++)
 			has = has || is_of(o, pool_map_target(o->map, dom->tgt_first + t), kind);
-		if (has && ret->nr++ < 16 && len < sizeof(ret->text))
-			len += (size_t)snprintf(ret->text + len, sizeof(ret->text) - len, "%s%u", ret->nr > 1 ? "," : "",
-						dom->rank);
+		if (has)
+			subject_add(ret, dom->rank);
 	}
 	return ret->nr;
 }
@@ -328,6 +334,24 @@ say_verdict(struct outlook *o)
 }
 
 static void
+say_keepers(struct outlook *o)
+{
+	struct subject s = {0};
+
+	for (uint32_t i = 0; i < pool_map_rank_nr(o->map); i++) {
+		d_rank_t rank = pool_map_domain(o->map, i)->rank;
+
+		if (pool_rank_has(o->map, i, PO_ST_HAS_ALL) && d_rank_list_find(&o->svc->ps_keepers, rank) >= 0)
+			subject_add(&s, rank);
+	}
+	if (s.nr > 0)
+		say(o,
+		    RANKS_FMT " keeping old copies of objects that are still damaged after an accepted loss. That space returns "
+			      "when their data is overwritten or freed: see `daos container list-damaged {pool} CONTAINER`",
+		    RANKS_ARG(s));
+}
+
+static void
 say_history(struct outlook *o)
 {
 	if (pool_map_step_nr(o->map) > POOL_STEP_NR_RELEASE_3 / 2)
@@ -400,6 +424,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		say_rebuild_error(&o);
 		say_history(&o);
 		say_verdict(&o);
+		say_keepers(&o);
 		if (ret->svc_lacks > 0)
 			say(&o,
 			    "The pool's service lacks %u of its replicas. It creates them within seconds, if a running rank "

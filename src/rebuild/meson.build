@@ -5,9 +5,9 @@ rebuild_svc_lib = static_library('daos_rebuild_svc', 'rebuild_forget.c', 'rebuil
 rebuild_svc_dep = declare_dependency(link_with: rebuild_svc_lib, dependencies: [pool_dep])
 
 rebuild_deps = [rebuild_svc_dep, object_dep, xxhash_dep]
-rebuild_lib = static_library('daos_rebuild', 'rebuild_clean.c', 'rebuild_content.c', 'rebuild_digest.c', 'rebuild_job.c', 'rebuild_keys.c',
-  'rebuild_lost.c', 'rebuild_module.c', 'rebuild_object.c', 'rebuild_offer.c', 'rebuild_pull.c', 'rebuild_round.c', 'rebuild_scan.c',
-  'rebuild_salvage.c', 'rebuild_values.c', 'rebuild_work.c', include_directories: inc, pic: true, dependencies: rebuild_deps)
+rebuild_lib = static_library('daos_rebuild', 'rebuild_clean.c', 'rebuild_content.c', 'rebuild_digest.c', 'rebuild_job.c', 'rebuild_kept.c',
+  'rebuild_keys.c', 'rebuild_lost.c', 'rebuild_module.c', 'rebuild_object.c', 'rebuild_offer.c', 'rebuild_pull.c', 'rebuild_round.c',
+  'rebuild_scan.c', 'rebuild_salvage.c', 'rebuild_values.c', 'rebuild_work.c', include_directories: inc, pic: true, dependencies: rebuild_deps)
 rebuild_dep = declare_dependency(link_with: rebuild_lib, dependencies: rebuild_deps)
 
 # The module daos_engine loads: own objects only, all else is in the engine, or in the modules below.

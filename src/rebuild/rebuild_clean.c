@@ -2,7 +2,7 @@
 /**
  * A target erases the data of groups that have moved to other targets. It erases nothing of a group that lacks full members in
  * service, because that data may be the last that is left. After an accepted loss, it also waits until a copy has reached the
- * group (rebuild_salvage.c).
+ * group (rebuild_salvage.c), and while that copy lacks a part (rebuild_kept.c).
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -20,6 +20,7 @@ struct foreign {
 	struct ds_pool_child *child;
 	daos_unit_oid_t       v[BATCH_NR];
 	uint32_t              nr;
+	struct rebuild_kept   kept;
 };
 
 /** A member of an erasure-coded group may also have cells of a slot that it has left. */
@@ -57,7 +58,7 @@ foreign_cb(const struct vos_iter_entry *ent, void *arg)
 }
 
 MAY_YIELD static int
-cont_clean(struct foreign *foreign, struct vos_cont *cont, uint32_t version)
+cont_clean(struct foreign *foreign, const uuid_t uuid, struct vos_cont *cont, uint32_t version)
 {
 	struct vos_iter_param param = {.cont = cont, .epoch = DAOS_EPOCH_MAX, .all = true};
 	daos_anchor_t         anchor = {0};
@@ -68,8 +69,13 @@ cont_clean(struct foreign *foreign, struct vos_cont *cont, uint32_t version)
 		rc = vos_iterate(&param, VOS_ITER_OBJ, &anchor, foreign_cb, foreign);
 		for (uint32_t i = 0; i < foreign->nr && rc == 0; i++) {
 			struct vos_surplus all = {.oid = foreign->v[i], .hi = DAOS_EPOCH_MAX};
+			bool               keeps;
 
-			rc = foreign->child->spc_pool->sp_map_version == version ? vos_discard_surplus(cont, &all) : -DER_AGAIN;
+			rc = rebuild_kept_judge(foreign->child, &foreign->kept, uuid, all.oid, &keeps);
+			if (rc == 0 && foreign->child->spc_pool->sp_map_version != version)
+				rc = -DER_AGAIN;
+			if (rc == 0 && !keeps)
+				rc = vos_discard_surplus(cont, &all);
 		}
 	}
 	if (rc == 0)
@@ -114,9 +120,9 @@ rebuild_next_cont(struct ds_pool_child *child, uuid_t at, struct vos_cont **ret_
 }
 
 MAY_YIELD int
-rebuild_clean(struct ds_pool_child *child)
+rebuild_clean(struct ds_pool_child *child, uint64_t *ret_kept_nr)
 {
-	struct foreign  *foreign = malloc(sizeof(*foreign));
+	struct foreign  *foreign = calloc(1, sizeof(*foreign));
 	uint32_t         version = child->spc_pool->sp_map_version;
 	uuid_t           at = {0};
 	struct vos_cont *cont;
@@ -124,11 +130,12 @@ rebuild_clean(struct ds_pool_child *child)
 
 	while (rc == 0 && (rc = rebuild_next_cont(child, at, &cont)) == 0 && cont != NULL) {
 		foreign->child = child;
-		rc = cont_clean(foreign, cont, version);
+		rc = cont_clean(foreign, at, cont, version);
 		vos_cont_close(cont);
 	}
+	*ret_kept_nr = foreign == NULL ? 0 : foreign->kept.nr;
 	free(foreign);
-	return rc != 0 ? rc : ranges_clean(child, version);
+	return rc != 0 || *ret_kept_nr > 0 ? rc : ranges_clean(child, version); /* A kept shard needs its ranges. */
 }
 
 /* ---- writes that were prepared before the data moved ---- */
@@ -178,10 +185,10 @@ prepared_cells_await(struct ds_pool_child *child)
  * prepared writes then. Their commit also stores keys and extents, which would bring an erased shard back.
  */
 MAY_YIELD int
-rebuild_clean_finally(struct ds_pool_child *child)
+rebuild_clean_finally(struct ds_pool_child *child, uint64_t *ret_kept_nr)
 {
 	int wait_rc = prepared_cells_await(child);
-	int rc = rebuild_clean(child); /* A commit may be waiting for this space. */
+	int rc = rebuild_clean(child, ret_kept_nr); /* A commit may be waiting for this space. */
 
 	return rc != 0 ? rc : wait_rc;
 }

@@ -78,12 +78,25 @@ struct rebuild_rights {
 	bool         prunes;     /**< It concerns all of them, and what the source lacks there is surplus. */
 	daos_epoch_t lost_epoch; /**< The source's versions up to this epoch do not count. */
 };
+/** The dkeys of an object, the akeys of @dkey, or the versions of @akey. */
+struct rebuild_unlisted {
+	const daos_key_t *dkey, *akey;
+	struct vos_pos    from; /**< The keys before this position were listed. */
+};
+/** Moves keys->from behind @key. */
+void rebuild_lost_listed(const struct rebuild_copy *copy, struct rebuild_unlisted *keys, const daos_key_t *key);
 /** What @copy may do with the object, with @dkey, or with @akey. */
 struct rebuild_rights rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey);
 /** The next remnant of @akey that the source serves, and that lies in a range which @copy fills. *@at starts as 0. NULL: none */
 const struct vos_remnant *rebuild_remnant_next(const struct rebuild_copy *copy, const struct vos_wanted *akey, size_t *at);
 /** Stores a lost range for @cells, which cannot be reconstructed now. */
 MAY_YIELD int rebuild_lost_cells(struct rebuild_copy *copy, const struct vos_wanted *cells) MUST_CHECK;
+
+/**
+ * The source has failed to list @keys with @rc. The last pass over an old copy stores them as lost, unless that hides a local key.
+ * Errors: IO for each kind of damage of an old copy | @rc | those of storing
+ */
+MAY_YIELD int rebuild_lost_unlisted(struct rebuild_copy *copy, const struct rebuild_unlisted *keys, int rc) MUST_CHECK;
 
 /* rebuild_offer.c */
 uint32_t rebuild_member_id(const struct rebuild_round *round, const struct dtx_member *member);

@@ -16,16 +16,18 @@
 #define LEASES_NS_MAX  (6 * NSEC_PER_SEC)
 
 MAY_YIELD static int
-job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uint32_t status)
+job_in_service(struct ds_pool_child *child, struct pool_heal_job *job, uint32_t status)
 {
-	int rc = status == PO_COMP_ST_DRAIN && job->what != POOL_HEAL_RECLAIM && job->epoch != POOL_HEAL_NO_DRAIN
-			 ? dtx_drain_check(child)
-			 : 0;
+	uint64_t kept_nr = 0;
+	int      rc = status == PO_COMP_ST_DRAIN && job->what != POOL_HEAL_RECLAIM && job->epoch < POOL_HEAL_NO_DRAIN
+			      ? dtx_drain_check(child)
+			      : 0;
 
 	if (rc == 0 && job->what != POOL_HEAL_RECLAIM)
 		rc = dtx_target_ready(child);
 	if (rc == 0 && job->what != POOL_HEAL_READY)
-		rc = job->what == POOL_HEAL_CLEAN ? rebuild_clean_finally(child) : rebuild_clean(child);
+		rc = job->what == POOL_HEAL_CLEAN ? rebuild_clean_finally(child, &kept_nr) : rebuild_clean(child, &kept_nr);
+	job->kept_nr += kept_nr;
 	if (job->what == POOL_HEAL_RECLAIM)
 		ds_cont_reclaim_all(child);
 	return rc;
@@ -75,7 +77,7 @@ return_begin(struct ds_pool_child *child, daos_epoch_t since)
 }
 
 MAY_YIELD static int
-job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
+job_of_child(struct ds_pool_child *child, struct pool_heal_job *job)
 {
 	uint32_t status = child->spc_pool->sp_tgt_status[child->spc_tgt_idx];
 	int      rc;
@@ -85,7 +87,9 @@ job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 		rc = (status & (PO_ST_FAILED | PO_COMP_ST_NEW)) != 0 ? return_begin(child, job->epoch) : 0;
 		if (rc == 0 && status == PO_COMP_ST_DOWN)
 			old_leases_await(child);
-		return rc == 0 && D_PLANTED(D_PLANTED_EMPTIED_FIRST) && job->epoch != DAOS_EPOCH_MAX ? rebuild_clean(child) : rc;
+		return rc == 0 && D_PLANTED(D_PLANTED_EMPTIED_FIRST) && job->epoch != DAOS_EPOCH_MAX
+			       ? rebuild_clean(child, &(uint64_t){0})
+			       : rc;
 	case POOL_HEAL_FILL:
 		if (status == PO_COMP_ST_UP || (child->spc_pool->sp_moving && (status & PO_ST_HAS_ALL) != 0))
 			return rebuild_pull(child, job->version, job->epoch);
@@ -271,6 +275,8 @@ rebuild_job_serve(crt_rpc_t *rpc)
 	rc = job_ask(pool, in);
 	if (rc == 0)
 		rc = unusable_list(pool, rpc, &out->unusable);
+	if (rc == 0 && in->what == POOL_HEAL_CLEAN)
+		out->kept_nr = CONTAINER_OF(pool, struct pool_entry, pub)->heal.kept_nr;
 	if (CONTAINER_OF(pool, struct pool_entry, pub)->counted_epoch == in->epoch) {
 		out->objs = pool->sp_copied_objs;
 		out->recs = pool->sp_copied_recs;

@@ -9,6 +9,7 @@
  *  5. It tells the sources whose lost keys it has, and they ask for a resync.
  *
  * In a shard without a data tier, a range also stands for cells that a copy could not reconstruct.
+ * After an accepted loss, one stands for the keys of an old copy that its source could not list.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -413,6 +414,83 @@ cells_ranges_keep(const struct rebuild_round *round, const struct vos_lost_range
 			rc = cells_range_add(left, &stored.v[i]);
 	free(stored.v);
 	return rc;
+}
+
+/* ---- lists of an old copy that cannot be read ---- */
+
+static void
+span_of_key(const struct rebuild_copy *copy, const struct rebuild_unlisted *keys, const daos_key_t *key, struct vos_span *ret_span)
+{
+	vos_span_of(copy->to, keys->dkey ?: key, keys->dkey == NULL ? NULL : key, ret_span);
+}
+
+void
+rebuild_lost_listed(const struct rebuild_copy *copy, struct rebuild_unlisted *keys, const daos_key_t *key)
+{
+	struct vos_span span;
+
+	if (!copy->round->gives_up)
+		return;
+	span_of_key(copy, keys, key, &span);
+	keys->from = span.lo;
+	(keys->dkey == NULL ? keys->from.dkey : keys->from.akey)[VOS_POS_BYTES - 1]++; /* That byte is 0, or a length. */
+}
+
+struct unlisted_search {
+	const struct rebuild_copy     *copy;
+	const struct rebuild_unlisted *keys;
+};
+
+static int
+unlisted_cb(const struct vos_iter_entry *ent, void *arg)
+{
+	const struct unlisted_search *search = arg;
+	struct vos_span               span;
+
+	span_of_key(search->copy, search->keys, &ent->key, &span);
+	return memcmp(&span.hi, &search->keys->from, sizeof(span.hi)) >= 0 ? -DER_EXIST : 0;
+}
+
+/** Errors: EXIST another copy has supplied one of @keys. The caller answers that question for versions. */
+MAY_YIELD static int
+unlisted_check(const struct rebuild_copy *copy, const struct rebuild_unlisted *keys)
+{
+	struct vos_iter_param param = {.cont = copy->vos, .oid = copy->to, .epoch = DAOS_EPOCH_MAX, .all = true};
+	int                   rc;
+
+	if (keys->akey != NULL)
+		return 0;
+	if (keys->dkey != NULL)
+		param.dkey = *keys->dkey;
+	rc = vos_iterate(&param, keys->dkey == NULL ? VOS_ITER_DKEY : VOS_ITER_AKEY, &(daos_anchor_t){0}, unlisted_cb,
+			 &(struct unlisted_search){copy, keys});
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+MAY_YIELD int
+rebuild_lost_unlisted(struct rebuild_copy *copy, const struct rebuild_unlisted *keys, int rc)
+{
+	struct ds_pool_child *child = copy->round->child;
+	struct vos_lost_range range = {.oid = copy->to, .epoch = copy->epoch, .found_epoch = copy->epoch};
+	struct vos_lost_list  own = {0};
+
+	if (!copy->round->salvages || (rc != -DER_IO && rc != -DER_CSUM && rc != -DER_DF_INVAL))
+		return rc;
+	/* The first copy would drop a range of cells, because the other members have none. */
+	if (!copy->round->gives_up || uoid_has_cells(copy->to.id_shard))
+		return -DER_IO;
+	uuid_copy(range.cont, copy->cont);
+	range.parent.level = keys->akey != NULL ? VOS_PARENT_AKEY : keys->dkey != NULL ? VOS_PARENT_DKEY : VOS_PARENT_OBJ;
+	vos_span_of(copy->to, keys->dkey, keys->akey, &range.span);
+	if (memcmp(&keys->from, &range.span.lo, sizeof(keys->from)) > 0)
+		range.span.lo = keys->from;
+	rc = unlisted_check(copy, keys) ?: vos_lost_get(child->spc_vos, copy->cont, copy->to, &own);
+	if (rc == 0 && !is_covered(&own, &range.span, 0))
+		rc = vos_lost_list_add(&own, &range) ?: vos_lost_set(child->spc_vos, copy->cont, copy->to, &own);
+	free(own.v);
+	if (rc == 0)
+		rc = ds_pool_child_lost_keys(child);
+	return rc == 0 || rc == -DER_EXIST ? -DER_IO : rc;
 }
 
 /* ---- filling the own ranges ---- */

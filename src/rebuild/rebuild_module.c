@@ -13,6 +13,7 @@ CRT_RPC_DEFINE(rebuild_digest, REBUILD_DIGEST_IN, REBUILD_DIGEST_OUT)
 CRT_RPC_DEFINE(rebuild_offer, REBUILD_OFFER_IN, REBUILD_OFFER_OUT)
 CRT_RPC_DEFINE(rebuild_content, REBUILD_CONTENT_IN, REBUILD_DIGEST_OUT)
 CRT_RPC_DEFINE(rebuild_lost, REBUILD_LOST_IN, REBUILD_LOST_OUT)
+CRT_RPC_DEFINE(rebuild_intact, REBUILD_INTACT_IN, REBUILD_INTACT_OUT)
 
 static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_LIST] = {&rebuild_list_format, rebuild_list_handler, 0},
@@ -21,6 +22,7 @@ static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_CONTENT] = {&rebuild_content_format, rebuild_content_handler, 0},
 	[REBUILD_LIST_OLD] = {&rebuild_list_format, rebuild_list_handler, 0},
 	[REBUILD_LOST] = {&rebuild_lost_format, rebuild_lost_handler, 0},
+	[REBUILD_INTACT] = {&rebuild_intact_format, rebuild_intact_handler, 0},
 };
 const struct crt_proto rebuild_proto = {.name = "rebuild",
 					.mod_id = CRT_MOD_REBUILD,

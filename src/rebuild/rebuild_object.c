@@ -44,7 +44,7 @@ struct dkey_job {
 	uint64_t               mem[]; /**< The punches, and then the key. */
 };
 
-/** The source will erase what is not collected of an old copy, so one unreadable key must not cost the others. */
+/** Nobody asks for an old copy again, so one unreadable key must not cost the others. */
 static int
 unreadable_skip(struct rebuild_copy *copy, int rc)
 {
@@ -59,6 +59,7 @@ akeys_copy(const struct dkey_job *job)
 {
 	struct rebuild_copy *copy = job->copy;
 	struct rebuild_array marks = {0};
+	struct rebuild_unlisted rest = {.dkey = &job->dkey};
 	daos_anchor_t        anchor = {0};
 	int                  rc = 0;
 
@@ -68,9 +69,12 @@ akeys_copy(const struct dkey_job *job)
 		crt_rpc_t             *rpc;
 
 		rc = rebuild_list_next(copy, OBJ_OPC_ENUM_AKEY, 0, &job->dkey, NULL, &anchor, &rpc);
-		if (rc != 0)
+		if (rc != 0) {
+			rc = rebuild_lost_unlisted(copy, &rest, rc);
 			break;
+		}
 		while (rc == 0 && rebuild_keys_next(rpc->cr_output, &at, &akey, &rc)) {
+			rebuild_lost_listed(copy, &rest, &akey.key);
 			rc = unreadable_skip(copy, rebuild_akey_copy(copy, &job->dkey, &akey, &job->punches));
 			if (rc == 0 && copy->mode == REBUILD_COMPARE)
 				rc = rebuild_keys_note(&marks, &akey);
@@ -129,6 +133,7 @@ MAY_YIELD static int
 dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 {
 	struct rebuild_array marks = {0};
+	struct rebuild_unlisted rest = {0};
 	daos_anchor_t        anchor = {0};
 	int                  rc = 0;
 
@@ -138,9 +143,12 @@ dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 		crt_rpc_t             *rpc;
 
 		rc = rebuild_list_next(copy, OBJ_OPC_ENUM_DKEY, 0, NULL, NULL, &anchor, &rpc);
-		if (rc != 0)
+		if (rc != 0) {
+			rc = rebuild_lost_unlisted(copy, &rest, rc);
 			break;
+		}
 		while (rc == 0 && rebuild_keys_next(rpc->cr_output, &at, &dkey, &rc)) {
+			rebuild_lost_listed(copy, &rest, &dkey.key);
 			if (rebuild_rights_of(copy, &dkey.key, NULL).copies)
 				rc = dkey_start(copy, &dkey, of_object);
 			if (rc == 0 && copy->mode == REBUILD_COMPARE)

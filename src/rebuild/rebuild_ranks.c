@@ -57,6 +57,11 @@ job_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		engine->is_release_4 = out != NULL && out->is_release_4;
 		engine->rc = 0;
 	}
+	if (cast->in.what == POOL_HEAL_CLEAN && engine->rc == 0 && out != NULL) {
+		(void)d_rank_list_del(&cast->driver->svc->ps_keepers, rank);
+		if (out->kept_nr > 0)
+			engine->rc = d_rank_list_append(&cast->driver->svc->ps_keepers, rank);
+	}
 	if (cast->in.what >= POOL_HEAL_SALVAGE && out != NULL && out->rc == -DER_INVAL && !out->is_release_4)
 		engine->rc = 0;
 	if ((cast->in.what == POOL_HEAL_FILL || cast->in.what == POOL_HEAL_ROUND) && out != NULL && engine->rc != -DER_AGAIN &&

@@ -7,7 +7,16 @@
 #include "cart/crt_proc.h"
 
 #define REBUILD_PROTO_VERSION 1
-enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_CONTENT, REBUILD_LIST_OLD, REBUILD_LOST, REBUILD_RPC_NR };
+enum rebuild_rpc {
+	REBUILD_LIST,
+	REBUILD_DIGEST,
+	REBUILD_OFFER,
+	REBUILD_CONTENT,
+	REBUILD_LIST_OLD,
+	REBUILD_LOST,
+	REBUILD_INTACT,
+	REBUILD_RPC_NR
+};
 #define REBUILD_OPC(idx) CRT_OPC(CRT_MOD_REBUILD, REBUILD_PROTO_VERSION, idx)
 extern const struct crt_proto rebuild_proto;
 
@@ -24,7 +33,7 @@ struct rebuild_entry {
 };
 _Static_assert(sizeof(struct rebuild_entry) == 64, "sent");
 
-/** How all requests begin. @version and @epoch name the round of copying. */
+/** How the requests of a copy begin. @version and @epoch name the round of copying. */
 struct rebuild_head {
 	crt_uuid_t pool;
 	uint32_t   version;
@@ -64,3 +73,8 @@ CRT_RPC_DECLARE(rebuild_content, REBUILD_CONTENT_IN, REBUILD_DIGEST_OUT)
 #define REBUILD_LOST_IN(F)  REBUILD_HEAD(F) F(uint64_t, first) F(bool, has_keys)
 #define REBUILD_LOST_OUT(F) F(int32_t, rc) F(iov, ranges)
 CRT_RPC_DECLARE(rebuild_lost, REBUILD_LOST_IN, REBUILD_LOST_OUT)
+
+/** Is the object free of lost ranges and damaged blocks on this target? Errors: DATA_LOSS no | AGAIN, TRUNC it cannot tell yet */
+#define REBUILD_INTACT_IN(F)  F(uuid, pool) F(uuid, cont) F(uint64_t, hi) F(uint64_t, lo) F(uint32_t, shard) F(uint32_t, layout)
+#define REBUILD_INTACT_OUT(F) F(int32_t, rc)
+CRT_RPC_DECLARE(rebuild_intact, REBUILD_INTACT_IN, REBUILD_INTACT_OUT)

@@ -10,7 +10,7 @@
  * makes clients wait. Until it ends, no target erases its old copy.
  *
  * Read errors can pass. So each job makes several passes over the copies that it could not read in full. Each pass takes all that
- * is readable, and only the last one gives up the rest.
+ * is readable, and only the last one marks the rest as lost. Those marks keep the copy from being erased (rebuild_kept.c).
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>

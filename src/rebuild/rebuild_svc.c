@@ -20,6 +20,8 @@
 #include "platform/platform.h"
 
 #define FULL_PAUSE_NS   (10 * NSEC_PER_SEC) /**< Between two rounds that run out of space. */
+#define REVIEW_NS_MIN   (2 * NSEC_PER_SEC)  /**< Each cleaning scans all objects, so the pauses between them double. */
+#define REVIEW_NS_MAX   (600 * NSEC_PER_SEC)
 #define FAILURE_NR_LOUD 3u                  /**< After so many failures in a row, the pool's status shows the error. */
 
 /* ---- actions ---- */
@@ -263,7 +265,35 @@ litter_erase(struct rebuild_driver *driver)
 	if (rebuild_ask_all(driver, PO_ST_HAS_ALL, POOL_HEAL_CLEAN, POOL_HEAL_NO_DRAIN) != 0)
 		return REBUILD_POLL_NS;
 	driver->litter = REBUILD_TIDY;
+	driver->review_pause_ns = REVIEW_NS_MIN;
+	driver->review_ns = plat_boot_ns() + REVIEW_NS_MIN;
 	return 0;
+}
+
+/** The ranks that keep old copies clean again from time to time. Only a job may erase, because it holds up the next copy. */
+MAY_YIELD static uint64_t
+kept_review(struct rebuild_driver *driver)
+{
+	const d_rank_list_t *keepers = &driver->svc->ps_keepers;
+	d_rank_list_t        ranks = {.rl_ranks = driver->room};
+
+	for (uint32_t r = 0; r < driver->rank_nr && keepers->rl_nr > 0; r++)
+		if (pool_rank_has(driver->map, r, PO_ST_HAS_ALL) &&
+		    d_rank_list_find(keepers, pool_map_domain(driver->map, r)->rank) >= 0)
+			ranks.rl_ranks[ranks.rl_nr++] = pool_map_domain(driver->map, r)->rank;
+	if (ranks.rl_nr == 0)
+		return REBUILD_OVER;
+	if (driver->litter != REBUILD_TIDY || pool_map_is_copying(driver->map) || plat_boot_ns() < driver->review_ns ||
+	    !rebuild_tell(driver))
+		return REBUILD_WATCH_NS;
+	if (driver->review_epoch == 0)
+		driver->review_epoch = hlc_get(dss_hlc(driver->eng));
+	if (rebuild_ask(driver, &ranks, POOL_HEAL_CLEAN, driver->review_epoch) == 0) {
+		driver->review_epoch = 0;
+		driver->review_pause_ns = MIN_OF(MAX_OF(2 * driver->review_pause_ns, REVIEW_NS_MIN), REVIEW_NS_MAX);
+		driver->review_ns = plat_boot_ns() + driver->review_pause_ns;
+	}
+	return REBUILD_WATCH_NS;
 }
 
 /** Removes the containers that were destroyed while targets were away. */
@@ -291,10 +321,11 @@ containers_sweep(struct rebuild_driver *driver)
 MAY_YIELD static uint64_t
 chores_do(struct rebuild_driver *driver, uint64_t wait_ns)
 {
-	uint64_t sweep_ns = containers_sweep(driver);
+	uint64_t sweep_ns = containers_sweep(driver), review_ns = kept_review(driver);
 
 	if (sweep_ns == REBUILD_OVER && wait_ns == REBUILD_OVER && driver->svc->ps_map == driver->map)
 		rebuild_forget(driver);
+	wait_ns = MIN_OF(review_ns, wait_ns);
 	return MIN_OF(sweep_ns, wait_ns);
 }
 

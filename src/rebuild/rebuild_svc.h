@@ -54,6 +54,9 @@ struct rebuild_driver {
 	struct pool_copied    earlier; /**< What the rounds before the present one have copied. */
 	enum rebuild_litter   litter;
 
+	uint64_t review_ns, review_pause_ns; /**< When the ranks that keep old copies clean again, and how long they have paused. */
+	uint64_t review_epoch;               /**< Names their present job. 0: they have none. */
+
 	uint32_t sweep_version; /**< The next two belong to this version of the map. */
 	uuid_t   sweep_at;
 	bool     swept;

@@ -166,11 +166,22 @@ MAY_YIELD void rebuild_ult_ended(struct rebuild_round *round, uint32_t *running,
 /** Copies all that the target lacks. Errors: UNINIT its engine has restarted | AGAIN | NOSPACE | those of the sources */
 MAY_YIELD int rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch) MUST_CHECK;
 
+/* rebuild_kept.c */
+/** The old copies that one cleaning has kept. It starts zeroed. */
+struct rebuild_kept {
+	uint64_t nr;
+	int      doubt_rc; /**< A member has given no answer. Nobody is asked again, so a silent one costs only one timeout. */
+};
+/** The target has left the group of this shard. Must it keep the shard all the same? */
+MAY_YIELD int  rebuild_kept_judge(struct ds_pool_child *child, struct rebuild_kept *kept, const uuid_t cont, daos_unit_oid_t oid,
+				  bool *ret_keeps) MUST_CHECK;
+MAY_YIELD void rebuild_intact_handler(crt_rpc_t *rpc);
+
 /* rebuild_clean.c */
-/** Erases the data of groups that are elsewhere. */
-MAY_YIELD int rebuild_clean(struct ds_pool_child *child) MUST_CHECK;
+/** Erases the data of groups that are elsewhere. *@ret_kept_nr: so many of their shards had to stay. */
+MAY_YIELD int rebuild_clean(struct ds_pool_child *child, uint64_t *ret_kept_nr) MUST_CHECK;
 /** Like rebuild_clean(), but succeeds only if no prepared write can bring such data back. AGAIN: one is still undecided */
-MAY_YIELD int rebuild_clean_finally(struct ds_pool_child *child) MUST_CHECK;
+MAY_YIELD int rebuild_clean_finally(struct ds_pool_child *child, uint64_t *ret_kept_nr) MUST_CHECK;
 /** Opens the container after @at (zeroed: the first), and sets @at. *@ret_cont is NULL after the last. */
 int rebuild_next_cont(struct ds_pool_child *child, uuid_t at, struct vos_cont **ret_cont) MUST_CHECK;
 

@@ -750,7 +750,7 @@ theirs_list(struct akey_copy *akey)
 	}
 	if (akey->theirs.nr > 0)
 		qsort(akey->theirs.v, akey->theirs.nr, sizeof(struct version), version_cmp);
-	return rc == -DER_IO ? 0 : rc; /* The copy itself takes what comes before that error. */
+	return daos_rc_is_damage(rc) ? 0 : rc; /* The copy itself takes what comes before that error. */
 }
 
 MAY_YIELD int
@@ -783,6 +783,8 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 		if (rc == 0) {
 			rc = page_copy(&akey, rpc->cr_output);
 			crt_req_decref(rpc);
+		} else if (may_mark_lost(&akey, &akey.wanted) || !copy->round->gives_up) {
+			rc = rebuild_lost_unlisted(copy, &(struct rebuild_unlisted){dkey, &key->key}, rc);
 		}
 	}
 	if (rc == 0 && akey.prunes && akey.content != CONTENT_EQUAL)

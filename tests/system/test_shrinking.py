@@ -168,7 +168,8 @@ def retire_rank_3(c):
     c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
 
 
-def lose_two_disks_and_use_rank_3(c, *options):
+def lose_two_disks(c):
+    """Rank 3 then returns with its old copies."""
     for i in 1, 2:
         c.lose(i)
     for i in 1, 2:
@@ -178,6 +179,10 @@ def lose_two_disks_and_use_rank_3(c, *options):
     assert 'may have old copies' in c.dmg('status').out
     c.start_server(3)
     wait_for_pool(c, 'lost', [])
+
+
+def lose_two_disks_and_use_rank_3(c, *options):
+    lose_two_disks(c)
     c.dmg('pool', 'accept-loss', 'tank', '--force', *options, check=True)
     wait_for_pool(c, 'available', [])
 

@@ -8,7 +8,7 @@ test('rebuild/clean',
     include_directories: inc, dependencies: [base_dep, uuid_dep, cmocka_dep]), suite: 'rebuild', protocol: 'exitcode', timeout: 60)
 test('rebuild/lost',
   executable('rebuild_lost_test', 'rebuild_lost_test.c', include_directories: inc, c_args: '-ffunction-sections',
-    link_args: '-Wl,--gc-sections,--wrap=vos_lost_get,--wrap=vos_lost_set,--wrap=vos_pool_lost_nr',
+    link_args: '-Wl,--gc-sections,--wrap=vos_lost_get,--wrap=vos_lost_set,--wrap=vos_pool_lost_nr,--wrap=vos_iterate',
     dependencies: [vos_dep, cmocka_dep]), suite: 'rebuild', protocol: 'exitcode', timeout: 60)
 test('rebuild/salvage',
   executable('rebuild_salvage_test', 'rebuild_salvage_test.c', objects: rebuild_lib.extract_objects('rebuild_salvage.c'),

@@ -11,6 +11,7 @@
 static const daos_unit_oid_t replica_shard = {.id_pub.lo = 1};
 static struct ds_pool        fake_pool;
 static struct ds_pool_child  fake_child = {.spc_pool = &fake_pool};
+static uint64_t              kept_nr;
 
 static struct fake_target {
 	bool     has_replica_shard;
@@ -18,6 +19,7 @@ static struct fake_target {
 	uint32_t commit_after; /* the pauses until the write of the old map is committed */
 	uint32_t pause_nr;
 	bool     gets_later_writes; /* one write of the present map is prepared at any time */
+	bool     must_keep;
 } target;
 
 void
@@ -42,6 +44,14 @@ dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, str
 	*ret_group = (struct dtx_group){.full_nr = target.full_nr};
 	ret_group->member = ret_group->full = uoid_has_cells(grp);
 	ret_group->data_nr = uoid_has_cells(grp) ? 2 : 0;
+	return 0;
+}
+
+int
+rebuild_kept_judge(struct ds_pool_child *child, struct rebuild_kept *kept, const uuid_t cont, daos_unit_oid_t oid, bool *ret_keeps)
+{
+	*ret_keeps = target.must_keep;
+	kept->nr += target.must_keep;
 	return 0;
 }
 
@@ -91,6 +101,7 @@ vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_an
 int
 vos_lost_get_all(struct vos_pool *pool, struct vos_lost_list *list)
 {
+	assert_false(target.must_keep); /* The ranges of a kept shard stay. */
 	return 0;
 }
 
@@ -112,7 +123,7 @@ static void
 test_late_commit_leaves_nothing(void **state)
 {
 	target = (struct fake_target){.has_replica_shard = true, .full_nr = 2, .commit_after = 3, .gets_later_writes = true};
-	assert_int_equal(rebuild_clean_finally(&fake_child), 0);
+	assert_int_equal(rebuild_clean_finally(&fake_child, &kept_nr), 0);
 	assert_int_equal(target.pause_nr, 3);
 	assert_false(target.has_replica_shard);
 }
@@ -121,7 +132,7 @@ static void
 test_undecided_write_repeats_the_job(void **state)
 {
 	target = (struct fake_target){.has_replica_shard = true, .full_nr = 2, .commit_after = UINT32_MAX};
-	assert_int_equal(rebuild_clean_finally(&fake_child), -DER_AGAIN);
+	assert_int_equal(rebuild_clean_finally(&fake_child, &kept_nr), -DER_AGAIN);
 	assert_false(target.has_replica_shard);
 }
 
@@ -129,8 +140,17 @@ static void
 test_group_without_members_is_left_alone(void **state)
 {
 	target = (struct fake_target){.has_replica_shard = true, .commit_after = UINT32_MAX};
-	assert_int_equal(rebuild_clean_finally(&fake_child), 0);
+	assert_int_equal(rebuild_clean_finally(&fake_child, &kept_nr), 0);
 	assert_true(target.has_replica_shard);
+}
+
+static void
+test_kept_copy_holds_up_nothing(void **state)
+{
+	target = (struct fake_target){.has_replica_shard = true, .full_nr = 2, .must_keep = true};
+	assert_int_equal(rebuild_clean_finally(&fake_child, &kept_nr), 0);
+	assert_true(target.has_replica_shard);
+	assert_int_equal(kept_nr, 1);
 }
 
 int
@@ -140,6 +160,7 @@ main(void)
 		cmocka_unit_test(test_late_commit_leaves_nothing),
 		cmocka_unit_test(test_undecided_write_repeats_the_job),
 		cmocka_unit_test(test_group_without_members_is_left_alone),
+		cmocka_unit_test(test_kept_copy_holds_up_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The ranges that stand for lost cells, with a list in memory as the shard. The linker drops the rest of the file. */
+/** The ranges for lost cells and unlisted keys, with a list in memory as the shard. The linker drops the rest of the file. */
 #include "rebuild/rebuild_lost.c" /* NOLINT(bugprone-suspicious-include): the functions under test are static */
 
 #include <setjmp.h>
@@ -15,11 +15,14 @@ static struct {
 	struct ds_pool_child child;
 	struct rebuild_round round;
 	struct rebuild_copy  copy;
+	uint64_t             local_nr; /* The shard has the dkeys below this number. */
 } w;
 
 int      __wrap_vos_lost_get(struct vos_pool *pool, const uuid_t cont, daos_unit_oid_t oid, struct vos_lost_list *list);
 int      __wrap_vos_lost_set(struct vos_pool *pool, const uuid_t cont, daos_unit_oid_t oid, const struct vos_lost_list *list);
 uint32_t __wrap_vos_pool_lost_nr(const struct vos_pool *pool);
+int      __wrap_vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor, vos_iter_cb_t cb,
+			    void *arg);
 
 static int
 list_append(struct vos_lost_list *to, const struct vos_lost_list *from)
@@ -48,6 +51,16 @@ uint32_t
 __wrap_vos_pool_lost_nr(const struct vos_pool *pool)
 {
 	return w.stored.nr > 0;
+}
+
+int
+__wrap_vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor, vos_iter_cb_t cb, void *arg)
+{
+	int rc = 0;
+
+	for (uint64_t dkey = 0; dkey < w.local_nr && type == VOS_ITER_DKEY && rc == 0; dkey++)
+		rc = cb(&(struct vos_iter_entry){.key = {&dkey, sizeof(dkey), sizeof(dkey)}}, arg);
+	return rc;
 }
 
 int
@@ -133,12 +146,44 @@ a_target_with_lost_cells_notifies_others_only_when_it_returns(void **state)
 	assert_false(can_supply(&w.round, &theirs, false));
 }
 
+/** The source has listed the dkeys below @listed_nr. */
+static void
+list_fails(uint64_t listed_nr, uint64_t local_nr)
+{
+	struct rebuild_unlisted rest = {0};
+
+	w.round.salvages = true;
+	w.copy.to = (daos_unit_oid_t){.id_pub.hi = (uint64_t)DAOS_OT_DKEY_UINT64 << OID_FMT_TYPE_SHIFT};
+	w.local_nr = local_nr;
+	for (uint64_t dkey = 0; dkey < listed_nr; dkey++)
+		rebuild_lost_listed(&w.copy, &rest, &(daos_key_t){&dkey, sizeof(dkey), sizeof(dkey)});
+	assert_int_equal(rebuild_lost_unlisted(&w.copy, &rest, -DER_DF_INVAL), -DER_IO);
+}
+
+static void
+only_the_unlisted_keys_of_an_old_copy_are_lost(void **state)
+{
+	list_fails(3, 3);
+	assert_int_equal(w.stored.nr, 0);
+	w.round.gives_up = true;
+	list_fails(3, 4); /* Another copy has supplied a further key. */
+	assert_int_equal(w.stored.nr, 0);
+	list_fails(3, 3);
+	list_fails(3, 3);
+	assert_int_equal(w.stored.nr, 1);
+	w.copy.lost = w.stored; /* The source of the old copy is then made equal to this shard. */
+	for (uint64_t dkey = 0; dkey < 6; dkey++)
+		assert_int_equal(rebuild_rights_of(&w.copy, &(daos_key_t){&dkey, sizeof(dkey), sizeof(dkey)}, NULL).prunes,
+				 dkey < 3);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(many_lost_cells_need_few_ranges, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_target_with_lost_cells_notifies_others_only_when_it_returns, setup, teardown),
+		cmocka_unit_test_setup_teardown(only_the_unlisted_keys_of_an_old_copy_are_lost, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("rebuild/lost", tests, NULL, NULL);

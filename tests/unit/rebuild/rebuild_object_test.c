@@ -9,9 +9,11 @@
 #define DKEY_NR 5u
 
 static struct {
-	uint8_t  dkey;
-	unsigned copied_nr;
-	int      first_rc, other_rc; /* of the dkeys */
+	uint8_t      dkey;
+	unsigned     copied_nr;
+	int          first_rc, other_rc; /* of the dkeys */
+	enum obj_opc failing_list;
+	unsigned     listed_nr, unlisted_nr;
 } w;
 
 int
@@ -20,6 +22,8 @@ rebuild_list_next(struct rebuild_copy *copy, enum obj_opc opc, uint32_t flags, c
 {
 	static crt_rpc_t dkeys = {.cr_output = &w}, akeys;
 
+	if (opc == w.failing_list)
+		return -DER_IO;
 	anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
 	*ret_rpc = opc == OBJ_OPC_ENUM_DKEY ? &dkeys : &akeys;
 	return 0;
@@ -77,6 +81,20 @@ struct rebuild_rights
 rebuild_rights_of(const struct rebuild_copy *copy, const daos_key_t *dkey, const daos_key_t *akey)
 {
 	return (struct rebuild_rights){.copies = true};
+}
+
+void
+rebuild_lost_listed(const struct rebuild_copy *copy, struct rebuild_unlisted *keys, const daos_key_t *key)
+{
+	w.listed_nr++;
+}
+
+int
+rebuild_lost_unlisted(struct rebuild_copy *copy, const struct rebuild_unlisted *keys, int rc)
+{
+	assert_int_equal(keys->dkey != NULL, w.failing_list == OBJ_OPC_ENUM_AKEY);
+	w.unlisted_nr++;
+	return rc;
 }
 
 int
@@ -149,6 +167,23 @@ no_other_flaw_of_an_old_copy_hides_a_failed_read(void **state)
 	w.other_rc = 0;
 }
 
+/** Without a mark, the next copy would take the source's keys for deleted ones. */
+static void
+each_unreadable_list_is_marked(void **state)
+{
+	struct rebuild_round round = {.salvages = true};
+
+	w.listed_nr = 0;
+	w.failing_list = OBJ_OPC_ENUM_DKEY;
+	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
+	assert_int_equal(w.unlisted_nr, 1);
+	w.failing_list = OBJ_OPC_ENUM_AKEY;
+	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
+	assert_int_equal(w.unlisted_nr, 1 + DKEY_NR);
+	assert_int_equal(w.listed_nr, DKEY_NR);
+	w.failing_list = OBJ_OPC_FETCH;
+}
+
 int
 main(void)
 {
@@ -156,6 +191,7 @@ main(void)
 		cmocka_unit_test(an_old_copy_supplies_all_readable_dkeys),
 		cmocka_unit_test(a_copy_that_will_be_repeated_ends_at_once),
 		cmocka_unit_test(no_other_flaw_of_an_old_copy_hides_a_failed_read),
+		cmocka_unit_test(each_unreadable_list_is_marked),
 	};
 
 	return cmocka_run_group_tests_name("rebuild/object", tests, NULL, NULL);
