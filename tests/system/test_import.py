@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Data disks in freshly installed hosts: docs/operate/import.md."""
 import contextlib, fcntl, os, random, shutil, signal
+import pytest
 from cluster import Cluster, wait_until
 from installed import Installed
 from s3_http import Connection
@@ -115,6 +116,23 @@ def test_a_single_host_gets_a_lost_database_back_from_its_disks():
         c.start_server(0)
         c.wait_joined(1)
         c.check_data()
+
+
+@pytest.mark.parametrize('lost', ['daos_system.json', '*.json'])
+def test_a_recovery_without_a_bad_disk_names_it_and_uses_the_others(lost):
+    with Moving(1, disks=2) as c:
+        c.up().pool('tank', '200MB')
+        c.stop('server0')
+        bad = c.disks_of(0)[0]
+        os.truncate(bad, 0)
+        for path in c.db(0).parent.glob(lost):
+            path.unlink()
+        recover = *c.on_host(0), 'daos_server', 'storage', 'recover'
+        assert str(bad) in c.run(*recover).err and not c.db(0).exists()
+        r = c.run(*recover, '--missing-disks', check=True)
+        assert str(bad) in r.err and 'system database is recovered' in r.out, r
+        c.start_again(0)
+        assert '"tank"' in c.db(0).read_text() and c.rank_of(0) == 0 and bad.stat().st_size == 0
 
 
 def test_a_configured_host_does_not_pretend_to_import_further_disks():

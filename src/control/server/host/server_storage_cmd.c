@@ -17,6 +17,17 @@
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/host/server_host_cmd.h"
 
+/** A disk that is blank, unreadable or silent is as lost as an absent one. */
+static int
+scan_unless_lost(struct server_scan *scan, const char *path, char *why)
+{
+	int rc = access(path, F_OK) == 0 ? server_scan_disk(scan, path, why) : 0;
+
+	if (rc == -DER_UNINIT)
+		fprintf(stderr, "WARNING: %s. It counts as lost.\n", why);
+	return rc == -DER_UNINIT ? 0 : rc;
+}
+
 static int
 scan_configured(const struct server_engine_config *engine, bool may_lack_disks, struct server_scan *scan, char *why)
 {
@@ -24,8 +35,7 @@ scan_configured(const struct server_engine_config *engine, bool may_lack_disks, 
 
 	for (const struct server_tier *tier = engine->storage; tier < engine->storage + engine->storage_count; tier++)
 		for (uint32_t i = 0; i < tier->bdev_list_count && rc == 0; i++)
-			if (!may_lack_disks || access(tier->bdev_list[i], F_OK) == 0)
-				rc = server_scan_disk(scan, tier->bdev_list[i], why);
+			rc = (may_lack_disks ? scan_unless_lost : server_scan_disk)(scan, tier->bdev_list[i], why);
 	if (rc != 0)
 		return rc;
 	if (scan->engines == NULL)
@@ -166,7 +176,7 @@ find_newer_db(const struct server_config *cfg, uint32_t idx, bool may_lack_disks
 		*newest = json_incref(copy);
 	}
 	server_scan_free(&scan);
-	return has_no_disks || (may_lack_disks && rc != -DER_BUSY) ? 0 : rc;
+	return has_no_disks ? 0 : rc;
 }
 
 /**
