@@ -116,6 +116,21 @@ def test_a_rank_rejoins_although_its_system_disk_takes_no_file():
         c.wait_joined(2)
 
 
+def test_an_unreadable_file_is_not_called_damaged():
+    with Cluster(targets=1, disk='256MiB') as c:
+        files = [c.dir / f'engine0/daos_system.{name}.json' for name in ('id', 'hosts')]
+        for path in files:
+            path.mkdir(parents=True)  # Even root cannot read this.
+        c.start_server(0)
+        assert all(f'{path} cannot be read' in c.console('server0') for path in files) and 'damaged' not in c.console('server0')
+        c.stop('server0')
+        for path in files:
+            path.rmdir()
+            path.write_text('{')
+        c.start_server(0)
+        assert all(f'{path} is damaged' in c.console('server0') for path in files)
+
+
 def test_a_boot_does_not_found_a_system():
     with Installed(hosts=1, disk='300MiB', targets=1) as c:
         c.up().stop('server0')

@@ -11,6 +11,7 @@
 
 /** A file replaced atomically and durably; shared with the superblocks. */
 int server_file_replace(const char *path, json_t *body) MUST_CHECK;
+#define SERVER_FILE_MAY_BE_INTACT "The server continues without it. It may be intact: check its owner, its mode and its disk"
 /** Reads such a file and checks it; NONEXIST | DF_INVAL it is damaged | IO it may be intact. @ret_body taken. */
 int server_file_read(const char *path, json_t **ret_body, char *errors, size_t errors_bytes) MUST_CHECK;
 

@@ -33,7 +33,9 @@ read_hosts_file(const struct server_config *cfg, struct replica_set *ret_set)
 	rc = server_file_read(path, &doc, errors, sizeof(errors));
 	if (rc == 0 && json_equal(configured, json_object_get(doc, "configured")))
 		rc = replica_set_decode(json_object_get(doc, SERVER_DB_REPLICA_SET), ret_set);
-	if (rc != 0 && rc != -DER_NONEXIST)
+	if (rc == -DER_IO)
+		server_say("WARNING: %s. " SERVER_FILE_MAY_BE_INTACT, errors);
+	else if (rc != 0 && rc != -DER_NONEXIST)
 		server_say("WARNING: %s is damaged, and is ignored until the management service replaces it", path);
 	json_decref(configured);
 	json_decref(doc);

@@ -22,6 +22,8 @@ server_own_system_load(struct server *srv)
 	rc = server_file_read(path, &doc, errors, sizeof(errors));
 	if (rc == 0)
 		srv->ms->own_system = doc;
+	else if (rc == -DER_IO)
+		server_say("WARNING: %s. " SERVER_FILE_MAY_BE_INTACT, errors);
 	else if (rc != -DER_NONEXIST)
 		server_say("WARNING: %s is damaged, and is ignored until an engine joins", path);
 	ctl_http_set_system_uuid(db_str(srv->ms->own_system, "uuid"));
