@@ -114,6 +114,7 @@ daos_cont_set_owner_no_check(daos_handle_t coh, d_string_t user, d_string_t grou
 /**
  * Give an encrypted container another secret: that in @key_file, or what @key_command prints; one of them is NULL. The present one
  * is where $DAOS_KEY_FILE or $DAOS_KEY_COMMAND says. No data is rewritten. Not in public DAOS.
+ * @key_command runs twice, and must print the same both times.
  * Errors: NOTAPPLICABLE it is not encrypted | NO_PERM a secret is missing or wrong, or the handle may not change the owner |
  * MISMATCH the secret was changed since the handle was opened | INVAL
  */

@@ -246,6 +246,20 @@ seal_key_unwrap(const struct seal_secret *secret, const uuid_t cont, const struc
 	return rc;
 }
 
+/** The old secret is about to stop working, so a command must show that it can print the new one again. */
+static int
+command_check(const struct seal_secret *secret, const uuid_t cont, const struct seal_conf *conf)
+{
+	uint8_t key[SEAL_KEY_BYTES];
+	int     rc = seal_key_unwrap(secret, cont, conf, key);
+
+	OPENSSL_cleanse(key, sizeof(key));
+	if (rc == -DER_NO_PERM)
+		D_ERROR("container " DF_UUID ": the new key command did not print the same secret twice, so the old one stays",
+			DP_UUID(cont));
+	return rc;
+}
+
 int
 seal_key_rewrap(const struct seal_secret *from, const struct seal_secret *to, const uuid_t cont, struct seal_conf *conf)
 {
@@ -254,6 +268,8 @@ seal_key_rewrap(const struct seal_secret *from, const struct seal_secret *to, co
 
 	if (rc == 0)
 		rc = wrap_run(to, cont, key, sizeof(key), conf->wrapped);
+	if (rc == 0 && to->command != NULL)
+		rc = command_check(to, cont, conf);
 	OPENSSL_cleanse(key, sizeof(key));
 	return rc;
 }

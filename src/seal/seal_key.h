@@ -24,6 +24,6 @@ int seal_key_create(const struct seal_secret *secret, const uuid_t cont, struct 
 /** Errors: the same; NO_PERM also for another secret */
 int seal_key_unwrap(const struct seal_secret *secret, const uuid_t cont, const struct seal_conf *conf,
 		    uint8_t ret_key[SEAL_KEY_BYTES]) MUST_CHECK;
-/** The same key, wrapped by the secret @to. */
+/** The same key, wrapped by the secret @to, whose command runs twice. After an error, @conf must not be stored. */
 int seal_key_rewrap(const struct seal_secret *from, const struct seal_secret *to, const uuid_t cont,
 		    struct seal_conf *conf) MUST_CHECK;

@@ -632,7 +632,8 @@ cont_run_set_key(struct cli *cli)
 	else if (err == -DER_NO_PERM)
 		rc = cli_fail(cli, CLI_FAILED, err,
 			      "the secret of container %s was not changed: this requires the current secret (DAOS_KEY_FILE or "
-			      "DAOS_KEY_COMMAND), a new secret of 32 to 4096 bytes, permission to change the owner, and that "
+			      "DAOS_KEY_COMMAND), a new secret of 32 to 4096 bytes that is the same each time, permission to "
+			      "change the owner, and that "
 			      "the history is not locked",
 			      s->cont);
 	else if (err != 0)

@@ -325,6 +325,7 @@ the_owners_secret_can_be_changed(void **state)
 	put("a", 0, "what is kept", 12);
 	assert_int_equal(daos_cont_set_key(coh, NULL, NULL, NULL), -DER_INVAL);
 	assert_int_equal(daos_cont_set_key(coh, NULL, "echo short", NULL), -DER_NO_PERM);
+	assert_int_equal(daos_cont_set_key(coh, NULL, "cat /proc/sys/kernel/random/uuid", NULL), -DER_NO_PERM);
 	assert_int_equal(daos_cont_set_key(coh, NULL, second, NULL), 0);
 	assert_int_equal(daos_cont_set_key(coh, NULL, SECRET "-third", NULL), -DER_MISMATCH);
 	expect("a", 0, "what is kept", 12);
