@@ -67,6 +67,16 @@ def test_a_new_system_authenticates_and_an_older_one_warns():
         assert config.read_text() == older and 'WARNING: requests to engines are not authenticated' in c.console('server0')
 
 
+def test_a_start_after_an_erasure_formats_again():
+    with Auto() as c:
+        c.start_auto('--size', '1GB')
+        for verb in 'stop', 'erase':
+            c.run('dmg', '-o', c.home / 'daos_control.yml', 'system', verb, check=True)
+        c.stop('server0')
+        c.start_auto()
+        assert not (c.home / 'daos_server.yml.format').exists()
+
+
 def test_a_new_system_without_certificates_starts():
     with Auto() as c:
         c.start_auto('--size', '1GB', '--insecure')
