@@ -28,6 +28,7 @@ static struct {
 	uint32_t  a, b; /**< Nodes. */
 	d_rank_t  excluded;
 	uint64_t  repair_ns;
+	uint32_t  exclusion_nr[SIM_ENGINE_MAX]; /**< By rank: the episodes that have excluded it. */
 } fault;
 
 bool
@@ -138,6 +139,15 @@ map_check(void)
 		  "%s: rank %u returns while the fault lasts", kind_names[fault.kind], fault.excluded);
 }
 
+/** The longest hold of the rank that this episode has excluded. With --rf 1, RETURN_NS_MAX covers every hold. */
+static uint64_t
+hold_count(void)
+{
+	uint32_t nr = fault.excluded == CRT_NO_RANK ? 0 : ++fault.exclusion_nr[fault.excluded];
+
+	return sim.opts.redun_fac < 2 || nr < 5 ? 0 : MIN_OF(15u << MIN_OF(nr - 2, 8u), 3600u) * SIM_SEC;
+}
+
 static void
 episode(void)
 {
@@ -152,7 +162,8 @@ episode(void)
 	sim_log("the fault is repaired");
 	fault.kind = NONE;
 	psim_sleep_ns(5 * SIM_SEC); /* The service may just have decided on an exclusion. */
-	for (until_ns = psim_now() + RETURN_NS_MAX; !sim_pool_is_whole() || !sim_service_is_whole(); psim_sleep_ns(LOOK_NS))
+	until_ns = psim_now() + RETURN_NS_MAX + hold_count();
+	for (; !sim_pool_is_whole() || !sim_service_is_whole(); psim_sleep_ns(LOOK_NS))
 		SIM_CHECK(psim_now() < until_ns, "the pool does not heal after the repair");
 }
 

@@ -30,7 +30,8 @@
 #define WITNESS_NR      3u
 #define TRIAL_NR_MAX    (4 + 6 * WITNESS_NR) /**< That one report adds. */
 #define HOLD_NS_MIN     (15 * NSEC_PER_SEC)
-#define HOLD_NS_MAX     (60 * NSEC_PER_SEC)
+#define HOLD_NS_MAX     (3600 * NSEC_PER_SEC)
+#define HOLD_NS_LONG    (480 * NSEC_PER_SEC) /**< A shorter hold is not worth a rebuild. */
 #define HOLD_NS_EXPOSED (30 * NSEC_PER_SEC)  /**< The limit while some data would survive no further failure. */
 #define RETURN_NS       (30 * NSEC_PER_SEC)  /**< A hold leaves the rank so long to return before a rebuild is due. */
 #define QUIET_NS        (600 * NSEC_PER_SEC) /**< A rank that has served for so long gets no hold. */
@@ -74,6 +75,7 @@ struct pool_hold {
 	uint64_t back_ns;             /**< When its last cause ended; 0: it is still out. */
 	bool     is_pardoned;         /**< An administrator has reintegrated it since its last exclusion. */
 	bool     is_ended;            /**< pool_stall_holds_end() */
+	bool     is_replaceable;      /**< The other nodes are enough for all members of each group. */
 };
 
 static d_rank_t
@@ -294,6 +296,22 @@ hold_begin(struct pool_svc *svc, d_rank_t rank)
 	*hold = (struct pool_hold){.rank = rank, .begun_ns = now_ns, .length_ns = length_ns};
 }
 
+/** @map is the one before the exclusion. Without a reply about erasure codes, the rank counts as needed. */
+MAY_YIELD static void
+hold_judge(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank, const struct pool_factors *factors)
+{
+	struct pool_hold *hold = hold_find(svc, rank);
+	uint32_t          left_nr = pool_map_nodes_with(map, PO_ST_SERVES) - 1, cid = 0;
+	bool              is_replaceable;
+
+	if (hold == NULL || hold->length_ns == 0)
+		return;
+	is_replaceable = left_nr > MAX_OF(factors->pool, factors->highest) &&
+			 (left_nr >= PL_CELL_NR_MAX || pool_svc_widest_without(svc, rank, &cid) == 0) &&
+			 left_nr >= pl_class_cell_nr(cid);
+	hold_find(svc, rank)->is_replaceable = is_replaceable;
+}
+
 void
 pool_stall_pardon(struct pool_svc *svc, const d_rank_list_t *ranks)
 {
@@ -319,33 +337,51 @@ rebuild_is_near(const struct pool_svc *svc)
 	       away_ns + RETURN_NS >= pool_module_of(svc->ps_rsvc.rs_engine)->rebuild_after_ns;
 }
 
+/** During a hold, exactly one node is absent. In a pool that has shrunk, wide groups may lack further members. */
+static bool
+is_exposed(const struct pool_svc *svc, const struct pool_hold *hold)
+{
+	if (hold->is_replaceable && pool_map_count(svc->ps_map, PO_COMP_ST_DOWN | PO_COMP_ST_UP) == 0)
+		return false; /* The rank's data was rebuilt, so the pool has all its redundancy. */
+	return !svc->ps_verdict.has_facs || svc->ps_verdict.facs.weakest < 2 ||
+	       (!hold->is_replaceable && pool_groups_may_lack_places(svc->ps_map));
+}
+
+/** A rebuild takes long, so a hold leads to one only if all data survives a further failure meanwhile. */
+static bool
+may_outlast_rebuild(const struct pool_svc *svc, const struct pool_hold *hold)
+{
+	return hold->is_replaceable && !is_exposed(svc, hold) && svc->ps_rebuild_rc == 0 &&
+	       (pool_map_count(svc->ps_map, PO_COMP_ST_DOWN) == 0 ||
+		hold->length_ns >= MAX_OF(HOLD_NS_LONG, pool_module_of(svc->ps_rsvc.rs_engine)->rebuild_after_ns + RETURN_NS));
+}
+
 /** A hold uses up redundancy and delays other copies. So it applies only while the pool has no other trouble or work. */
 static bool
-pool_can_spare(const struct pool_svc *svc, d_rank_t rank)
+pool_can_spare(const struct pool_svc *svc, const struct pool_hold *hold)
 {
 	const struct pool_map *map = svc->ps_map;
+	d_rank_t               rank = hold->rank;
+	bool                   may_move = may_outlast_rebuild(svc, hold);
 
 	if (svc->ps_verdict.current != POOL_DATA_SERVED || (svc->ps_verdict.has_facs && svc->ps_verdict.facs.weakest == 0) ||
 	    pool_map_has_history(map) || svc->ps_stalls->any_broken || svc->ps_dying.rl_nr > 0 || svc->ps_full != CRT_NO_RANK ||
-	    pool_map_count(map, PO_COMP_ST_DRAIN | PO_COMP_ST_NEW) > 0 || rebuild_is_near(svc))
+	    pool_map_count(map, PO_COMP_ST_DRAIN | PO_COMP_ST_NEW) > 0 || (!may_move && rebuild_is_near(svc)))
 		return false;
 	for (uint32_t r = 0; r < pool_map_rank_nr(map); r++) {
 		const struct pool_domain *dom = pool_map_domain(map, r);
 
-		if ((dom->rank == rank && pool_rank_has(map, r, PO_COMP_ST_DOWNOUT)) ||
+		if ((dom->rank == rank && !may_move && pool_rank_has(map, r, PO_COMP_ST_DOWNOUT)) ||
 		    (dom->node != pool_map_node(map, rank) && pool_rank_has(map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP)))
 			return false;
 	}
 	return true;
 }
 
-/** During a hold, exactly one node is absent. In a pool that has shrunk, wide groups may lack further members. */
 static uint64_t
 hold_until_ns(const struct pool_svc *svc, const struct pool_hold *hold)
 {
-	bool is_exposed = !svc->ps_verdict.has_facs || svc->ps_verdict.facs.weakest < 2 || pool_groups_may_lack_places(svc->ps_map);
-
-	return hold->begun_ns + (is_exposed ? MIN_OF(hold->length_ns, HOLD_NS_EXPOSED) : hold->length_ns);
+	return hold->begun_ns + (is_exposed(svc, hold) ? MIN_OF(hold->length_ns, HOLD_NS_EXPOSED) : hold->length_ns);
 }
 
 uint32_t
@@ -355,7 +391,7 @@ pool_stall_hold_s(const struct pool_svc *svc, d_rank_t rank)
 	uint64_t                now_ns = plat_now_ns();
 
 	if (svc->ps_stalls == NULL || hold == NULL || hold->is_pardoned || hold->is_ended || hold->back_ns != 0 ||
-	    now_ns >= hold_until_ns(svc, hold) || !pool_can_spare(svc, rank))
+	    now_ns >= hold_until_ns(svc, hold) || !pool_can_spare(svc, hold))
 		return 0;
 	return (uint32_t)((hold_until_ns(svc, hold) - now_ns + NSEC_PER_SEC - 1) / NSEC_PER_SEC);
 }
@@ -658,6 +694,7 @@ stall_judge(struct pool_svc *svc, const struct pool_map *map)
 		hold_begin(svc, action.victim.rank);
 		exclusion_announce(svc, &action);
 		pool_svc_greet(svc); /* The rebuild's driver sends the map, so this ULT does not wait for the silent rank. */
+		hold_judge(svc, map, action.victim.rank, &factors);
 	}
 }
 

@@ -7,7 +7,7 @@
 
 #define WALL_NS 1800000000000000000ull /**< in 2027 */
 #define LOOK_NS 20                     /**< that a look at the clock takes */
-#define RUN_NS  (3600 * NSEC_PER_SEC)
+#define RUN_NS  (6 * 3600 * NSEC_PER_SEC) /**< The holds of pool_return_test.c add up to over four hours. */
 
 static uint64_t now_ns;
 

@@ -70,7 +70,7 @@ seconds_until_return(void)
 	uint64_t begin_ns = plat_now_ns();
 
 	for (; !is_in(VICTIM); ult_sleep_ns(LOOK_NS))
-		assert_true(plat_now_ns() < begin_ns + 600 * NSEC_PER_SEC);
+		assert_true(plat_now_ns() < begin_ns + 4000 * NSEC_PER_SEC);
 	return (plat_now_ns() - begin_ns + NSEC_PER_SEC / 2) / NSEC_PER_SEC;
 }
 
@@ -133,26 +133,87 @@ begin_with_hold(void)
 static void
 run_hold_doubles(void)
 {
-	static const uint64_t holds_s[] = {0, 15, 30, 60, 60};
+	static const uint64_t holds_s[] = {0, 15, 30, 60, 120, 240, 480, 960, 1920, 3600, 3600};
 
 	begin();
 	for (size_t i = 0; i < ARRAY_NR(holds_s); i++)
 		flap(holds_s[i]);
 	ult_sleep_ns(500 * NSEC_PER_SEC);
-	flap(60);
+	flap(3600);
 	ult_sleep_ns(600 * NSEC_PER_SEC);
 	flap(0);
 	flap(15);
 }
 
 static void
-run_last_redundancy_halves_the_limit(void)
+run_last_redundancy_limits_the_hold(void)
 {
 	begin();
 	flap(0);
 	flap(15);
-	flap(30);
-	flap(30);
+	for (int i = 0; i < 7; i++)
+		flap(30);
+}
+
+/** The next hold is one of 480 s. */
+MAY_YIELD static void
+begin_with_six_flaps(uint32_t cid)
+{
+	begin();
+	widest_set(cid);
+	for (uint64_t hold_s = 0; hold_s <= 240; hold_s = MAX_OF(2 * hold_s, (uint64_t)15))
+		flap(hold_s);
+}
+
+static void
+run_long_hold_rebuilds_until_the_rank_is_needed(void)
+{
+	begin_with_six_flaps(OC_EC_2P2G1);
+	assert_true(link_break(ACCUSER, VICTIM));
+	links_repair();
+	ult_sleep_ns(400 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_find(sw.svc->ps_map, VICTIM, 0)->status, PO_COMP_ST_DOWNOUT);
+	assert_says("Rank 2 has excluded targets, because it has stalled repeatedly");
+	sw_rank_down(4);
+	ult_sleep_ns(SOON_S * NSEC_PER_SEC);
+	assert_null(pool_stall_cause(sw.svc, VICTIM)); /* It gets its places back in the rebuild of the dead rank. */
+}
+
+/** Without the victim, a stripe would lack a cell. So it returns 30 s before the rebuild is due. */
+static void
+run_narrow_pool_is_not_rebuilt(void)
+{
+	begin_with_six_flaps(OC_EC_4P2G1);
+	flap(270 - 1);
+}
+
+/** The link stays broken until the victim's data has moved. */
+MAY_YIELD static void
+rebuilt_rank_returns(uint32_t cid, uint64_t after_s)
+{
+	begin();
+	widest_set(cid);
+	flap(0);
+	flap(15);
+	for (int i = 0; i < 4; i++)
+		flap(30);
+	assert_true(link_break(ACCUSER, VICTIM));
+	ult_sleep_ns(400 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_find(sw.svc->ps_map, VICTIM, 0)->status, PO_COMP_ST_DOWNOUT);
+	links_repair();
+	assert_in_range(seconds_until_return(), after_s, after_s + 2 * SOON_S);
+}
+
+static void
+run_rebuilt_rank_serves_its_whole_hold(void)
+{
+	rebuilt_rank_returns(OC_EC_2P1G1, 480 - 400);
+}
+
+static void
+run_rebuilt_rank_with_a_needed_cell_has_no_hold(void)
+{
+	rebuilt_rank_returns(OC_EC_4P1G1, 0);
 }
 
 static void
@@ -302,7 +363,21 @@ test_hold_doubles(void **state)
 static void
 test_hold_of_the_last_redundancy(void **state)
 {
-	sw_run(5, 1, run_last_redundancy_halves_the_limit);
+	sw_run(5, 1, run_last_redundancy_limits_the_hold);
+}
+
+static void
+test_long_hold(void **state)
+{
+	sw_run(5, 2, run_long_hold_rebuilds_until_the_rank_is_needed);
+	sw_run(6, 2, run_narrow_pool_is_not_rebuilt);
+}
+
+static void
+test_hold_after_a_rebuild(void **state)
+{
+	sw_run(5, 1, run_rebuilt_rank_serves_its_whole_hold);
+	sw_run(5, 1, run_rebuilt_rank_with_a_needed_cell_has_no_hold);
 }
 
 static void
@@ -443,6 +518,8 @@ main(void)
 		cmocka_unit_test(test_hold_doubles),
 		cmocka_unit_test(test_hold_ends_early),
 		cmocka_unit_test(test_hold_of_the_last_redundancy),
+		cmocka_unit_test(test_long_hold),
+		cmocka_unit_test(test_hold_after_a_rebuild),
 		cmocka_unit_test(test_status),
 		cmocka_unit_test(test_hold_and_delay_of_rebuild),
 		cmocka_unit_test(test_hold_and_started_rebuild),
