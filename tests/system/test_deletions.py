@@ -395,16 +395,6 @@ def test_an_erasure_names_a_disk_that_it_has_not_found():
         assert 'disk0 was not found' in c.dmg('system', 'erase', check=True).out
 
 
-def test_an_erasure_does_not_go_beyond_the_named_hosts():
-    with Cluster(engines=2, targets=1, disk='256MiB') as c:
-        c.up().dmg('system', 'stop', check=True)
-        superblocks = [c.dir / f'engine{i}/superblock.json' for i in range(2)]
-        r = c.dmg('-l', 'localhost:10001', 'system', 'erase')
-        assert r.rc == 2 and 'Nothing was erased' in r.err and all(path.exists() for path in superblocks), r
-        c.dmg('-l', 'localhost:10001,localhost:10002', 'system', 'erase', check=True)
-        assert not any(path.exists() for path in superblocks)
-
-
 def test_a_link_to_a_missing_configuration_is_not_replaced_or_skipped():
     with Cluster() as c:
         for name in 'server.yml', '.daos_control.yml':

@@ -6,7 +6,6 @@
 
 #include "base/util.h"
 #include "cli/cli_text.h"
-#include "control/common/ctl_hostlist.h"
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"
 #include "control/dmg/dmg_json.h"
@@ -191,47 +190,6 @@ run_ranks(struct cli *cli)
 	int     rc = call_for_ranks(cli, (const char *)cli->path[cli->depth - 1]->data, &resp);
 
 	return rc != 0 ? rc : results_done(cli, resp);
-}
-
-/** Counts the ranks on @hosts, or all with "". An exit code. */
-static int
-count_ranks(struct cli *cli, const char *hosts, size_t *ret_nr)
-{
-	json_t *resp;
-	int     rc = dmg_ms(cli, "system/query", json_pack("{s:s}", "hosts", hosts), &resp);
-
-	if (rc != CLI_OK)
-		return rc;
-	*ret_nr = json_array_size(json_object_get(resp, "members"));
-	json_decref(resp);
-	return CLI_OK;
-}
-
-/** With `storage format`, -l chooses what is erased. Here it would only lead to the service, which erases all hosts. */
-static int
-run_erase(struct cli *cli)
-{
-	char   why[512], *hosts;
-	size_t all_nr = 0, named_nr = 0;
-	int    rc;
-
-	if (!cli_has(cli, "host-list"))
-		return run_ranks(cli);
-	rc = ctl_hostlist_expand(cli_get(cli, "host-list"), &hosts, why, sizeof(why));
-	if (rc != 0)
-		return cli_fail(cli, CLI_USAGE, rc, "--host-list: %s", why);
-	rc = count_ranks(cli, "", &all_nr);
-	if (rc == CLI_OK)
-		rc = count_ranks(cli, hosts, &named_nr);
-	free(hosts);
-	if (rc == CLI_OK && named_nr < all_nr)
-		return cli_fail(
-			cli, CLI_USAGE, -DER_INVAL,
-			"this command erases all hosts of the system, but those of -l have only %zu of its %zu ranks. Nothing "
-			"was erased. For the whole system, leave out -l, or name each address of `dmg system query -v`. For one "
-			"host, use `dmg -l HOST storage format --force`",
-			named_nr, all_nr);
-	return rc != CLI_OK ? rc : run_ranks(cli);
 }
 
 /** "title: a, b" */
@@ -444,7 +402,7 @@ const struct cli_cmd dmg_system_cmds[] = {
 	{"cleanup", NULL, "Close the pool handles of all programs on a client host", "<machine>", 1, 1, cleanup_opts,
 	 .run = dmg_run_system_cleanup},
 	{"events", NULL, "Show the failures and recoveries of ranks, disks and pools", .opts = events_opts, .run = run_events},
-	{"erase", NULL, "Erase all data and metadata on all hosts of the system", .run = run_erase,
+	{"erase", NULL, "Erase all data and metadata on all hosts of the system", .run = run_ranks,
 	 .data = (uintptr_t) "system/erase"},
 	{"leader-query", NULL, "Show the leader of the management service", .opts = leader_opts, .run = run_leader},
 	{"set-replicas", NULL, "Move the system database to 1, 3 or 5 hosts, in service", "<host[,host...]>", 1, 1,
