@@ -421,8 +421,6 @@ join_engine(struct server_engine *eng)
 	json_t           *req;
 	int               rc;
 
-	if (server_format_order_end(srv->config_path, why, sizeof(why)) != 0)
-		server_say("WARNING: %s", why);
 	uuid_unparse_lower(eng->uuid, uuid);
 	req = join_request(eng, uuid);
 	rc = server_ms_call(srv, "system/join", req, &a);
@@ -437,6 +435,8 @@ join_engine(struct server_engine *eng)
 			note_refusal(eng, a.error);
 		return rc;
 	}
+	if (server_format_order_end(srv->config_path, why, sizeof(why)) != 0)
+		server_say("WARNING: %s", why);
 	if (server_keys_take(srv, json_object_get(a.response, "keys"), a.error) != 0)
 		server_say("WARNING: engine %u may lack the present secret: %s", eng->idx, a.error);
 	pthread_mutex_lock(&srv->lock);

@@ -324,13 +324,12 @@ static int
 found_system(struct setup *s)
 {
 	char db[4200];
-	bool had_db;
-	int  rc;
+	int  rc = server_ms_found(s->cfg, s->why);
 
 	snprintf(db, sizeof(db), "%s/daos_system.json", server_db_dir(s->cfg));
-	had_db = !d_file_is_absent(db);
-	rc = server_ms_found(s->cfg, s->why);
-	return rc != 0 || had_db || d_file_is_absent(db) ? rc : server_format_order_give(CONFIG_PATH, s->why, sizeof(s->why));
+	if (rc != 0 || d_file_is_absent(db) || !lacks_superblock(s))
+		return rc;
+	return server_format_order_give(CONFIG_PATH, s->why, sizeof(s->why));
 }
 
 static int
