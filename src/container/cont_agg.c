@@ -27,7 +27,7 @@
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
  * when that pass is over what finds none fails. So does at once what finds none when nothing has
  * changed since such a pass. Before it fails, the oldest history on the target gives way (cont_tgt_history.c).
- * A target that is still catching up can reclaim none of that, so there the change fails and the history stays.
+ * A target that is still catching up reclaims only between two rounds of its copy, so there the change fails at once.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
@@ -133,6 +133,12 @@ is_copying(const struct cont_tgt *tgt)
 	return tgt->pool->spc_pool->sp_filling && !ds_pool_round_has_ended(tgt->pool->spc_pool);
 }
 
+static bool
+has_all(const struct cont_tgt *tgt)
+{
+	return (tgt->pool->spc_pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) != 0;
+}
+
 /** Asked between two slices of work. */
 static bool
 should_stop(void *arg)
@@ -197,7 +203,8 @@ aggregate_and_collect(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t 
 {
 	int rc;
 
-	vos_cont_keep_epochs(cc->cc_vos, pool_losses_hide_before(tgt->pool->spc_pool->sp_losses));
+	/* A copy identifies bytes by their epochs, so the target that receives it merges no extents. */
+	vos_cont_keep_epochs(cc->cc_vos, has_all(tgt) ? pool_losses_hide_before(tgt->pool->spc_pool->sp_losses) : DAOS_EPOCH_MAX);
 	rc = record_and_aggregate(cc, epoch);
 	while (rc == -DER_NOSPACE && vos_gc(tgt->pool->spc_vos, 0) > 0) {
 		collect(tgt);
@@ -221,7 +228,7 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 		return false;
 	}
 	vos_cont_query(cc->cc_vos, &before);
-	rc = epoch <= before.hae || tgt->pool->spc_damaged ? 0 : aggregate_and_collect(tgt, cc, epoch);
+	rc = epoch < before.hae || tgt->pool->spc_damaged ? 0 : aggregate_and_collect(tgt, cc, epoch);
 	vos_cont_query(cc->cc_vos, &after);
 	merged = before.used_bytes != after.used_bytes || before.obj_nr != after.obj_nr;
 	if (rc != 0 && rc != -DER_CANCELED && rc != -DER_BUSY)
@@ -269,11 +276,18 @@ spare_absent(struct cont_tgt *tgt, daos_epoch_t epoch)
 	return MIN_OF(epoch, apart - hlc_span_from_ns(AGG_MISSED_NS));
 }
 
-/** A target that has returned keeps all its versions until it has caught up, because it may continue with what it has. */
-static bool
-may_aggregate(const struct cont_tgt *tgt)
+/**
+ * A target that is catching up stays below the first write that it may lack. It then removes only what it could have removed before
+ * it left. So it keeps the state with which it left, in case the group has to continue with that. 0: it reclaims nothing.
+ */
+static daos_epoch_t
+epoch_limit(const struct cont_tgt *tgt)
 {
-	return (tgt->pool->spc_pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) != 0;
+	const struct ds_pool_dtx_ops *dtx = ds_pool_dtx_ops(tgt->pool->spc_pool->sp_engine);
+
+	if (has_all(tgt))
+		return DAOS_EPOCH_MAX;
+	return dtx == NULL || tgt->pool->spc_dtx == NULL ? 0 : dtx->child_whole_through(tgt->pool);
 }
 
 /** All dirty ones. A reference keeps the one that the walk stands on in the list. */
@@ -283,7 +297,8 @@ pass(struct cont_tgt *tgt, daos_epoch_t epoch)
 	struct cont_child *cc = next_dirty(tgt, NULL), *next;
 	bool               merged = false;
 
-	if (!may_aggregate(tgt))
+	epoch = MIN_OF(epoch, epoch_limit(tgt));
+	if (epoch == 0)
 		return false;
 	while (cc != NULL) {
 		cc->cc_ref++;
@@ -315,7 +330,7 @@ round_end(struct cont_tgt *tgt)
 	if (r->rounds_of != pool->sp_copy_nr) /* This is another rebuild. */
 		r->round_ns = 0;
 	r->rounds_of = pool->sp_copy_nr;
-	if (!is_copying(tgt) || next_dirty(tgt, NULL) == NULL || !may_aggregate(tgt))
+	if (!is_copying(tgt) || next_dirty(tgt, NULL) == NULL || !has_all(tgt))
 		return;
 	if (r->round_ended_ns + r->round_ns > now_ns + ROUND_WAIT_NS)
 		return;
@@ -537,7 +552,7 @@ ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
 {
 	struct cont_tgt *tgt = hdl->sch_pool->spc_cont_data;
 	/* A write that waited on a returning target would gain nothing, and would hold up the copy that frees space there. */
-	int rc = may_aggregate(tgt) ? history_trim(tgt, since) : -DER_NOSPACE;
+	int rc = has_all(tgt) ? history_trim(tgt, since) : -DER_NOSPACE;
 
 	if (rc == 0 && tgt->reclaim.covered < *since)
 		move_await(tgt, *since);

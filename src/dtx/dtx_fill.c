@@ -52,6 +52,20 @@ dtx_target_fill_begin(struct ds_pool_child *child, daos_epoch_t fill_epoch, daos
 	return 0;
 }
 
+daos_epoch_t
+dtx_target_whole_through(const struct ds_pool_child *child)
+{
+	const struct dtx_tgt *tgt = child->spc_dtx;
+	struct pool_map      *map = ds_pool_map_get(child->spc_pool);
+	bool                  is_plain = map != NULL && !pool_map_has_history(map) && !pool_map_moves(map);
+
+	pool_map_decref(map);
+	/* Before its first job, the target may have an outdated list of snapshots (ds_cont_returned()). */
+	if (!is_plain || own_status(child) != PO_COMP_ST_UP || !tgt->ready || tgt->fill_epoch == 0)
+		return 0;
+	return tgt->whole_to == 0 || tgt->whole_to == DAOS_EPOCH_MAX ? 0 : tgt->whole_to - 1; /* Or it has nothing to copy. */
+}
+
 static int
 unsettled_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_unit_oid_t oid, void *arg)
 {

@@ -305,6 +305,8 @@ void dtx_lease_heard(struct dtx_peer *peer, uint64_t sent_ns, uint32_t version, 
 MAY_YIELD void dtx_hold(struct dtx_tgt *tgt);
 
 /* dtx_fill.c */
+/** ds_pool_dtx_ops.child_whole_through */
+daos_epoch_t dtx_target_whole_through(const struct ds_pool_child *child);
 /** By its map, leaders keep the id of each change that it has prepared until it has heard the end. */
 bool dtx_target_is_told(const struct ds_pool_child *child);
 /** What is known here of an attempt that the map's other members ask about while this target is filled. */

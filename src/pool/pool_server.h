@@ -86,6 +86,8 @@ struct ds_pool_dtx_ops {
 	MAY_YIELD void (*child_hold)(struct ds_pool_child *child);
 	/** Of the objects that it has or lately had, the class of erasure code with most cells; 0: none. */
 	MAY_YIELD uint32_t (*child_widest)(struct ds_pool_child *child);
+	/** During its resync: it has missed no write up to the returned epoch. 0: that is not known. */
+	uint64_t (*child_whole_through)(const struct ds_pool_child *child);
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);
 	/** It leads no change of before @before any more, and has ended those that it did. ret_ids->needed <= @before. */

@@ -10,7 +10,7 @@ WRITERS = 16
 
 
 def test_writers_do_not_wait_for_a_returning_rank_that_is_full():
-    """Such a rank reclaims nothing until it has caught up, and it cannot catch up while writes are pending on it."""
+    """Such a rank cannot catch up while writes are pending on it. The history then gives way to its resync."""
     def rewrite(path):
         with open(path, 'wb', buffering=0) as f:
             while not is_over.is_set():
@@ -36,6 +36,5 @@ def test_writers_do_not_wait_for_a_returning_rank_that_is_full():
         for writer in writers:
             writer.result()
         assert set(results) <= {MIB, 'ENOSPC'}, collections.Counter(results)
-        c.daos('cont', 'set-prop', 'tank', 'home', 'history:off', check=True)  # the way around history-blocks-a-resync
         wait_until('the rank has caught up', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 180)
         assert (m / 'file').read_bytes() == bytes([11]) * FILE_BYTES

@@ -54,6 +54,8 @@ static void (*meanwhile)(void); /* runs once, while a fetched handle is on its w
 static int  paused_nr;
 static bool may_pause;
 
+static uint64_t whole_through; /* as the module dtx says */
+
 /* ---- what the folder calls ---- */
 
 struct dss_xstream *
@@ -82,6 +84,20 @@ ds_pool_child_put(struct ds_pool_child *c)
 {
 	assert_true(c->spc_ref > 0);
 	c->spc_ref--;
+}
+
+static uint64_t
+child_whole_through(const struct ds_pool_child *c)
+{
+	return whole_through;
+}
+
+const struct ds_pool_dtx_ops *
+ds_pool_dtx_ops(struct engine *e)
+{
+	static const struct ds_pool_dtx_ops ops = {.child_whole_through = child_whole_through};
+
+	return &ops;
 }
 
 int
@@ -173,7 +189,7 @@ vos_cont_set_snapshots(struct vos_cont *cont, const daos_epoch_t *epochs, uint32
 void
 vos_cont_keep_epochs(struct vos_cont *cont, daos_epoch_t epoch)
 {
-	assert_int_equal(epoch, 0); /* the pool has no loss */
+	assert_int_equal(epoch, status == PO_COMP_ST_UP ? DAOS_EPOCH_MAX : 0); /* the pool has no loss */
 }
 
 void
@@ -627,6 +643,28 @@ run_returned(void)
 	assert_true(vos.conts[0].hae > returned);
 }
 
+/** The second deletion has come after writes that the target has missed. */
+static void
+run_catching_up(void)
+{
+	uint64_t left_at;
+
+	delete_units(1);
+	left_at = hlc_get(&eng.hlc);
+	delete_units(2);
+	status = PO_COMP_ST_UP;
+	child.spc_dtx = (struct dtx_tgt *)&child;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(vos.aggregate_nr, 0);
+	whole_through = left_at;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(vos.conts[0].hae, left_at);
+	assert_int_equal(vos.deleted_nr, 1);
+	status = PO_COMP_ST_UPIN;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(vos.deleted_nr, 0);
+}
+
 static void
 close_known(void)
 {
@@ -668,6 +706,7 @@ static void
 test_returned(void **state)
 {
 	run(run_returned);
+	run(run_catching_up);
 }
 
 static void
