@@ -80,7 +80,10 @@ def wait_until(what, condition, limit=60, first_pause=0.02):
 def kernel_offers_io_uring(value):
     """'Y' or 'N' for the mounts that begin meanwhile; None: as the machine has it. The switch is the machine's, so tests take turns."""
     if value is None:
-        yield
+        with contextlib.ExitStack() as stack:
+            with contextlib.suppress(FileNotFoundError):  # before Linux 6.14
+                fcntl.flock(stack.enter_context(open(URING_SWITCH, 'rb')), fcntl.LOCK_SH)
+            yield
         return
     with open(URING_SWITCH, 'r+b', buffering=0) as switch:
         fcntl.flock(switch, fcntl.LOCK_EX)

@@ -71,7 +71,8 @@ class Aged(ThreeHosts):
         return cont
 
     def age(self, pool, label):
-        self.daos('filesystem', 'set-quota', pool, label, '--bytes', '1TB', check=True)
+        """A quota counts holes, and tests have sparse files of terabytes."""
+        self.daos('filesystem', 'set-quota', pool, label, '--bytes', '1PB', check=True)
         self.daos('container', 'create-snap', pool, label, '--snap', 'long-ago', check=True)
         self.daos('container', 'set-prop', pool, label, 'history:1d', check=True)
 

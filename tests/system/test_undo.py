@@ -84,13 +84,16 @@ def test_one_file_and_the_way_back(f):
     st = (f.other / name).stat()
     assert st.st_size == (1 << 40) + 3 and st.st_blocks < 100
     assert os.listdir(f.other / 'deep') == ['er'] and (f.other / 'deep/er').stat().st_mode & 0o777 == 0o750
-    for line in out.splitlines()[:2]:
+    for line in out.splitlines()[:-1]:  # With a history, there is no snapshot to destroy.
         f.c.run('sh', '-c', line.split(': ', 1)[1], check=True)
     assert not (f.other / name).exists()
 
 
 @pytest.mark.parametrize('f', [['--properties=max_snapshot:4']], indirect=True)
 def test_only_what_was_named_and_has_changed(f):
+    f.daos('cont', 'set-prop', 'history:off')  # With a history, an undo needs no snapshot for the way back.
+    for snapshot in f.daos('cont', 'list-snaps') or ():
+        f.daos('cont', 'destroy-snap', '--snap', snapshot['name'])
     for name in ('same', 'forged', 'linked', 'target'):
         (f.m / name).write_text('old')
     os.link(f.m / 'linked', f.m / 'second')
