@@ -33,6 +33,7 @@
 #define HOLD_NS_MAX     (3600 * NSEC_PER_SEC)
 #define HOLD_NS_LONG    (480 * NSEC_PER_SEC) /**< A shorter hold is not worth a rebuild. */
 #define HOLD_NS_EXPOSED (30 * NSEC_PER_SEC)  /**< The limit while some data would survive no further failure. */
+#define HOLD_NS_MANUAL  (60 * NSEC_PER_SEC)  /**< The limit while only an administrator would start a rebuild. */
 #define RETURN_NS       (30 * NSEC_PER_SEC)  /**< A hold leaves the rank so long to return before a rebuild is due. */
 #define QUIET_NS        (600 * NSEC_PER_SEC) /**< A rank that has served for so long gets no hold. */
 
@@ -75,7 +76,7 @@ struct pool_hold {
 	uint64_t back_ns;             /**< When its last cause ended; 0: it is still out. */
 	bool     is_pardoned;         /**< An administrator has reintegrated it since its last exclusion. */
 	bool     is_ended;            /**< pool_stall_holds_end() */
-	bool     is_replaceable;      /**< The other nodes are enough for all members of each group. */
+	uint32_t node_nr_min;         /**< So many nodes are enough for all members of each group. 0: unknown */
 };
 
 static d_rank_t
@@ -302,14 +303,25 @@ hold_judge(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank, cons
 {
 	struct pool_hold *hold = hold_find(svc, rank);
 	uint32_t          left_nr = pool_map_nodes_with(map, PO_ST_SERVES) - 1, cid = 0;
-	bool              is_replaceable;
+	uint32_t          copy_nr = MAX_OF(factors->pool, factors->highest) + 1;
 
-	if (hold == NULL || hold->length_ns == 0)
+	if (hold == NULL || hold->length_ns == 0 || (left_nr < PL_CELL_NR_MAX && pool_svc_widest_without(svc, rank, &cid) != 0))
 		return;
-	is_replaceable = left_nr > MAX_OF(factors->pool, factors->highest) &&
-			 (left_nr >= PL_CELL_NR_MAX || pool_svc_widest_without(svc, rank, &cid) == 0) &&
-			 left_nr >= pl_class_cell_nr(cid);
-	hold_find(svc, rank)->is_replaceable = is_replaceable;
+	hold_find(svc, rank)->node_nr_min =
+		MAX_OF(copy_nr, left_nr < PL_CELL_NR_MAX ? (uint32_t)pl_class_cell_nr(cid) : (uint32_t)PL_CELL_NR_MAX);
+}
+
+/** Are the other nodes enough for all members of each group? The pool can shrink during a hold. */
+static bool
+is_replaceable(const struct pool_svc *svc, const struct pool_hold *hold)
+{
+	const struct pool_map *map = svc->ps_map;
+	uint32_t               node = pool_map_node(map, hold->rank);
+	bool                   node_serves = false;
+
+	for (uint32_t r = 0; r < pool_map_rank_nr(map); r++)
+		node_serves |= pool_map_domain(map, r)->node == node && pool_rank_has(map, r, PO_ST_SERVES);
+	return hold->node_nr_min != 0 && pool_map_nodes_with(map, PO_ST_SERVES) - node_serves >= hold->node_nr_min;
 }
 
 void
@@ -341,17 +353,25 @@ rebuild_is_near(const struct pool_svc *svc)
 static bool
 is_exposed(const struct pool_svc *svc, const struct pool_hold *hold)
 {
-	if (hold->is_replaceable && pool_map_count(svc->ps_map, PO_COMP_ST_DOWN | PO_COMP_ST_UP) == 0)
+	if (is_replaceable(svc, hold) && pool_map_count(svc->ps_map, PO_COMP_ST_DOWN | PO_COMP_ST_UP) == 0)
 		return false; /* The rank's data was rebuilt, so the pool has all its redundancy. */
 	return !svc->ps_verdict.has_facs || svc->ps_verdict.facs.weakest < 2 ||
-	       (!hold->is_replaceable && pool_groups_may_lack_places(svc->ps_map));
+	       (!is_replaceable(svc, hold) && pool_groups_may_lack_places(svc->ps_map));
+}
+
+/** Nothing but the rank's return would restore the redundancy. */
+static bool
+rebuild_is_barred(const struct pool_svc *svc)
+{
+	return pool_map_count(svc->ps_map, PO_COMP_ST_DOWN) > 0 &&
+	       (svc->ps_rebuild == POOL_REBUILD_NOT || !svc->ps_rebuilds_itself);
 }
 
 /** A rebuild takes long, so a hold leads to one only if all data survives a further failure meanwhile. */
 static bool
 may_outlast_rebuild(const struct pool_svc *svc, const struct pool_hold *hold)
 {
-	return hold->is_replaceable && !is_exposed(svc, hold) && svc->ps_rebuild_rc == 0 &&
+	return is_replaceable(svc, hold) && !is_exposed(svc, hold) && svc->ps_rebuild_rc == 0 && !rebuild_is_barred(svc) &&
 	       (pool_map_count(svc->ps_map, PO_COMP_ST_DOWN) == 0 ||
 		hold->length_ns >= MAX_OF(HOLD_NS_LONG, pool_module_of(svc->ps_rsvc.rs_engine)->rebuild_after_ns + RETURN_NS));
 }
@@ -381,7 +401,9 @@ pool_can_spare(const struct pool_svc *svc, const struct pool_hold *hold)
 static uint64_t
 hold_until_ns(const struct pool_svc *svc, const struct pool_hold *hold)
 {
-	return hold->begun_ns + (is_exposed(svc, hold) ? MIN_OF(hold->length_ns, HOLD_NS_EXPOSED) : hold->length_ns);
+	uint64_t limit_ns = rebuild_is_barred(svc) ? HOLD_NS_MANUAL : HOLD_NS_MAX;
+
+	return hold->begun_ns + MIN_OF(hold->length_ns, is_exposed(svc, hold) ? HOLD_NS_EXPOSED : limit_ns);
 }
 
 uint32_t

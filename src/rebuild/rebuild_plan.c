@@ -138,11 +138,17 @@ copy_next(const struct rebuild_facts *facts, d_rank_t *room)
 
 /* ---- otherwise ---- */
 
+bool
+rebuild_is_automatic(const struct rebuild_facts *facts)
+{
+	return (facts->policy & DAOS_SELF_HEAL_AUTO_REBUILD) != 0 && (facts->policy & DAOS_SELF_HEAL_DELAY_REBUILD) == 0;
+}
+
 /** May the pool move data away from the targets that are DOWN or DRAIN, and has it waited long enough? */
 static bool
 is_due(const struct rebuild_facts *facts)
 {
-	bool automatic = (facts->policy & DAOS_SELF_HEAL_AUTO_REBUILD) != 0 && (facts->policy & DAOS_SELF_HEAL_DELAY_REBUILD) == 0;
+	bool automatic = rebuild_is_automatic(facts);
 	bool due = pool_map_count(facts->map, PO_COMP_ST_DRAIN) > 0;
 
 	if (facts->wish != POOL_REBUILD_LATER)

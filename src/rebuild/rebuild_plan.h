@@ -77,5 +77,7 @@ struct rebuild_action {
 	uint32_t          lost;      /**< For pool_move_begin(). */
 	bool              per_group; /**< The new map will have a history. */
 };
+/** Does the policy let a rebuild begin without an administrator? */
+bool rebuild_is_automatic(const struct rebuild_facts *facts);
 /** @room has space for all ranks of the map. The list in the result points into it. */
 struct rebuild_action rebuild_next(const struct rebuild_facts *facts, d_rank_t *room);

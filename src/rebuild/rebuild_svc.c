@@ -462,6 +462,8 @@ facts_gather(struct rebuild_driver *driver, struct rebuild_facts *facts)
 		rc = pool_factors_read(svc, &facts->factors);
 	if (rc == 0)
 		rc = pool_svc_heal_policy(svc, &facts->policy);
+	if (rc == 0)
+		svc->ps_rebuilds_itself = rebuild_is_automatic(facts);
 	if (rc == 0 && !pool_map_is_copying(driver->map))
 		facts->drain_needs = pool_drain_needs(svc, driver->map);
 	facts->data_nr = svc->ps_data_nr;

@@ -216,6 +216,51 @@ run_rebuilt_rank_with_a_needed_cell_has_no_hold(void)
 	rebuilt_rank_returns(OC_EC_4P1G1, 0);
 }
 
+/** Another host dies for good while the link is broken. The two that are left cannot take three cells. */
+static void
+run_shrinking_pool_needs_the_rebuilt_rank(void)
+{
+	begin();
+	widest_set(OC_EC_2P1G1);
+	flap(0);
+	flap(15);
+	for (int i = 0; i < 7; i++)
+		flap(30);
+	assert_true(link_break(ACCUSER, VICTIM));
+	ult_sleep_ns(400 * NSEC_PER_SEC);
+	assert_true(pool_stall_hold_s(sw.svc, VICTIM) > 3000);
+	sw_rank_down(3);
+	ult_sleep_ns(400 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_find(sw.svc->ps_map, 3, 0)->status, PO_COMP_ST_DOWNOUT);
+	links_repair();
+	assert_in_range(seconds_until_return(), 0, 2 * SOON_S);
+}
+
+static void
+run_policy_without_rebuild_limits_the_hold(void)
+{
+	begin_with_six_flaps(OC_EC_2P2G1);
+	sw.heal_off = DSS_HEAL_POOL_REBUILD;
+	flap(60);
+	sw.heal_off = 0;
+	flap(960);
+}
+
+static void
+run_stopped_rebuild_ends_the_long_hold(void)
+{
+	struct pool_map_change_in in = {.change = POOL_MAP_REBUILD_STOP};
+
+	begin_with_six_flaps(OC_EC_2P2G1);
+	assert_true(link_break(ACCUSER, VICTIM));
+	links_repair();
+	ult_sleep_ns(100 * NSEC_PER_SEC);
+	assert_false(is_in(VICTIM));
+	sw.from = 0;
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), 0);
+	assert_in_range(seconds_until_return(), 0, SOON_S);
+}
+
 static void
 run_status_names_the_hold(void)
 {
@@ -381,6 +426,24 @@ test_hold_after_a_rebuild(void **state)
 }
 
 static void
+test_hold_in_a_shrinking_pool(void **state)
+{
+	sw_run(4, 1, run_shrinking_pool_needs_the_rebuilt_rank);
+}
+
+static void
+test_hold_and_policy(void **state)
+{
+	sw_run(5, 2, run_policy_without_rebuild_limits_the_hold);
+}
+
+static void
+test_hold_and_stopped_rebuild(void **state)
+{
+	sw_run(5, 2, run_stopped_rebuild_ends_the_long_hold);
+}
+
+static void
 test_status(void **state)
 {
 	sw_run(5, 1, run_status_names_the_hold);
@@ -520,6 +583,9 @@ main(void)
 		cmocka_unit_test(test_hold_of_the_last_redundancy),
 		cmocka_unit_test(test_long_hold),
 		cmocka_unit_test(test_hold_after_a_rebuild),
+		cmocka_unit_test(test_hold_in_a_shrinking_pool),
+		cmocka_unit_test(test_hold_and_policy),
+		cmocka_unit_test(test_hold_and_stopped_rebuild),
 		cmocka_unit_test(test_status),
 		cmocka_unit_test(test_hold_and_delay_of_rebuild),
 		cmocka_unit_test(test_hold_and_started_rebuild),
