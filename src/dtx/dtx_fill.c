@@ -60,6 +60,9 @@ dtx_target_whole_through(const struct ds_pool_child *child)
 	bool                  is_plain = map != NULL && !pool_map_has_history(map) && !pool_map_moves(map);
 
 	pool_map_decref(map);
+	/* A copy outlasts its round for a moment, and may rely on a version that aggregation would remove. */
+	if (child->spc_pulls)
+		return 0;
 	/* Before its first job, the target may have an outdated list of snapshots (ds_cont_returned()). */
 	if (!is_plain || own_status(child) != PO_COMP_ST_UP || !tgt->ready || tgt->fill_epoch == 0)
 		return 0;

@@ -59,6 +59,7 @@ struct ds_pool_child {
 	uint32_t         spc_ref;
 	bool                     spc_limited; /**< the container module's: the pool or one of its containers has a limit */
 	bool                     spc_damaged; /**< it has lost a page, and a ULT of pool_tgt_damage.c looks after it */
+	bool                     spc_pulls;   /**< rebuild_pull() is copying to it */
 	d_list_t         spc_link;
 	d_list_t         spc_cont_list; /**< the container module's */
 	void            *spc_cont_data; /**< the container module's */
@@ -86,7 +87,7 @@ struct ds_pool_dtx_ops {
 	MAY_YIELD void (*child_hold)(struct ds_pool_child *child);
 	/** Of the objects that it has or lately had, the class of erasure code with most cells; 0: none. */
 	MAY_YIELD uint32_t (*child_widest)(struct ds_pool_child *child);
-	/** During its resync: it has missed no write up to the returned epoch. 0: that is not known. */
+	/** During its resync: it has missed no write up to the returned epoch. 0: that is not known, or it is copying. */
 	uint64_t (*child_whole_through)(const struct ds_pool_child *child);
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);

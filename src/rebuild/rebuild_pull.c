@@ -147,7 +147,9 @@ rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch)
 		rc = rebuild_round_get(child, version, epoch, &round);
 	if (rc != 0)
 		return rc;
+	child->spc_pulls = true;
 	rc = round_pull(round, since);
+	child->spc_pulls = false;
 	if (rc == 0)
 		dtx_takeover_await(child, round->map);
 	if (round->work.list.items.nr > 0)

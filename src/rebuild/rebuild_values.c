@@ -606,7 +606,8 @@ extent_trim(struct akey_copy *akey, const struct version *own)
 	     gap = gap_find(&akey->theirs, own, end_of(&gap))) {
 		struct vos_wanted wanted = wanted_of(akey, own, &gap);
 
-		rc = vos_extent_discard(akey->copy->vos, &wanted, own->code);
+		rc = rebuild_round_is_over(akey->copy->round) ? -DER_AGAIN
+							      : vos_extent_discard(akey->copy->vos, &wanted, own->code);
 	}
 	return rc;
 }

@@ -251,6 +251,11 @@ run_returns(void)
 		assert_in_range(since, had + 1, missed);
 	else
 		assert_int_equal(since, 0);
+	if (apart.keeps)
+		assert_int_equal(dtx_target_whole_through(child), since - 1);
+	child->spc_pulls = true;
+	assert_int_equal(dtx_target_whole_through(child), 0);
+	child->spc_pulls = false;
 	dw_be(0);
 }
 
