@@ -9,7 +9,7 @@ static bool
 is_key_of(const struct pool_bad_key *key, const struct vos_wanted *w)
 {
 	return uuid_compare(key->cont, w->cont) == 0 && key->oid.hi == w->oid.id_pub.hi && key->oid.lo == w->oid.id_pub.lo &&
-	       d_iov_equal(&key->dkey, &w->dkey) && d_iov_equal(&key->akey, &w->iod.iod_name);
+	       key->shard == w->oid.id_shard && d_iov_equal(&key->dkey, &w->dkey) && d_iov_equal(&key->akey, &w->iod.iod_name);
 }
 
 void
@@ -33,6 +33,7 @@ pool_bad_keys_add(struct pool_bad_keys *keys, const struct vos_wanted *wanted)
 	key = &keys->v[keys->nr++];
 	uuid_copy(key->cont, wanted->cont);
 	key->oid = wanted->oid.id_pub;
+	key->shard = wanted->oid.id_shard;
 	d_iov_set(&key->dkey, memcpy(names, dkey->iov_buf, dkey->iov_len), dkey->iov_len);
 	d_iov_set(&key->akey, memcpy(names + dkey->iov_len, akey->iov_buf, akey->iov_len), akey->iov_len);
 }

@@ -7,6 +7,7 @@
 struct pool_bad_key {
 	uuid_t        cont;
 	daos_obj_id_t oid;
+	uint32_t      shard;
 	daos_key_t    dkey, akey; /**< one allocation */
 };
 

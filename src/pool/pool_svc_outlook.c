@@ -346,8 +346,10 @@ say_keepers(struct outlook *o)
 	}
 	if (s.nr > 0)
 		say(o,
-		    RANKS_FMT " keeping old copies of objects that are still damaged after an accepted loss. That space returns "
-			      "when their data is overwritten or freed: see `daos container list-damaged {pool} CONTAINER`",
+		    RANKS_FMT
+		    " keeping old copies after an accepted loss, of objects that are damaged or could not be checked yet. "
+		    "That space returns when a later check finds them intact, overwritten or freed: "
+		    "see `daos container list-damaged {pool} CONTAINER`",
 		    RANKS_ARG(s));
 }
 

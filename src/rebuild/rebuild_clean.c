@@ -24,8 +24,8 @@ struct foreign {
 };
 
 /** A member of an erasure-coded group may also have cells of a slot that it has left. */
-static int
-shard_is_foreign(struct ds_pool_child *child, daos_unit_oid_t oid, bool *ret_is)
+int
+rebuild_shard_is_foreign(struct ds_pool_child *child, daos_unit_oid_t oid, bool *ret_is)
 {
 	struct dtx_group group;
 	struct dtx_cells cells;
@@ -49,7 +49,7 @@ foreign_cb(const struct vos_iter_entry *ent, void *arg)
 {
 	struct foreign *foreign = arg;
 	bool            is;
-	int             rc = shard_is_foreign(foreign->child, ent->oid, &is);
+	int             rc = rebuild_shard_is_foreign(foreign->child, ent->oid, &is);
 
 	if (rc != 0 || !is)
 		return rc;
@@ -93,7 +93,8 @@ ranges_clean(struct ds_pool_child *child, uint32_t version)
 	for (size_t i = 0; i < lost.nr && rc == 0; i++) {
 		bool is_foreign = false;
 
-		rc = child->spc_pool->sp_map_version == version ? shard_is_foreign(child, lost.v[i].oid, &is_foreign) : -DER_AGAIN;
+		rc = child->spc_pool->sp_map_version == version ? rebuild_shard_is_foreign(child, lost.v[i].oid, &is_foreign)
+								: -DER_AGAIN;
 		if (rc == 0 && is_foreign)
 			rc = vos_lost_set(child->spc_vos, lost.v[i].cont, lost.v[i].oid, &(struct vos_lost_list){0});
 	}

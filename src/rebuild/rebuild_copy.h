@@ -19,6 +19,7 @@ struct rebuild_copy {
 	struct vos_cont      *vos;
 	daos_unit_oid_t       from, to; /**< For cells, they differ in the slot. */
 	daos_epoch_t          since, epoch;
+	daos_epoch_t          newest;    /**< The object's newest change at the source, without quiet ones. */
 	bool                  sealed;    /**< Keys have come with checksums, so the values are encoded chunks. */
 	uint32_t              running;   /**< The ULTs that copy its dkeys. */
 	uint64_t              record_nr; /**< The records that it has stored. */
@@ -81,7 +82,8 @@ struct rebuild_rights {
 /** The dkeys of an object, the akeys of @dkey, or the versions of @akey. */
 struct rebuild_unlisted {
 	const daos_key_t *dkey, *akey;
-	struct vos_pos    from; /**< The keys before this position were listed. */
+	daos_epoch_t      newest; /**< Their newest change at the source. 0: unknown */
+	struct vos_pos    from;   /**< The keys before this position were listed. */
 };
 /** Moves keys->from behind @key. */
 void rebuild_lost_listed(const struct rebuild_copy *copy, struct rebuild_unlisted *keys, const daos_key_t *key);

@@ -15,6 +15,18 @@
 
 /* ---- a member ---- */
 
+/** Damage in an old copy does not count. Nothing repairs it, so it would keep itself, and the other old copies, for ever. */
+static int
+damage_judge(struct ds_pool_child *child, daos_unit_oid_t oid, uint32_t damaged_shard)
+{
+	bool is_foreign;
+
+	if (uoid_grp(damaged_shard) != uoid_grp(oid.id_shard))
+		return 0;
+	oid.id_shard = damaged_shard;
+	return rebuild_shard_is_foreign(child, oid, &is_foreign) ?: is_foreign ? 0 : -DER_DATA_LOSS;
+}
+
 static int
 damage_find(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t oid)
 {
@@ -23,12 +35,14 @@ damage_find(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t oid)
 	int                         rc = vos_lost_get(child->spc_vos, cont, uoid_of_keys(oid), &lost);
 
 	free(lost.v);
-	if (rc != 0 || lost.nr > 0)
-		return rc ?: -DER_DATA_LOSS;
+	if (rc == 0 && lost.nr > 0)
+		rc = damage_judge(child, oid, uoid_of_keys(oid).id_shard);
+	if (rc != 0)
+		return rc;
 	rc = pool_scrub_bad_keys(child, &keys);
 	for (size_t i = 0; i < keys->nr && rc == 0; i++)
 		if (uuid_compare(keys->v[i].cont, cont) == 0 && memcmp(&keys->v[i].oid, &oid.id_pub, sizeof(oid.id_pub)) == 0)
-			rc = -DER_DATA_LOSS;
+			rc = damage_judge(child, oid, keys->v[i].shard);
 	return rc;
 }
 
@@ -73,14 +87,27 @@ group_had_loss(const struct ds_pool *pool, daos_unit_oid_t oid, bool *ret_had)
 	return rc;
 }
 
+static bool
+may_ask(const struct rebuild_kept *kept, d_rank_t rank)
+{
+	for (uint32_t i = 0; i < kept->silent_nr; i++)
+		if (kept->silent[i] == rank)
+			return false;
+	return kept->silent_nr < ARRAY_NR(kept->silent);
+}
+
 MAY_YIELD static int
-member_ask(struct ds_pool_child *child, const struct dtx_member *member, const uuid_t cont, daos_unit_oid_t oid)
+member_ask(struct ds_pool_child *child, struct rebuild_kept *kept, const struct dtx_member *member, const uuid_t cont,
+	   daos_unit_oid_t oid)
 {
 	crt_endpoint_t            ep = {.ep_rank = member->rank, .ep_tag = DSS_XS_OF_TGT(member->tgt_idx)};
 	struct rebuild_intact_in *in;
 	crt_rpc_t                *rpc;
-	int                       rc = crt_req_create(dss_self()->dx_ctx, &ep, REBUILD_OPC(REBUILD_INTACT), &rpc);
+	int                       rc;
 
+	if (!may_ask(kept, member->rank))
+		return -DER_TIMEDOUT;
+	rc = crt_req_create(dss_self()->dx_ctx, &ep, REBUILD_OPC(REBUILD_INTACT), &rpc);
 	if (rc != 0)
 		return rc;
 	in = rpc->cr_input;
@@ -88,7 +115,11 @@ member_ask(struct ds_pool_child *child, const struct dtx_member *member, const u
 		.hi = oid.id_pub.hi, .lo = oid.id_pub.lo, .shard = oid.id_shard, .layout = oid.id_layout_ver};
 	uuid_copy(in->pool.b, child->spc_pool->sp_uuid);
 	uuid_copy(in->cont.b, cont);
-	rc = crt_req_set_timeout(rpc, TIMEOUT_S) ?: dss_rpc_send(rpc) ?: ((struct rebuild_intact_out *)rpc->cr_output)->rc;
+	rc = crt_req_set_timeout(rpc, TIMEOUT_S) ?: dss_rpc_send(rpc);
+	if (rc == 0)
+		rc = ((struct rebuild_intact_out *)rpc->cr_output)->rc;
+	else if (rc != -DER_UNREG)
+		kept->silent[kept->silent_nr++] = member->rank;
 	crt_req_decref(rpc);
 	return rc == -DER_UNREG ? 0 : rc; /* An earlier release collects no old copies. */
 }
@@ -98,17 +129,15 @@ rebuild_kept_judge(struct ds_pool_child *child, struct rebuild_kept *kept, const
 {
 	struct dtx_group group;
 	bool             had_loss;
-	int              rc = group_had_loss(child->spc_pool, oid, &had_loss), answer = kept->doubt_rc;
+	int              rc = group_had_loss(child->spc_pool, oid, &had_loss), answer = 0;
 
 	*ret_keeps = false;
 	if (rc != 0 || !had_loss || (rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group)) != 0)
 		return rc;
 	for (uint32_t i = 0; i < group.full_nr && answer == 0; i++)
-		answer = member_ask(child, &group.others[i], cont, oid);
+		answer = member_ask(child, kept, &group.others[i], cont, oid);
 	if (answer == 0 && group.full) /* It has the cells of another slot now. */
 		answer = damage_find(child, cont, oid);
-	if (answer != -DER_DATA_LOSS)
-		kept->doubt_rc = answer;
 	*ret_keeps = answer != 0;
 	kept->nr += *ret_keeps;
 	return 0;

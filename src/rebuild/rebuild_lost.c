@@ -471,7 +471,7 @@ MAY_YIELD int
 rebuild_lost_unlisted(struct rebuild_copy *copy, const struct rebuild_unlisted *keys, int rc)
 {
 	struct ds_pool_child *child = copy->round->child;
-	struct vos_lost_range range = {.oid = copy->to, .epoch = copy->epoch, .found_epoch = copy->epoch};
+	struct vos_lost_range range = {.oid = copy->to, .found_epoch = copy->epoch};
 	struct vos_lost_list  own = {0};
 
 	if (!copy->round->salvages || (rc != -DER_IO && rc != -DER_CSUM && rc != -DER_DF_INVAL))
@@ -480,12 +480,13 @@ rebuild_lost_unlisted(struct rebuild_copy *copy, const struct rebuild_unlisted *
 	if (!copy->round->gives_up || uoid_has_cells(copy->to.id_shard))
 		return -DER_IO;
 	uuid_copy(range.cont, copy->cont);
+	range.epoch = MIN_OF(keys->newest ?: copy->epoch, copy->epoch); /* A later punch of the old copy then ends the range. */
 	range.parent.level = keys->akey != NULL ? VOS_PARENT_AKEY : keys->dkey != NULL ? VOS_PARENT_DKEY : VOS_PARENT_OBJ;
 	vos_span_of(copy->to, keys->dkey, keys->akey, &range.span);
 	if (memcmp(&keys->from, &range.span.lo, sizeof(keys->from)) > 0)
 		range.span.lo = keys->from;
 	rc = unlisted_check(copy, keys) ?: vos_lost_get(child->spc_vos, copy->cont, copy->to, &own);
-	if (rc == 0 && !is_covered(&own, &range.span, 0))
+	if (rc == 0 && !is_covered(&own, &range.span, range.epoch))
 		rc = vos_lost_list_add(&own, &range) ?: vos_lost_set(child->spc_vos, copy->cont, copy->to, &own);
 	free(own.v);
 	if (rc == 0)

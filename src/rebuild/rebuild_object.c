@@ -59,7 +59,7 @@ akeys_copy(const struct dkey_job *job)
 {
 	struct rebuild_copy *copy = job->copy;
 	struct rebuild_array marks = {0};
-	struct rebuild_unlisted rest = {.dkey = &job->dkey};
+	struct rebuild_unlisted rest = {.dkey = &job->dkey, .newest = job->newest};
 	daos_anchor_t        anchor = {0};
 	int                  rc = 0;
 
@@ -133,7 +133,7 @@ MAY_YIELD static int
 dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 {
 	struct rebuild_array marks = {0};
-	struct rebuild_unlisted rest = {0};
+	struct rebuild_unlisted rest = {.newest = copy->newest};
 	daos_anchor_t        anchor = {0};
 	int                  rc = 0;
 
@@ -250,7 +250,8 @@ copy_of(struct rebuild_round *round, const struct rebuild_item *item)
 		.from = item->entry.oid,
 		.to = item->entry.oid,
 		.since = round->work.sources[item->entry.source].since,
-		.epoch = round->epoch};
+		.epoch = round->epoch,
+		.newest = item->entry.newest};
 
 	copy.from.id_shard = item->entry.from;
 	copy.mode = round->salvages ? REBUILD_UPDATE : mode_of(item, copy.since);

@@ -265,9 +265,19 @@ litter_erase(struct rebuild_driver *driver)
 	if (rebuild_ask_all(driver, PO_ST_HAS_ALL, POOL_HEAL_CLEAN, POOL_HEAL_NO_DRAIN) != 0)
 		return REBUILD_POLL_NS;
 	driver->litter = REBUILD_TIDY;
+	driver->review_epoch = 0;
 	driver->review_pause_ns = REVIEW_NS_MIN;
 	driver->review_ns = plat_boot_ns() + REVIEW_NS_MIN;
 	return 0;
+}
+
+static bool
+any_is_working(const struct rebuild_driver *driver, const d_rank_list_t *ranks)
+{
+	for (uint32_t r = 0; r < driver->rank_nr; r++)
+		if (driver->engines[r].rc == -DER_INPROGRESS && d_rank_list_find(ranks, pool_map_domain(driver->map, r)->rank) >= 0)
+			return true;
+	return false;
 }
 
 /** The ranks that keep old copies clean again from time to time. Only a job may erase, because it holds up the next copy. */
@@ -276,23 +286,29 @@ kept_review(struct rebuild_driver *driver)
 {
 	const d_rank_list_t *keepers = &driver->svc->ps_keepers;
 	d_rank_list_t        ranks = {.rl_ranks = driver->room};
+	bool                 any_keeps = false;
 
-	for (uint32_t r = 0; r < driver->rank_nr && keepers->rl_nr > 0; r++)
-		if (pool_rank_has(driver->map, r, PO_ST_HAS_ALL) &&
-		    d_rank_list_find(keepers, pool_map_domain(driver->map, r)->rank) >= 0)
-			ranks.rl_ranks[ranks.rl_nr++] = pool_map_domain(driver->map, r)->rank;
-	if (ranks.rl_nr == 0)
+	for (uint32_t r = 0; r < driver->rank_nr && keepers->rl_nr > 0; r++) {
+		d_rank_t rank = pool_map_domain(driver->map, r)->rank;
+
+		if (!pool_rank_has(driver->map, r, PO_ST_HAS_ALL) || d_rank_list_find(keepers, rank) < 0)
+			continue;
+		any_keeps = true;
+		if (driver->review_epoch == 0 || driver->engines[r].rc == -DER_INPROGRESS) /* A failed job would start again. */
+			ranks.rl_ranks[ranks.rl_nr++] = rank;
+	}
+	if (!any_keeps)
 		return REBUILD_OVER;
 	if (driver->litter != REBUILD_TIDY || pool_map_is_copying(driver->map) || plat_boot_ns() < driver->review_ns ||
 	    !rebuild_tell(driver))
 		return REBUILD_WATCH_NS;
 	if (driver->review_epoch == 0)
 		driver->review_epoch = hlc_get(dss_hlc(driver->eng));
-	if (rebuild_ask(driver, &ranks, POOL_HEAL_CLEAN, driver->review_epoch) == 0) {
-		driver->review_epoch = 0;
-		driver->review_pause_ns = MIN_OF(MAX_OF(2 * driver->review_pause_ns, REVIEW_NS_MIN), REVIEW_NS_MAX);
-		driver->review_ns = plat_boot_ns() + driver->review_pause_ns;
-	}
+	if (rebuild_ask(driver, &ranks, POOL_HEAL_CLEAN, driver->review_epoch) != 0 && any_is_working(driver, &ranks))
+		return REBUILD_WATCH_NS;
+	driver->review_epoch = 0;
+	driver->review_pause_ns = MIN_OF(MAX_OF(2 * driver->review_pause_ns, REVIEW_NS_MIN), REVIEW_NS_MAX);
+	driver->review_ns = plat_boot_ns() + driver->review_pause_ns;
 	return REBUILD_WATCH_NS;
 }
 

@@ -170,7 +170,8 @@ MAY_YIELD int rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_e
 /** The old copies that one cleaning has kept. It starts zeroed. */
 struct rebuild_kept {
 	uint64_t nr;
-	int      doubt_rc; /**< A member has given no answer. Nobody is asked again, so a silent one costs only one timeout. */
+	d_rank_t silent[3]; /**< They gave no reply, and are not asked again. Nobody is once this is full, to limit the timeouts. */
+	uint32_t silent_nr;
 };
 /** The target has left the group of this shard. Must it keep the shard all the same? */
 MAY_YIELD int  rebuild_kept_judge(struct ds_pool_child *child, struct rebuild_kept *kept, const uuid_t cont, daos_unit_oid_t oid,
@@ -178,6 +179,8 @@ MAY_YIELD int  rebuild_kept_judge(struct ds_pool_child *child, struct rebuild_ke
 MAY_YIELD void rebuild_intact_handler(crt_rpc_t *rpc);
 
 /* rebuild_clean.c */
+/** Has this target left the place of the shard, in a group that has enough full members? */
+int rebuild_shard_is_foreign(struct ds_pool_child *child, daos_unit_oid_t oid, bool *ret_is) MUST_CHECK;
 /** Erases the data of groups that are elsewhere. *@ret_kept_nr: so many of their shards had to stay. */
 MAY_YIELD int rebuild_clean(struct ds_pool_child *child, uint64_t *ret_kept_nr) MUST_CHECK;
 /** Like rebuild_clean(), but succeeds only if no prepared write can bring such data back. AGAIN: one is still undecided */

@@ -785,7 +785,7 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 			rc = page_copy(&akey, rpc->cr_output);
 			crt_req_decref(rpc);
 		} else if (may_mark_lost(&akey, &akey.wanted) || !copy->round->gives_up) {
-			rc = rebuild_lost_unlisted(copy, &(struct rebuild_unlisted){dkey, &key->key}, rc);
+			rc = rebuild_lost_unlisted(copy, &(struct rebuild_unlisted){dkey, &key->key, key->newest}, rc);
 		}
 	}
 	if (rc == 0 && akey.prunes && akey.content != CONTENT_EQUAL)

@@ -842,6 +842,56 @@ test_cleaned_after_return(void **state)
 	run(5, 2, run_cleaned_after_return);
 }
 
+static struct {
+	uint64_t epoch; /* of the job that runs; 0: none */
+	uint32_t begun_nr, ended_nr;
+} reviews[2];
+
+/** Ranks 0 and 1 keep old copies. Each further cleaning fails on rank 0, and takes longer on rank 1. */
+static void
+review_serve(d_rank_t rank, crt_rpc_t *rpc)
+{
+	static uint32_t                left_nr[ARRAY_NR(reviews)];
+	const struct pool_tgt_heal_in *in = rpc->cr_input;
+	struct pool_tgt_heal_out      *out = rpc->cr_output;
+
+	if (rank >= ARRAY_NR(reviews) || rpc->cr_opc != POOL_OPC(POOL_TGT_HEAL) || in->what != POOL_HEAL_CLEAN)
+		return;
+	out->kept_nr = 1;
+	if (in->epoch <= POOL_HEAL_NO_DRAIN)
+		return;
+	if (reviews[rank].epoch == 0) {
+		reviews[rank].epoch = in->epoch;
+		reviews[rank].begun_nr++;
+		left_nr[rank] = rank == 0 ? 1 : 5;
+	}
+	assert_int_equal(in->epoch, reviews[rank].epoch);
+	out->rc = left_nr[rank]-- > 0 ? -DER_INPROGRESS : rank == 0 ? -DER_IO : 0;
+	if (out->rc != -DER_INPROGRESS) {
+		reviews[rank].epoch = 0;
+		reviews[rank].ended_nr++;
+	}
+}
+
+/** Each cleaning scans all objects, and holds up other jobs. */
+static void
+run_failing_review_pauses(void)
+{
+	memset(reviews, 0, sizeof(reviews));
+	sw.replied = review_serve;
+	sw_rank_down(2);
+	ult_sleep_ns(1000 * NSEC_PER_SEC);
+	assert_int_equal(status_of(2), PO_COMP_ST_DOWNOUT);
+	assert_in_range(reviews[0].begun_nr, 5, 10);
+	assert_in_range(reviews[1].ended_nr, 5, 10);
+}
+
+static void
+test_failing_review_pauses(void **state)
+{
+	run(5, 2, run_failing_review_pauses);
+}
+
 /* ---- ranks that join ---- */
 
 MAY_YIELD static void
@@ -973,6 +1023,7 @@ main(void)
 		cmocka_unit_test(test_containers_with_a_higher_factor),
 		cmocka_unit_test(test_question_is_lost),
 		cmocka_unit_test(test_cleaned_after_return),
+		cmocka_unit_test(test_failing_review_pauses),
 		cmocka_unit_test(test_map_changes_under_a_join),
 		cmocka_unit_test(test_at_random),
 	};

@@ -16,3 +16,6 @@ test('rebuild/salvage',
 test('rebuild/object',
   executable('rebuild_object_test', 'rebuild_object_test.c', include_directories: inc, c_args: '-ffunction-sections',
     link_args: '-Wl,--gc-sections', dependencies: [base_dep, uuid_dep, cmocka_dep]), suite: 'rebuild', protocol: 'exitcode', timeout: 60)
+test('rebuild/kept',
+  executable('rebuild_kept_test', 'rebuild_kept_test.c', include_directories: inc, c_args: '-ffunction-sections',
+    link_args: '-Wl,--gc-sections', dependencies: [base_dep, uuid_dep, cmocka_dep]), suite: 'rebuild', protocol: 'exitcode', timeout: 60)

@@ -177,6 +177,30 @@ only_the_unlisted_keys_of_an_old_copy_are_lost(void **state)
 				 dkey < 3);
 }
 
+/** Returns the epoch up to which a dkey counts as lost, after a source has failed to list its akeys. */
+static daos_epoch_t
+lost_epoch_after(daos_epoch_t newest)
+{
+	struct rebuild_unlisted akeys = {.dkey = &(daos_key_t){"d", 1, 1}, .newest = newest};
+
+	assert_int_equal(rebuild_lost_unlisted(&w.copy, &akeys, -DER_IO), -DER_IO);
+	w.copy.lost = w.stored;
+	return rebuild_rights_of(&w.copy, akeys.dkey, NULL).lost_epoch;
+}
+
+/** Only a punch that is later than a range's epoch ends it. */
+static void
+unlisted_keys_are_as_old_as_their_copy(void **state)
+{
+	w.round.salvages = w.round.gives_up = true;
+	w.copy.to = (daos_unit_oid_t){0};
+	assert_int_equal(lost_epoch_after(10), 10);
+	assert_int_equal(lost_epoch_after(20), 20); /* A newer copy is unreadable too. */
+	assert_int_equal(lost_epoch_after(w.copy.epoch + 1), w.copy.epoch);
+	w.stored.nr = 0;
+	assert_int_equal(lost_epoch_after(0), w.copy.epoch);
+}
+
 int
 main(void)
 {
@@ -184,6 +208,7 @@ main(void)
 		cmocka_unit_test_setup_teardown(many_lost_cells_need_few_ranges, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_target_with_lost_cells_notifies_others_only_when_it_returns, setup, teardown),
 		cmocka_unit_test_setup_teardown(only_the_unlisted_keys_of_an_old_copy_are_lost, setup, teardown),
+		cmocka_unit_test_setup_teardown(unlisted_keys_are_as_old_as_their_copy, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("rebuild/lost", tests, NULL, NULL);

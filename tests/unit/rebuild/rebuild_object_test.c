@@ -6,7 +6,8 @@
 #include <stdarg.h>
 #include <cmocka.h>
 
-#define DKEY_NR 5u
+#define DKEY_NR    5u
+#define DKEY_EPOCH 7u
 
 static struct {
 	uint8_t      dkey;
@@ -14,6 +15,7 @@ static struct {
 	int          first_rc, other_rc; /* of the dkeys */
 	enum obj_opc failing_list;
 	unsigned     listed_nr, unlisted_nr;
+	daos_epoch_t unlisted_epoch;
 } w;
 
 int
@@ -35,7 +37,7 @@ rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *at, st
 	static const uint64_t no_punch;
 
 	w.dkey = (uint8_t)at->nr;
-	*ret_key = (struct rebuild_key){.key = {&w.dkey, 1, 1}, .punches = &no_punch};
+	*ret_key = (struct rebuild_key){.key = {&w.dkey, 1, 1}, .newest = DKEY_EPOCH, .punches = &no_punch};
 	return at->nr++ < (out != NULL ? DKEY_NR : 1);
 }
 
@@ -94,6 +96,7 @@ rebuild_lost_unlisted(struct rebuild_copy *copy, const struct rebuild_unlisted *
 {
 	assert_int_equal(keys->dkey != NULL, w.failing_list == OBJ_OPC_ENUM_AKEY);
 	w.unlisted_nr++;
+	w.unlisted_epoch = keys->newest;
 	return rc;
 }
 
@@ -175,11 +178,13 @@ each_unreadable_list_is_marked(void **state)
 
 	w.listed_nr = 0;
 	w.failing_list = OBJ_OPC_ENUM_DKEY;
-	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
+	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE, .newest = 9}, NULL), -DER_IO);
 	assert_int_equal(w.unlisted_nr, 1);
+	assert_int_equal(w.unlisted_epoch, 9);
 	w.failing_list = OBJ_OPC_ENUM_AKEY;
 	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
 	assert_int_equal(w.unlisted_nr, 1 + DKEY_NR);
+	assert_int_equal(w.unlisted_epoch, DKEY_EPOCH);
 	assert_int_equal(w.listed_nr, DKEY_NR);
 	w.failing_list = OBJ_OPC_FETCH;
 }
