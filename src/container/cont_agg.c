@@ -101,7 +101,7 @@ cont_agg_gc(struct cont_tgt *tgt)
 }
 
 void
-cont_child_damaged(struct ds_pool_child *child)
+ds_cont_review(struct ds_pool_child *child)
 {
 	struct cont_tgt *tgt = child->spc_cont_data;
 

@@ -6,6 +6,7 @@
  *   labels   label -> container UUID
  *   chdls    handle UUID -> struct cont_hdl_df
  *   gone     container UUID -> HLC of its destruction, while targets may have some of it; made with its first entry
+ *   past     slot (4 bytes) -> UUID of a recently destroyed container (cont_svc_gone.c); made with its first entry
  *   creating container UUID -> its creator and its label, while it is hidden (cont_svc_creation.c); made with its first entry
  *   calendar a value: struct calendar (cont_svc_calendar.c)
  *   pending  a value: the UUID of a container, while engines may have a snapshot of it that is not stored (cont_svc_snap.c)
@@ -62,6 +63,7 @@ cont_hdl_generation(uint64_t flags)
 #define CONT_KVS_LABELS "labels"
 #define CONT_KVS_HDLS   "chdls"
 #define CONT_KVS_GONE   "gone"
+#define CONT_KVS_PAST     "past"
 #define CONT_KVS_CONT   "cont"
 #define CONT_SUB_PROPS  "props"
 #define CONT_SUB_ATTRS  "attrs"

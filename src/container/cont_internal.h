@@ -20,6 +20,7 @@ struct cont_svc {
 	d_list_t         destroying; /**< of struct cont_destroying */
 	struct ult_mutex     snap_lock;  /**< one change of snapshots or timelines at a time, until the targets know */
 	uuid_t               frozen;     /**< The container whose rollback is being decided; null: none */
+	uuid_t                stray;      /**< The last container of cont_gone_recall(), until it is swept; null: none */
 	d_list_t         budgets;    /**< of cont_svc_limit.c */
 	struct cont_holders *holders;    /**< of cont_svc_holders.c */
 	struct cont_calendar *calendar;   /**< of cont_svc_calendar.c */
@@ -304,7 +305,11 @@ MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CH
 /** The same for ranks that are in service alone, with little patience. */
 MAY_YIELD int cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** cont_svc_gone.c: it is being removed in @tx, and the targets were told so when the map had @told_version. */
-int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint32_t told_version) MUST_CHECK;
+MAY_YIELD int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint32_t told_version) MUST_CHECK;
+/** An engine has asked for a container that does not exist. If it is known to be destroyed, the ranks will be told so again. */
+MAY_YIELD void cont_gone_recall(struct pool_svc *svc, const uuid_t cont);
+/** ds_pool_cont_ops.sweep_stray */
+MAY_YIELD void cont_gone_sweep_stray(struct pool_svc *svc);
 /** ds_pool_cont_ops.sweep */
 MAY_YIELD int cont_gone_sweep(struct pool_svc *svc, uuid_t at) MUST_CHECK;
 /** Clients send what they keep back under leases. AGAIN: some lease has neither come back nor run out yet */
@@ -470,8 +475,6 @@ MAY_YIELD int  cont_agg_start(struct cont_tgt *tgt) MUST_CHECK;
 MAY_YIELD void cont_agg_stop(struct cont_tgt *tgt);
 /** A request may change the container. */
 void cont_agg_touch(struct cont_child *cc);
-/** ds_pool_cont_ops.child_damaged */
-void cont_child_damaged(struct ds_pool_child *child);
 /** Touches all containers of the target. After a restart, any of them may hold deleted data, although no client writes to it. */
 MAY_YIELD void cont_tgt_touch_all(struct cont_tgt *tgt);
 /** Give its reference up: the container goes. A pass under way has one of its own, and stops. */

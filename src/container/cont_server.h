@@ -78,6 +78,8 @@ uint64_t ds_cont_hdl_user(const uuid_t pool, const uuid_t hdl);
  * for handles again, and reclaims nothing of a container before it has heard of its snapshots.
  */
 void ds_cont_returned(struct ds_pool_child *child, uint64_t epoch);
+/** The target asks the service for all its containers soon. That removes those which an old image of its disk has brought back. */
+void ds_cont_review(struct ds_pool_child *child);
 /** A change through the handle was committed: it may have left something to reclaim. */
 void ds_cont_changed(struct ds_cont_hdl *hdl, uint64_t epoch);
 /** The container is being destroyed, which waits for who has it open. */

@@ -764,6 +764,8 @@ cont_op_hdl_find(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc == 0 && in->map_version < pool_map_version(svc->ps_map))
 		rc = pool_losses_reply(tx, rpc, &out->losses);
 	rc = pool_tx_end(svc, tx, false, rc);
+	if (rc == -DER_NONEXIST && uuid_is_null(in->cont_hdl.b))
+		cont_gone_recall(svc, in->cont.b);
 	if (rc != 0)
 		return rc;
 	return pool_info_fill(svc, rpc, 0, in->map_version, &version, &out->map, &out->svc_ranks, &leader, &space);
@@ -917,6 +919,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.step_up = cont_step_up,
 	.step_down = cont_step_down,
 	.sweep = cont_sweep,
+	.sweep_stray = cont_gone_sweep_stray,
 	.hdls_closed = cont_hdls_closed,
 	.hdls_review = cont_pool_hdls_review,
 	.hdls_revoke = cont_revoke_end,
@@ -931,7 +934,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,
-	.child_damaged = cont_child_damaged,
+	.child_damaged = ds_cont_review,
 	.child_is_informed = ds_cont_is_informed,
 	.tgt_hdls_closed = cont_tgt_pool_hdls_closed,
 	.pool_stopped = cont_iv_pool_stopped,

@@ -259,6 +259,8 @@ struct ds_pool_cont_ops {
 	/** No target is being filled: a step of telling the ranks what was destroyed or closed without them. @at: zeroed at first,
 	 *  then as it was left. INPROGRESS: there is more */
 	MAY_YIELD int (*sweep)(struct pool_svc *svc, uuid_t at);
+	/** During a copy, which may be failing on it: tells the ranks of a destroyed container that one has asked for. */
+	MAY_YIELD void (*sweep_stray)(struct pool_svc *svc);
 	/** Rights are about to change, so mounts store what they have cached. @cont NULL: of all containers. */
 	MAY_YIELD void (*recall_writers)(struct pool_svc *svc, const unsigned char *cont);
 	/** max_iops or max_bw was set. @cont NULL: of the pool. */

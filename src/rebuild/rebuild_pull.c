@@ -147,6 +147,9 @@ rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch)
 		rc = rebuild_round_get(child, version, epoch, &round);
 	if (rc != 0)
 		return rc;
+	if (pool_map_target(round->map, round->self)->status == PO_COMP_ST_UP &&
+	    pool_map_target(round->map, round->self)->fseq == 1)
+		ds_cont_review(child); /* It has lost its data, or has gone back in time. */
 	child->spc_pulls = true;
 	rc = round_pull(round, since);
 	child->spc_pulls = false;

@@ -154,6 +154,10 @@ copy_job(const struct rebuild_driver *driver)
 MAY_YIELD static uint64_t
 copy_poll(struct rebuild_driver *driver)
 {
+	const struct ds_pool_cont_ops *ops = pool_module_of(driver->eng)->cont_ops;
+
+	if (ops != NULL && ops->sweep_stray != NULL)
+		ops->sweep_stray(driver->svc);
 	if (!pool_map_has_accepted(driver->map))
 		driver->stage = REBUILD_STAGE_FILL;
 	if (!rebuild_tell(driver) || rebuild_ask_all(driver, PO_ST_SERVES, copy_job(driver), driver->epoch) == -DER_NOMEM)

@@ -198,14 +198,46 @@ test_meanwhile(void **state)
 	sw_run(RANKS, 0, run_meanwhile);
 }
 
+/** All ranks have the shards again, and an engine asks for @cont. Returns how many have them after a sweep. */
+static uint32_t
+shard_nr_after_asking(crt_uuid_t cont)
+{
+	struct cont_hdl_find_in in = {.cont = cont};
+
+	memset(e.shards, true, sizeof(e.shards));
+	sw.from = 1;
+	(void)SW_CONT(HDL_FIND, in);
+	sw.from = CRT_NO_RANK;
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	return shard_nr();
+}
+
+/** A recovered service may not know a live container. */
+static void
+run_old_image(void)
+{
+	begin();
+	assert_int_equal(shard_nr_after_asking(CONT), RANKS);
+	assert_int_equal(destroy_box(true), 0);
+	sw_step_over();
+	assert_int_equal(shard_nr_after_asking(sw_uuid(11)), RANKS);
+	assert_int_equal(shard_nr_after_asking(CONT), 0);
+	assert_int_equal(create(CONT, "box"), 0);
+	assert_int_equal(shard_nr_after_asking(CONT), RANKS);
+}
+
+static void
+test_old_image(void **state)
+{
+	sw_run(RANKS, 0, run_old_image);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_open),
-		cmocka_unit_test(test_engine_fails),
-		cmocka_unit_test(test_earlier_release_opens),
-		cmocka_unit_test(test_meanwhile),
+		cmocka_unit_test(test_open),      cmocka_unit_test(test_engine_fails), cmocka_unit_test(test_earlier_release_opens),
+		cmocka_unit_test(test_meanwhile), cmocka_unit_test(test_old_image),
 	};
 
 	if (d_log_setmasks("FATAL") != 0)

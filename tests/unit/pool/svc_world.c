@@ -707,7 +707,7 @@ ds_cont_is_informed(struct ds_pool_child *child, const uuid_t cont)
 }
 
 void
-cont_child_damaged(struct ds_pool_child *child)
+ds_cont_review(struct ds_pool_child *child)
 {
 	(void)child;
 }
