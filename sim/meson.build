@@ -12,6 +12,7 @@ daos_sim = executable('daos_sim', sim_commit_h, 'sim_bugs.c', 'sim_cli.c', 'sim_
   'sim_arbiter.c', files('../src/control/server/pools/server_arbiter.c', '../src/control/server/sysdb/ms_db.c',
     '../src/control/server/sysdb/ms_codec.c'),
   'sim_census.c', 'sim_count_files.c', 'sim_counts.c', 'sim_disaster.c', 'sim_events.c', 'sim_hosts.c', 'sim_judge.c', 'sim_values.c',
+  'sim_stories.c',
   'sim_work_past.c', 'sim_members.c', '../src/control/server/members/server_members.c',
   'sim_clocks.c', '../src/control/server/host/clock_vote.c',
   'sim_io500.c', 'sim_rot.c', 'sim_tally.c',

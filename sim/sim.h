@@ -37,6 +37,9 @@ enum sim_scenario {
 	SIM_SCENARIO_RESTARTS, /**< counts the bytes of a rebuild during which engines restart */
 	SIM_SCENARIO_ROLLING,  /**< counts the bytes that a rolling restart copies */
 	SIM_SCENARIO_FILES,    /**< counts the requests for small files and for a listing */
+	SIM_SCENARIO_SIBLINGS, /**< the first of sim_stories.c */
+	SIM_SCENARIO_REVIVAL,
+	SIM_SCENARIO_STRAY,
 };
 
 struct sim_opts {
@@ -419,6 +422,8 @@ void sim_years_watch(void);
 void sim_equal_verify(bool (*is_whole)(void));
 /** sim_work_life.c: a client was told so. */
 bool sim_life_was_destroyed(const uuid_t cont);
+/** The same for the containers of the event `rot`. */
+bool sim_rot_was_destroyed(const uuid_t cont);
 /** The same in long runs, again and again while redundancy is whole. From a thread of the director's. */
 void sim_equal_watch(void);
 

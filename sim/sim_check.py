@@ -219,6 +219,11 @@ say(code == 0, f'the pool service of two hosts survives a disk that hangs, seeds
 for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away --ec 2 --seeds 1..4':
     code, out = sim('--disasters', *options.split(), '--jobs', jobs)
     say(code == 0, f'blocks rot on all hosts, and each one with a readable copy is read, {options}: {last(out)}', out[-3000:])
+for story, promise in (('siblings', 'a target without witnesses serves no old data beside one that was found to be an old image'),
+                       ('revival', 'a destroyed container that an old image brings back is removed'),
+                       ('stray', 'such a container does not stall a rebuild, even if nothing shows that the image is old')):
+    code, out = sim('--story', story, '--seeds', '1..2', '--jobs', jobs)
+    say(code == 0, promise, out[-3000:])
 for count, promise in (('scan', 'a target of 100 engines does at most twice the work of one of 10 in a rebuild'),
                        ('restarts', 'a rebuild with a restart every minute ends, and copies at most 1.5 times the bytes'),
                        ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica'),

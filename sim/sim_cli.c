@@ -46,6 +46,7 @@ static const char usage[] =
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
 	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts or rolling;\n"
 	"                     with files, the requests for small files and for a listing\n"
+	"  --story NAME       a fixed course of disasters: siblings, revival or stray\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -110,53 +111,71 @@ list_print(void)
 	sim_bugs_print();
 }
 
-enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
-       OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
-       OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
-       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES, OPT_DISASTERS, OPT_HOSTS, OPT_COUNT,
-       OPT_PROGRESSIVE, OPT_IO500, OPT_CLOCKS, OPT_SPLITS };
+enum {
+	OPT_SEED = 256,
+	OPT_SEEDS,
+	OPT_FRESH,
+	OPT_NODES,
+	OPT_CLIENTS,
+	OPT_TARGETS,
+	OPT_HOURS,
+	OPT_SECONDS,
+	OPT_FAULTS,
+	OPT_ONLY,
+	OPT_WORK,
+	OPT_REPLAY,
+	OPT_TRACE,
+	OPT_TRACE_BYTES,
+	OPT_NO_SHRINK,
+	OPT_JOBS,
+	OPT_HASHES,
+	OPT_EC,
+	OPT_SEAL,
+	OPT_JSON,
+	OPT_VERBOSE,
+	OPT_LIST,
+	OPT_HELP,
+	OPT_BUG,
+	OPT_FAILURES,
+	OPT_SCALE,
+	OPT_RF,
+	OPT_CROWD,
+	OPT_LIMITS,
+	OPT_CACHE,
+	OPT_HELPERS,
+	OPT_CORES,
+	OPT_HANDLES,
+	OPT_DISASTERS,
+	OPT_HOSTS,
+	OPT_COUNT,
+	OPT_STORY,
+	OPT_PROGRESSIVE,
+	OPT_IO500,
+	OPT_CLOCKS,
+	OPT_SPLITS
+};
 
-static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
-					     {"cache", 1, NULL, OPT_CACHE},
-					     {"seal", 0, NULL, OPT_SEAL},
-					     {"progressive", 0, NULL, OPT_PROGRESSIVE},
-					     {"splits", 0, NULL, OPT_SPLITS},
-					     {"seed", 1, NULL, OPT_SEED},
-					     {"seeds", 1, NULL, OPT_SEEDS},
-					     {"fresh", 1, NULL, OPT_FRESH},
-					     {"nodes", 1, NULL, OPT_NODES},
-					     {"clients", 1, NULL, OPT_CLIENTS},
-					     {"targets", 1, NULL, OPT_TARGETS},
-					     {"hours", 1, NULL, OPT_HOURS},
-					     {"seconds", 1, NULL, OPT_SECONDS},
-					     {"faults", 1, NULL, OPT_FAULTS},
-					     {"only", 1, NULL, OPT_ONLY},
-					     {"work", 1, NULL, OPT_WORK},
-					     {"replay", 1, NULL, OPT_REPLAY},
-					     {"trace", 1, NULL, OPT_TRACE},
-					     {"jobs", 1, NULL, OPT_JOBS},
-					     {"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
-					     {"json", 0, NULL, OPT_JSON},
-					     {"no-shrink", 0, NULL, OPT_NO_SHRINK},
-					     {"hashes", 1, NULL, OPT_HASHES},
-					     {"bug", 1, NULL, OPT_BUG},
-					     {"verbose", 0, NULL, OPT_VERBOSE},
-					     {"failures", 1, NULL, OPT_FAILURES},
-					     {"list", 0, NULL, OPT_LIST},
-					     {"help", 0, NULL, OPT_HELP},
-					     {"scale", 1, NULL, OPT_SCALE},
-					     {"io500", 1, NULL, OPT_IO500},
-					     {"rf", 1, NULL, OPT_RF},
-					     {"crowd", 1, NULL, OPT_CROWD},
-					     {"handles", 0, NULL, OPT_HANDLES},
-					     {"limits", 0, NULL, OPT_LIMITS},
-					     {"clocks", 0, NULL, OPT_CLOCKS},
-					     {"helpers", 1, NULL, OPT_HELPERS},
-					     {"cores", 0, NULL, OPT_CORES},
-					     {"disasters", 0, NULL, OPT_DISASTERS},
-					     {"hosts", 1, NULL, OPT_HOSTS},
-					     {"count", 1, NULL, OPT_COUNT},
-					     {NULL, 0, NULL, 0}};
+static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},           {"cache", 1, NULL, OPT_CACHE},
+					     {"seal", 0, NULL, OPT_SEAL},       {"progressive", 0, NULL, OPT_PROGRESSIVE},
+					     {"splits", 0, NULL, OPT_SPLITS},   {"seed", 1, NULL, OPT_SEED},
+					     {"seeds", 1, NULL, OPT_SEEDS},     {"fresh", 1, NULL, OPT_FRESH},
+					     {"nodes", 1, NULL, OPT_NODES},     {"clients", 1, NULL, OPT_CLIENTS},
+					     {"targets", 1, NULL, OPT_TARGETS}, {"hours", 1, NULL, OPT_HOURS},
+					     {"seconds", 1, NULL, OPT_SECONDS}, {"faults", 1, NULL, OPT_FAULTS},
+					     {"only", 1, NULL, OPT_ONLY},       {"work", 1, NULL, OPT_WORK},
+					     {"replay", 1, NULL, OPT_REPLAY},   {"trace", 1, NULL, OPT_TRACE},
+					     {"jobs", 1, NULL, OPT_JOBS},       {"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
+					     {"json", 0, NULL, OPT_JSON},       {"no-shrink", 0, NULL, OPT_NO_SHRINK},
+					     {"hashes", 1, NULL, OPT_HASHES},   {"bug", 1, NULL, OPT_BUG},
+					     {"verbose", 0, NULL, OPT_VERBOSE}, {"failures", 1, NULL, OPT_FAILURES},
+					     {"list", 0, NULL, OPT_LIST},       {"help", 0, NULL, OPT_HELP},
+					     {"scale", 1, NULL, OPT_SCALE},     {"io500", 1, NULL, OPT_IO500},
+					     {"rf", 1, NULL, OPT_RF},           {"crowd", 1, NULL, OPT_CROWD},
+					     {"handles", 0, NULL, OPT_HANDLES}, {"limits", 0, NULL, OPT_LIMITS},
+					     {"clocks", 0, NULL, OPT_CLOCKS},   {"helpers", 1, NULL, OPT_HELPERS},
+					     {"cores", 0, NULL, OPT_CORES},     {"disasters", 0, NULL, OPT_DISASTERS},
+					     {"hosts", 1, NULL, OPT_HOSTS},     {"count", 1, NULL, OPT_COUNT},
+					     {"story", 1, NULL, OPT_STORY},     {NULL, 0, NULL, 0}};
 
 static int
 replay_parse(struct cli *cli, const char *line)
@@ -222,6 +241,19 @@ count_parse(struct sim_opts *opts, const char *name)
 	return -1;
 }
 
+static const char *const story_names[] = {
+	[SIM_SCENARIO_SIBLINGS] = "siblings", [SIM_SCENARIO_REVIVAL] = "revival", [SIM_SCENARIO_STRAY] = "stray"};
+
+static int
+story_parse(struct sim_opts *opts, const char *name)
+{
+	for (opts->scenario = SIM_SCENARIO_SIBLINGS; opts->scenario < ARRAY_NR(story_names); opts->scenario++)
+		if (strcmp(name, story_names[opts->scenario]) == 0)
+			return 0;
+	fprintf(stderr, "daos_sim: --story takes siblings, revival or stray, not '%s'\n", name);
+	return -1;
+}
+
 static int
 option_take(struct cli *cli, int opt, const char *arg)
 {
@@ -282,6 +314,8 @@ option_take(struct cli *cli, int opt, const char *arg)
 		return o->host_nr >= 2 && o->host_nr <= DISASTER_HOST_MAX ? 0 : -1;
 	case OPT_COUNT:
 		return count_parse(o, arg);
+	case OPT_STORY:
+		return story_parse(o, arg);
 	case OPT_WORK:
 		return names_to_mask(arg, work_name, SIM_WORK_NR, &o->work_mask);
 	case OPT_BUG:
@@ -435,6 +469,8 @@ opts_by_seed(struct sim_opts *opts)
 
 	if (opts->scenario == SIM_SCENARIO_DISASTERS)
 		disaster_opts_by_seed(opts);
+	else if (opts->scenario >= SIM_SCENARIO_SIBLINGS)
+		stories_opts_set(opts);
 	else if (opts->scenario != SIM_SCENARIO_NONE)
 		counts_opts_set(opts);
 	if (opts->scenario != SIM_SCENARIO_NONE)
@@ -483,6 +519,8 @@ scenario_opts_print(FILE *out, const struct sim_opts *o)
 	fprintf(out, "--seed %lu", (unsigned long)o->seed);
 	if (o->scenario == SIM_SCENARIO_DISASTERS)
 		fprintf(out, " --disasters --targets %u", o->tgt_nr);
+	else if (o->scenario >= SIM_SCENARIO_SIBLINGS)
+		fprintf(out, " --story %s", story_names[o->scenario]);
 	else
 		fprintf(out, " --count %s", count_names[o->scenario]);
 	if (o->host_nr != 0)

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Scenarios in which engines belong to hosts, and faults may exceed what the pool survives: --disasters and --count.
+ * Scenarios in which engines belong to hosts, and faults may exceed what the pool survives: --disasters, --story and --count.
  * docs/internals/simulation.md describes them. One thread, the director, calls all of these functions.
  *
  *     sim_disaster.c  the course of a run         sim_counts.c  the counted scenarios
  *     sim_events.c    what strikes                sim_judge.c   what must hold afterwards
- *     sim_census.c    which disk holds which value
+ *     sim_census.c    which disk holds which value   sim_stories.c  fixed courses of events
  *     sim_values.c    the clients and their model
  *     sim_hosts.c     hosts, links and disks
  *
@@ -202,6 +202,10 @@ extern const char *const disaster_event_names[DISASTER_EVENT_NR];
 
 /** Saves images of the disks of some hosts, to which they may be rewound later. */
 void events_save_images(void);
+void events_save_images_of(uint32_t engines);
+/** The engines lose power, and boot at @back_ns with those images, or with empty disks. */
+void events_rewind(uint32_t engines, uint64_t back_ns);
+void events_lose(uint32_t engines, uint64_t back_ns);
 /** Returns false if the event is not possible now. */
 bool events_strike(enum disaster_event event);
 /** Mends links and slow disks. Engines that are stopped or hung stay so. */
@@ -213,6 +217,8 @@ void events_end(void);
 
 /** Writes data to a healthy pool, and corrupts some of its blocks on all hosts. */
 void rot_strike(void);
+/** The same for one block in @one_in. 0: the seed chooses, and the data may be read at once. */
+void rot_strike_with(uint32_t one_in);
 /** The pool has settled. Checks that data, unless whole groups may be lost, and deletes it. */
 void rot_judge(bool may_have_lost_groups);
 
@@ -225,12 +231,15 @@ void judge_recovery(void);
 /** Waits until the pool has all the redundancy that its living hosts allow, and checks that all is well. */
 void judge_health(void);
 
-/* ---- the directors (sim_disaster.c, sim_counts.c) ---- */
+/* ---- the directors (sim_disaster.c, sim_stories.c, sim_counts.c) ---- */
 
 /** Returns why the options contradict each other, or NULL. */
 const char *disaster_opts_conflict(const struct sim_opts *opts);
 void        disaster_opts_by_seed(struct sim_opts *opts);
 void        disaster_direct(struct sim_result *result);
+
+void stories_opts_set(struct sim_opts *opts);
+void stories_direct(struct sim_result *result);
 
 void counts_opts_set(struct sim_opts *opts);
 void counts_direct(struct sim_result *result);

@@ -288,6 +288,10 @@ target_look(void *arg)
 		return 0;
 	rc = vos_cont_list(child->spc_vos, cont_take, &conts);
 	for (uint32_t i = 0; rc == 0 && i < conts.nr; i++) {
+		if (sim_rot_was_destroyed(conts.v[i])) { /* An old image of a disk brings it back, with its corrupt blocks. */
+			all.destroyed_nr++;
+			continue;
+		}
 		if (sim.healing && sim_life_was_destroyed(conts.v[i]))
 			all.destroyed_nr++;
 		if (sim.opts.work_mask & SIM_WORK_PAST)

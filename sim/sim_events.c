@@ -165,15 +165,33 @@ strike_blackout(void)
 	return hosts_living();
 }
 
+void
+events_lose(uint32_t engines, uint64_t back_ns)
+{
+	engines_destroy(engines, false, back_ns);
+	FOR_EACH_ENGINE(se, engines)
+		se->disk_lost = true;
+}
+
 static uint32_t
 strike_lose(void)
 {
 	uint32_t engines = engines_pick(host_pick(host_may_lose_disks));
 
-	engines_destroy(engines, false, return_time());
-	FOR_EACH_ENGINE(se, engines)
-		se->disk_lost = true;
+	events_lose(engines, return_time());
 	return engines;
+}
+
+void
+events_save_images_of(uint32_t engines)
+{
+	FOR_EACH_ENGINE(se, engines) {
+		bio_ram_destroy(images[se->rank]);
+		images[se->rank] = bio_sim_image_save(se->disk);
+		bio_ram_destroy(second_images[se->rank]);
+		second_images[se->rank] = se->second_disk == NULL ? NULL : bio_sim_image_save(se->second_disk);
+		images_with_replica |= hosts_service_engines() & 1u << se->rank;
+	}
 }
 
 void
@@ -182,25 +200,15 @@ events_save_images(void)
 	for (uint32_t host = 0; host < sim.opts.host_nr; host++) {
 		if (psim_below(2) == 0)
 			continue; /* the host keeps the image of an earlier episode, if it has one */
-		FOR_EACH_ENGINE(se, hosts_engines_of(host) & hosts_living()) {
-			bio_ram_destroy(images[se->rank]);
-			images[se->rank] = bio_sim_image_save(se->disk);
-			bio_ram_destroy(second_images[se->rank]);
-			second_images[se->rank] = se->second_disk == NULL ? NULL : bio_sim_image_save(se->second_disk);
-			images_with_replica |= hosts_service_engines() & 1u << se->rank;
-		}
+		events_save_images_of(hosts_engines_of(host) & hosts_living());
 	}
 	hosts_sleep(IMAGE_AGE_NS);
 }
 
-static uint32_t
-strike_rewind(void)
+void
+events_rewind(uint32_t engines, uint64_t back_ns)
 {
-	uint32_t engines = engines_pick(host_pick(host_may_be_rewound));
-	bool     has_replica = (engines & hosts_service_engines()) != 0;
-	uint64_t away_ns = psim_between(SIM_SEC / 2, psim_below(2) == 0 ? 3 * SIM_SEC : 40 * SIM_SEC);
-
-	engines_destroy(engines, true, psim_now() + away_ns);
+	engines_destroy(engines, true, back_ns);
 	FOR_EACH_ENGINE(se, engines) {
 		sim_log("%s gets an older image of its disk", se->name);
 		bio_sim_image_restore(se->disk, images[se->rank]);
@@ -210,6 +218,16 @@ strike_rewind(void)
 	}
 	hosts.missed |= engines;
 	replicas_rewound |= engines & images_with_replica;
+}
+
+static uint32_t
+strike_rewind(void)
+{
+	uint32_t engines = engines_pick(host_pick(host_may_be_rewound));
+	bool     has_replica = (engines & hosts_service_engines()) != 0;
+	uint64_t away_ns = psim_between(SIM_SEC / 2, psim_below(2) == 0 ? 3 * SIM_SEC : 40 * SIM_SEC);
+
+	events_rewind(engines, psim_now() + away_ns);
 	if (has_replica)
 		hosts_sleep(away_ns + CATCH_UP_NS);
 	return engines;

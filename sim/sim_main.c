@@ -61,6 +61,8 @@ run_here(struct sim_opts opts, const char *trace_path, struct report *report)
 	sim_world_init(&opts);
 	if (opts.scale) {
 		sim_scale_run(&report->result);
+	} else if (opts.scenario >= SIM_SCENARIO_SIBLINGS) {
+		hosts_run(stories_direct, &report->result);
 	} else if (opts.scenario != SIM_SCENARIO_NONE) {
 		hosts_run(opts.scenario == SIM_SCENARIO_DISASTERS ? disaster_direct : counts_direct, &report->result);
 	} else {

@@ -20,6 +20,7 @@
 #define WORD_NR      (BIO_BLOCK_BYTES / sizeof(uint64_t))
 #define MAGIC        0x726f74746572ull
 #define AGGREGATE_NS (50 * SIM_SEC)
+#define EPISODE_NR   64u
 
 struct log {
 	daos_obj_id_t oid;
@@ -32,6 +33,7 @@ static struct {
 	uint64_t      generation; /**< Blocks of earlier episodes are still on the disks. */
 	bool          exists;
 	uint32_t      one_in, lane_nr;
+	uuid_t        conts[EPISODE_NR]; /**< by generation */
 	daos_handle_t coh;
 	daos_epoch_t  snapshot;
 	char          complaint[200];
@@ -97,7 +99,7 @@ lane_main(void *first)
 static int
 logs_write(daos_handle_t poh, void *arg)
 {
-	int rc = daos_cont_create_with_label(poh, "logs", NULL, NULL, NULL)
+	int rc = daos_cont_create_with_label(poh, "logs", NULL, &rot.conts[rot.generation % EPISODE_NR], NULL)
 			 ?: daos_cont_open(poh, "logs", DAOS_COO_RW, &rot.coh, NULL, NULL);
 
 	for (uint32_t i = 0; i < LOG_NR && rc == 0; i++) {
@@ -217,7 +219,7 @@ block_rots(const void *block, void *arg)
 }
 
 void
-rot_strike(void)
+rot_strike_with(uint32_t one_in)
 {
 	int rc;
 
@@ -228,7 +230,7 @@ rot_strike(void)
 	rc = hosts_client_run(logs_write, NULL);
 	SIM_CHECK(rc == 0, "the logs cannot be created: " DF_RC, DP_RC(rc));
 	hosts_sleep(psim_below(2) == 0 ? AGGREGATE_NS : 8 * SIM_SEC);
-	rot.one_in = psim_between(3, 20);
+	rot.one_in = one_in ?: psim_between(3, 20);
 	FOR_EACH_ENGINE(se, hosts_living()) {
 		bio_sim_rot_each(se->disk, BIO_ROLE_DATA, block_rots, se);
 		if (se->second_disk != NULL)
@@ -236,14 +238,29 @@ rot_strike(void)
 	}
 	sim_log("event: rot, in one of %u blocks of the logs", rot.one_in);
 	sim.fault_nr++;
-	if (psim_below(3) == 0)
+	if (one_in == 0 && psim_below(3) == 0)
 		logs_check();
+}
+
+void
+rot_strike(void)
+{
+	rot_strike_with(0);
 }
 
 static int
 logs_destroy(daos_handle_t poh, void *arg)
 {
 	return daos_cont_destroy(poh, "logs", 1, NULL);
+}
+
+bool
+sim_rot_was_destroyed(const uuid_t cont)
+{
+	for (uint32_t i = 0; i < EPISODE_NR; i++)
+		if (uuid_compare(rot.conts[i], cont) == 0)
+			return !rot.exists || i != rot.generation % EPISODE_NR;
+	return false;
 }
 
 void

@@ -9,7 +9,7 @@
 #include "sim.h"
 
 #include <stdlib.h>
-#include "placement/pool_map.h"
+#include "placement/pool_map_int.h"
 
 #define PACE       50u
 #define RESTORE_NS (300 * SIM_SEC) /**< besides DAOS_REBUILD_AFTER */
@@ -54,6 +54,22 @@ able_nr(const struct pool_map *map)
 	return nr;
 }
 
+static void
+history_print(FILE *out, const struct pool_history *history)
+{
+	fprintf(out, "  before the history, moved in version %u; for each target fseq/wrote/read:", history->origin_moved);
+	for (const struct pool_origin *origin = history->origins; origin < history->origins + history->tgt_nr; origin++)
+		fprintf(out, " %u/%u/%u", origin->fseq, origin->use.wrote, origin->use.read);
+	for (uint32_t step = 0; step < history->step_nr; step++) {
+		const struct pool_past *pasts = pool_step_targets(history, step);
+
+		fprintf(out, "\n  step %u of kind %u; status/flags/out:", step, history->steps[step].kind);
+		for (uint32_t id = 0; id < history->tgt_nr; id++)
+			fprintf(out, " %u/%x/%02x", pasts[id].status, pasts[id].flags, pasts[id].now.out);
+	}
+	fprintf(out, "\n");
+}
+
 void
 sim_map_print(FILE *out)
 {
@@ -67,6 +83,8 @@ sim_map_print(FILE *out)
 			sim.engines[dom->rank].state == SIM_ENGINE_UP ? "up" : "down", dom->status, tgt->now.out, tgt->now.fresh,
 			tgt->fseq, tgt->held ? ", held" : "", pool_target_moves(tgt) ? ", moves" : "");
 	}
+	if (map != NULL && map->history != NULL)
+		history_print(out, map->history);
 }
 
 void

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Fixed courses of events that random disasters seldom take: --story. The seed still decides the placement and the timing. */
+#include "sim_disaster.h"
+
+#include <daos_errno.h>
+#include "placement/placement.h"
+
+#define HOST_NR       7u
+#define DATA_BYTES    (16ull << 20)
+#define QUIET_NS      (8 * SIM_SEC) /**< by then all members have committed a write, and the keepers know of it */
+#define SETTLE_NS_MAX (300 * SIM_SEC)
+
+/* The roles of the hosts, counted from the first replica of the service. */
+#define SERVICE     hosts_from(0, 3)
+#define OLD_HOST    hosts_from(3, 1)
+#define ITS_KEEPERS hosts_from(4, 3)
+#define LAST_HOST   hosts_from(6, 1)
+
+static uint32_t
+hosts_from(uint32_t first, uint32_t nr)
+{
+	uint32_t engines = 0;
+
+	for (uint32_t i = first; i < first + nr; i++)
+		engines |= 1u << (sim.pools[0].svc_ranks[0] + i) % HOST_NR;
+	return engines;
+}
+
+void
+stories_opts_set(struct sim_opts *opts)
+{
+	opts->client_nr = DISASTER_CLIENT_NR;
+	opts->redun_fac = 1;
+	opts->tgt_nr = 2;
+	opts->engine_nr = opts->host_nr = HOST_NR;
+}
+
+/* ---- an old image of which only one target has a witness ---- */
+
+/** For each target of OLD_HOST, an object with a replica there. The other replica of the second one is on a keeper. */
+static daos_obj_id_t oids[2];
+
+static bool
+is_placed(daos_obj_id_t oid, uint32_t tgt_idx)
+{
+	uint32_t          others = tgt_idx == 1 ? ITS_KEEPERS : SERVICE;
+	bool              has_old = false, has_other = false;
+	struct pl_layout *layout;
+
+	SIM_CHECK(pl_obj_layout(sim_newest_map(), oid, &layout) == 0, "an object has no layout");
+	for (const struct pl_shard *shard = layout->shards; shard < layout->shards + layout->shard_nr; shard++) {
+		has_old |= 1u << shard->rank == OLD_HOST && shard->tgt_idx == tgt_idx;
+		has_other |= (others >> shard->rank & 1) != 0;
+	}
+	free(layout);
+	return has_old && has_other;
+}
+
+static int
+pair_create(daos_handle_t poh, void *arg)
+{
+	daos_handle_t coh;
+	int           rc = daos_cont_create_with_label(poh, "pair", NULL, NULL, NULL);
+
+	rc = rc ?: daos_cont_open(poh, "pair", DAOS_COO_RW, &coh, NULL, NULL);
+	for (uint64_t lo = 1, i = 0; i < ARRAY_NR(oids) && rc == 0; lo++) {
+		oids[i] = (daos_obj_id_t){.lo = lo};
+		rc = daos_obj_generate_oid(coh, &oids[i], DAOS_OT_MULTI_HASHED, OC_RP_2G1, 0, 0);
+		i += rc == 0 && is_placed(oids[i], i);
+	}
+	return rc ?: daos_cont_close(coh, NULL);
+}
+
+struct access {
+	daos_obj_id_t oid;
+	bool          writes;
+	uint32_t      version;
+};
+
+static int
+value_access(daos_handle_t poh, void *arg)
+{
+	struct access *access = arg;
+	daos_iod_t     iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(access->version), .iod_nr = 1};
+	d_iov_t        iov;
+	d_sg_list_t    sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_handle_t  coh, oh;
+	int            rc = daos_cont_open(poh, "pair", DAOS_COO_RW | DAOS_COO_FORCE, &coh, NULL, NULL);
+
+	SIM_CHECK(rc == 0 && daos_obj_open(coh, access->oid, DAOS_OO_RW, &oh, NULL) == 0, "an object cannot be opened");
+	d_iov_set(&iod.iod_name, "k", 1);
+	d_iov_set(&iov, &access->version, sizeof(access->version));
+	rc = access->writes ? daos_obj_update(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL)
+			    : daos_obj_fetch(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL);
+	(void)daos_obj_close(oh, NULL);
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
+static void
+pair_write(uint32_t version)
+{
+	static struct access access;
+
+	for (uint32_t i = 0; i < ARRAY_NR(oids); i++) {
+		access = (struct access){oids[i], true, version};
+		SIM_CHECK(hosts_client_run(value_access, &access) == 0, "a value cannot be written");
+	}
+	hosts_sleep(QUIET_NS);
+}
+
+static void
+siblings_tell(void)
+{
+	static struct access access;
+	int                  rc;
+
+	SIM_CHECK(hosts_client_run(pair_create, NULL) == 0, "the container cannot be created");
+	pair_write(1);
+	events_save_images_of(OLD_HOST);
+	pair_write(2);
+	events_lose(ITS_KEEPERS, psim_now() + SIM_SEC);
+	events_rewind(OLD_HOST, psim_now() + 2 * SIM_SEC);
+	hosts_sleep(60 * SIM_SEC);
+	access = (struct access){oids[1]};
+	rc = hosts_client_run(value_access, &access);
+	SIM_CHECK(rc == -DER_DATA_LOSS, "version 2 is on no disk, but a read gives version %u and " DF_RC, access.version,
+		  DP_RC(rc));
+}
+
+/* ---- old images with a destroyed container, which has corrupt blocks ---- */
+
+static bool
+last_host_is_rebuilt(void)
+{
+	return pool_map_find(sim_newest_map(), __builtin_ctz(LAST_HOST), 0)->status == PO_COMP_ST_DOWNOUT && hosts_are_settled();
+}
+
+/** Without @lacks_writes, nothing shows that the images are old, and the rebuild of another host meets the container. */
+static void
+revival_tell(bool lacks_writes)
+{
+	uint32_t old = lacks_writes ? OLD_HOST : hosts_from(3, 3);
+
+	values_start();
+	hosts.tolerance = 1;
+	if (lacks_writes)
+		rot_strike_with(UINT32_MAX); /* No corrupt block draws attention to the container. */
+	else
+		rot_strike_with(2);
+	events_save_images_of(old);
+	rot_judge(true);
+	if (lacks_writes)
+		values_probe(VALUES_PROBE_WRITE);
+	hosts_sleep(QUIET_NS);
+	hosts.troubled = true;
+	events_rewind(old, psim_now() + SIM_SEC);
+	hosts_sleep(30 * SIM_SEC);
+	if (lacks_writes) {
+		judge_health();
+	} else { /* The container may stay, if the rebuild meets none of its corrupt blocks. */
+		hosts_await(hosts_are_settled, SETTLE_NS_MAX, "the hosts with old images are in service");
+		events_lose(LAST_HOST, DISASTER_NEVER);
+		hosts.dead = LAST_HOST;
+		hosts_await(last_host_is_rebuilt, SETTLE_NS_MAX, "the dead host is rebuilt");
+	}
+	values_stop();
+}
+
+void
+stories_direct(struct sim_result *result)
+{
+	hosts_set_up(5, DATA_BYTES);
+	SIM_CHECK(hosts_service_engines() == SERVICE, "the story would take a replica from the service");
+	if (sim.opts.scenario == SIM_SCENARIO_SIBLINGS)
+		siblings_tell();
+	else
+		revival_tell(sim.opts.scenario == SIM_SCENARIO_REVIVAL);
+}
