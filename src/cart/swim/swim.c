@@ -29,14 +29,15 @@ swim_status_name(enum swim_status status)
 
 /** Checks the state between two calls. */
 void
-swim_check_invariants(const struct swim *s)
+swim_check_invariants(struct swim *s)
 {
 	const struct member *m;
 
-	for (uint32_t i = 1; i < s->member_nr; i++) {
+	for (uint32_t i = 1; s->has_new_order && i < s->member_nr; i++) {
 		D_ASSERT(s->members[i - 1]->rank < s->members[i]->rank);
 		D_ASSERT(s->ring[i - 1]->ring_key < s->ring[i]->ring_key);
 	}
+	s->has_new_order = false;
 	D_ASSERT(s->ring_self <= s->member_nr && s->probe_nr <= PROBE_NR_MAX);
 	d_list_for_each(m, &s->missed, missed)
 		D_ASSERT(m->deadline_ns != 0 && m->status != SWIM_DEAD);
@@ -220,6 +221,7 @@ swim_member_add(struct swim *s, d_rank_t rank, uint64_t incarnation, uint64_t no
 	array_insert(s->members, s->member_nr, member_lower(s, rank), m);
 	array_insert(s->ring, s->member_nr, ring_lower(s, m->ring_key), m);
 	s->member_nr++;
+	s->has_new_order = true;
 	s->ring_self = ring_lower(s, ring_key(s->self));
 	if (s->next_ns == UINT64_MAX) {
 		s->period_ns = MAX_OF(s->period_ns, now);
@@ -245,6 +247,7 @@ swim_member_del(struct swim *s, d_rank_t rank)
 	array_remove(s->ring, s->member_nr, ring_lower(s, m->ring_key));
 	array_remove(s->members, s->member_nr, member_lower(s, rank));
 	s->member_nr--;
+	s->has_new_order = true;
 	s->ring_self = ring_lower(s, ring_key(s->self));
 	free(m);
 	if (s->member_nr == 0)

@@ -26,7 +26,8 @@
  *     For the same reason only an ACK then counts as a sign of life: such a member still sends pings.
  *
  * A death is thus noticed within period + ping timeout + suspect timeout, and known to all after the
- * logarithm of the number of members, in periods.
+ * logarithm of the number of members, in periods. If the member has just refuted a suspicion, the first
+ * span begins when that refutation has spread, because it is a sign of life to each member that it reaches.
  */
 #pragma once
 

@@ -52,6 +52,7 @@ struct swim {
 	uint64_t           incarnation;
 	struct member    **members, **ring; /* [member_nr] */
 	uint32_t           member_nr;
+	bool               has_new_order; /* since the last check of invariants, which runs in each period */
 	uint32_t           ring_self; /* where self would stand */
 	d_list_t           missed;
 	struct probe       probes[PROBE_NR_MAX];
@@ -67,7 +68,7 @@ struct swim {
 };
 
 /* swim.c */
-void swim_check_invariants(const struct swim *s);
+void           swim_check_invariants(struct swim *s);
 struct member *swim_member_find(const struct swim *s, d_rank_t rank);
 void swim_missed_clear(struct member *m);
 

@@ -229,8 +229,14 @@ update_apply(struct swim *s, const struct swim_update *u, uint64_t now)
 		return;
 	}
 	m = swim_member_find(s, u->rank);
-	if (m == NULL || u->incarnation < m->incarnation)
+	if (m == NULL)
 		return;
+	if (u->incarnation < m->incarnation) {
+		/* It may have died just after a refutation that reached few members. No further news of that death would come. */
+		if (u->status == SWIM_DEAD && m->status != SWIM_DEAD && m->incarnation - u->incarnation < SWIM_LIFE_GAP)
+			swim_probe_start(s, m, now);
+		return;
+	}
 	switch (u->status) {
 	case SWIM_ALIVE:
 		if (u->incarnation > m->incarnation) {

@@ -40,6 +40,7 @@ struct node {
 	bool         alive;
 	uint32_t     seen_dead_nr; /* nodes that have this one for dead */
 	uint64_t     died_ms, first_seen_ms;
+	uint64_t     news_ms; /* when it died, or when its last refutation was last news to a node */
 };
 
 static struct world {
@@ -191,6 +192,7 @@ node_kill(uint32_t i)
 	n->seen_dead_nr  = 0;
 	n->first_seen_ms = 0;
 	n->died_ms       = w.now_ms;
+	n->news_ms = w.now_ms;
 }
 
 static void
@@ -225,6 +227,21 @@ world_stop(void)
 }
 
 static void
+deliver(struct swim *to, const struct event *e)
+{
+	for (uint32_t i = 0; i < e->msg.update_nr; i++) {
+		const struct swim_update *u = &e->msg.updates[i];
+		enum swim_status          status;
+		uint64_t                  known;
+
+		if (u->status == SWIM_ALIVE && u->rank < w.nr && !w.nodes[u->rank].alive && w.nodes[u->rank].seen_dead_nr == 0 &&
+		    swim_member_status(to, u->rank, &status, &known) == 0 && u->incarnation > known)
+			w.nodes[u->rank].news_ms = w.now_ms;
+	}
+	swim_recv(to, e->from, &e->msg, w.now_ms * MS);
+}
+
+static void
 event_run(struct event *e)
 {
 	struct node *n = &w.nodes[e->node];
@@ -242,7 +259,7 @@ event_run(struct event *e)
 	}
 	w.cur = e->node;
 	if (e->is_msg)
-		swim_recv(n->swim, e->from, &e->msg, w.now_ms * MS);
+		deliver(n->swim, e);
 	else if (n->timer_ms == w.now_ms)
 		swim_tick(n->swim, w.now_ms * MS);
 	else
@@ -509,6 +526,25 @@ death_of_later_life(void **state)
 	world_stop();
 }
 
+/** The refutation of a rank reaches one member only, and the rank dies. The others report that death with the older incarnation. */
+static void
+death_after_refutation(void **state)
+{
+	struct swim_msg last_words = {.kind = SWIM_PING, .incarnation = 1001};
+
+	world_start(200, 0, 9);
+	run_ms(5000);
+	for (d_rank_t dead = 1; dead <= 5; dead++) {
+		node_kill(dead);
+		w.cur = 0;
+		swim_recv(w.nodes[0].swim, dead, &last_words, w.now_ms * MS);
+	}
+	run_ms(30000);
+	for (d_rank_t dead = 1; dead <= 5; dead++)
+		assert_int_equal(status_at(0, dead), SWIM_DEAD);
+	world_stop();
+}
+
 /** Messages of random content change nothing but statuses. */
 static void
 garbage(void **state)
@@ -559,14 +595,14 @@ one_death(struct soak *k)
 
 	node_kill(dead);
 	for (ms = 0; n->seen_dead_nr < w.nr - 1; ms += 100) {
-		if (ms > (SUSPECT + 2 * PERIOD) / MS)
+		if (w.now_ms - n->news_ms > (SUSPECT + 2 * PERIOD) / MS)
 			assert_true(n->seen_dead_nr > 0);
 		if (ms > (SUSPECT + 32 * PERIOD) / MS)
 			fail_msg("rank %u: only %u know of its death", dead, n->seen_dead_nr);
 		run_ms(100);
 	}
 	first = n->first_seen_ms - n->died_ms;
-	assert_true(first <= (SUSPECT + 2 * PERIOD) / MS);
+	assert_true(n->first_seen_ms - n->news_ms <= (SUSPECT + 2 * PERIOD) / MS);
 	k->first_ms_max = first > k->first_ms_max ? first : k->first_ms_max;
 	k->all_ms_max   = w.now_ms - n->died_ms > k->all_ms_max ? w.now_ms - n->died_ms : k->all_ms_max;
 	k->death_nr++;
@@ -614,6 +650,7 @@ main(void)
 		cmocka_unit_test(members),
 		cmocka_unit_test(garbage),
 		cmocka_unit_test(death_of_later_life),
+		cmocka_unit_test(death_after_refutation),
 		cmocka_unit_test(hearsay_is_checked),
 		cmocka_unit_test(deaf_member_dies_alone),
 		cmocka_unit_test(thousand),
