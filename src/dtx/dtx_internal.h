@@ -49,7 +49,6 @@ struct dtx_peer {
 	daos_epoch_t       confirmed; /**< the highest epoch that the peer has confirmed as durable since this target's start */
 	daos_epoch_t       confirmed_stored; /**< the value of `confirmed` that was last given to the store */
 	bool               compared;         /**< the peer has told what this target had confirmed before its start */
-	bool               remembers;        /**< that was something, so the peer has not lost its own memory of this target */
 
 	struct dtx_receipts receipts;       /**< as this target sends them */
 	uint64_t            receipt_stored; /**< the value of receipts.held that was last given to the store */
@@ -135,8 +134,6 @@ struct dtx_rewind {
 	bool                  must_tell;      /**< others have not been told the bound under that map */
 	bool                  finding_stored;
 	bool                  announced; /**< the event was raised */
-	bool                  must_warn; /**< a peer has proved it, and the engine's other targets do not know that yet */
-	bool                  doubted;   /**< another target of the engine was found, and no round has followed that */
 
 	uint64_t            receipt_base;   /**< is added to the numbers of transactions */
 	uint64_t            opened_receipt; /**< no receipt from before the shard was opened is higher */
@@ -283,9 +280,7 @@ int dtx_receipts_take(struct dtx_peer *peer, struct dtx_receipts theirs);
 
 /* dtx_rewind.c */
 /** @peer knows of a confirmed write that this target lacks. */
-void dtx_rewind_proved(struct dtx_peer *peer);
-/** ds_pool_dtx_ops.child_doubt */
-void          dtx_rewind_doubt(struct ds_pool_child *child);
+void          dtx_rewind_proved(struct dtx_peer *peer);
 MAY_YIELD int dtx_rewind_open(struct dtx_tgt *tgt) MUST_CHECK;
 /** The pool service has sent its map. */
 void dtx_rewind_told(struct dtx_tgt *tgt);

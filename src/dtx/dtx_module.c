@@ -167,7 +167,6 @@ static const struct ds_pool_dtx_ops pool_ops = {.child_open = child_open,
 						.child_widest = dtx_target_widest,
 						.child_whole_through = dtx_target_whole_through,
 						.child_told = child_told,
-						.child_doubt = dtx_rewind_doubt,
 						.child_ids_look = dtx_ids_look,
 						.child_ids_forget = dtx_ids_forget};
 

@@ -20,7 +20,6 @@
  *    first reply speaks only of earlier starts.
  *  - A target serves no replicated object before it has tried all targets in service, or FIRST_ROUND_NS have passed. One witness is
  *    enough, so the target is found even if the other members of a group are gone.
- *  - The targets of an engine share its disks. If one is found, so is each other one whose keepers are silent or remember nothing.
  *  - A target that was found serves no replicated object until the pool map records the loss. The finding survives a restart.
  *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.
  *  - A resumed target does not know that it should ask. It needs the replies of its members for each write and each read lease, and
@@ -148,7 +147,6 @@ dtx_rewind_proved(struct dtx_peer *peer)
 	D_WARN("pool " DF_UUID ": target %u lacks a write that it has confirmed to rank %u", DP_UUID(tgt->child->spc_pool->sp_uuid),
 	       tgt->child->spc_tgt_idx, peer->who.rank);
 	rw->state = DTX_REWIND_FOUND;
-	rw->must_warn = true;
 	rewind_wake(tgt);
 }
 
@@ -161,7 +159,6 @@ judge_reply(struct dtx_peer *peer, daos_epoch_t confirmed)
 	if (peer->compared || rw->state >= DTX_REWIND_FOUND)
 		return;
 	peer->compared = true;
-	peer->remembers = confirmed != 0;
 	if (confirmed > rw->opened_bound)
 		dtx_rewind_proved(peer);
 }
@@ -341,57 +338,6 @@ dtx_rewind_committed(struct dtx_peer *peer)
 	tgt->rewind.renewal = DTX_RENEWAL_DUE;
 }
 
-/* ---- after a finding on another target of the engine ---- */
-
-/** Has a target that is this one's keeper in a healthy pool compared with it? Other peers hear only of their own groups' writes. */
-static bool
-is_vouched_for(struct dtx_tgt *tgt)
-{
-	struct dtx_member         self = dtx_member_self(tgt->child);
-	struct pool_map          *map = ds_pool_map_get(tgt->child->spc_pool);
-	const struct pool_target *own = map == NULL ? NULL : pool_map_find(map, self.rank, self.tgt_idx);
-	uint32_t                  nodes[1 + KEEPER_NR] = {own == NULL ? 0 : pool_map_node(map, self.rank)}, node_nr = 1;
-	bool                      vouched = own == NULL; /* It has no place in the pool. */
-
-	for (uint32_t i = 1; !vouched && i < pool_map_target_nr(map) && node_nr < ARRAY_NR(nodes); i++) {
-		const struct pool_target *other = pool_map_target(map, (own->id + i) % pool_map_target_nr(map));
-		const struct dtx_peer    *peer;
-
-		if (is_among(nodes, node_nr, pool_map_node(map, other->rank)))
-			continue;
-		nodes[node_nr++] = pool_map_node(map, other->rank);
-		peer = dtx_peer_get(tgt, &(struct dtx_member){other->rank, other->tgt_idx});
-		vouched = peer != NULL && peer->remembers;
-	}
-	pool_map_decref(map);
-	return vouched;
-}
-
-void
-dtx_rewind_doubt(struct ds_pool_child *child)
-{
-	struct dtx_tgt *tgt = child->spc_dtx;
-
-	if (tgt == NULL || tgt->rewind.state >= DTX_REWIND_FOUND)
-		return;
-	tgt->rewind.doubted = true;
-	rewind_wake(tgt);
-}
-
-/** All targets in service have just been asked. */
-static void
-doubt_settle(struct dtx_tgt *tgt)
-{
-	struct dtx_rewind *rw = &tgt->rewind;
-
-	rw->doubted = false;
-	if (rw->state >= DTX_REWIND_FOUND || tgt->stopping || is_vouched_for(tgt))
-		return;
-	D_WARN("pool " DF_UUID ": target %u may have gone back in time with another one, and no witness can tell",
-	       DP_UUID(tgt->child->spc_pool->sp_uuid), tgt->child->spc_tgt_idx);
-	rw->state = DTX_REWIND_FOUND;
-}
-
 /* ---- after a finding ---- */
 
 /** Returns when the finding is durable. */
@@ -454,8 +400,6 @@ rewind_ult(void *arg)
 	while ((rw->woken || rw->state == DTX_REWIND_FOUND) && dtx_pause(tgt->child, pause_ns)) {
 		rw->woken = false;
 		pause_ns = 0;
-		if (rw->must_warn)
-			rw->must_warn = ds_pool_doubt_all(tgt->child->spc_pool) != 0;
 		if (rw->told_lost || is_lost_by_map(tgt))
 			pause_ns = start_afresh(tgt) == 0 ? 0 : RETRY_NS;
 		else if (rw->state == DTX_REWIND_FOUND)
@@ -464,8 +408,6 @@ rewind_ult(void *arg)
 			ask_round(tgt);
 		else if (must_renumber(rw))
 			dtx_receipts_renumber(tgt);
-		if (rw->doubted && !rw->woken)
-			doubt_settle(tgt);
 		if (rw->state == DTX_REWIND_ASKING)
 			rw->state = DTX_REWIND_ASKED;
 		if (!ult_eventual_is_set(&rw->first_round))
@@ -595,5 +537,5 @@ dtx_rewind_check(struct ds_pool_child *child, const struct dtx_member *peer)
 		return -DER_AGAIN;
 	if (peer != NULL && rw->state < DTX_REWIND_FOUND)
 		rc = compare_with(tgt, peer);
-	return rc != 0 || rw->state == DTX_REWIND_FOUND || (rw->doubted && !is_vouched_for(tgt)) ? -DER_AGAIN : 0;
+	return rc != 0 || rw->state == DTX_REWIND_FOUND ? -DER_AGAIN : 0;
 }

@@ -91,8 +91,6 @@ struct ds_pool_dtx_ops {
 	uint64_t (*child_whole_through)(const struct ds_pool_child *child);
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);
-	/** The storage of a target of this engine has gone back in time. */
-	void (*child_doubt)(struct ds_pool_child *child);
 	/** It leads no change of before @before any more, and has ended those that it did. ret_ids->needed <= @before. */
 	MAY_YIELD int (*child_ids_look)(struct ds_pool_child *child, uint64_t before, struct ds_pool_ids *ret_ids);
 	MAY_YIELD int (*child_ids_forget)(struct ds_pool_child *child, uint64_t before);
@@ -136,8 +134,6 @@ void ds_pool_child_put(struct ds_pool_child *child);
  * Errors: MISMATCH the service has a newer map | those of asking the service
  */
 MAY_YIELD int ds_pool_child_rewound(struct ds_pool_child *child, bool *announced) MUST_CHECK;
-/** Calls ds_pool_dtx_ops.child_doubt for all shards that the pool has on this engine. */
-MAY_YIELD int ds_pool_doubt_all(struct ds_pool *pool) MUST_CHECK;
 /** On any xstream of the engine. */
 struct ds_pool *ds_pool_lookup(struct engine *eng, const uuid_t uuid);
 void ds_pool_put(struct ds_pool *pool);

@@ -50,9 +50,9 @@ report_on_sys(void *arg)
 		return rc;
 	*report->announced = true;
 	dss_ras(pool->sp_engine, &event,
-		"target %u of rank %u has gone back in time: it lacks writes that it had stored, or another target of the rank "
-		"does and no host can vouch for this one. Its disk is an older image, or has lost flushed data. The target "
-		"serves no replicated data until it has been updated from the other replicas",
+		"target %u of rank %u has gone back in time: it lacks writes that it had stored. Its disk is an older image, or "
+		"has "
+		"lost flushed data. The target serves no replicated data until it has been updated from the other replicas",
 		report->tgt, crt_rank_self(dss_crt(pool->sp_engine)));
 	return rc;
 }
@@ -63,23 +63,4 @@ ds_pool_child_rewound(struct ds_pool_child *child, bool *announced)
 	struct report report = {.pool = child->spc_pool, .tgt = child->spc_tgt_idx, .announced = announced};
 
 	return dss_ult_execute(child->spc_pool->sp_engine, DSS_TAG_SYS, report_on_sys, &report);
-}
-
-static int
-doubt_on(void *arg, uint32_t tgt)
-{
-	struct ds_pool       *pool = arg;
-	struct ds_pool_child *child = ds_pool_child_lookup(pool->sp_uuid);
-
-	if (child == NULL)
-		return 0;
-	ds_pool_dtx_ops(pool->sp_engine)->child_doubt(child);
-	ds_pool_child_put(child);
-	return 0;
-}
-
-MAY_YIELD int
-ds_pool_doubt_all(struct ds_pool *pool)
-{
-	return dss_tgt_collective(pool->sp_engine, doubt_on, pool);
 }

@@ -204,45 +204,6 @@ run_witness_dies_at_once(void)
 	repair_target();
 }
 
-static void
-run_finding_warns_the_engine_once(void)
-{
-	(void)start_from_image(0);
-	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
-	ult_sleep_ns(3 * NSEC_PER_SEC);
-	repair_target();
-	assert_int_equal(dw.doubt_nr, 1);
-}
-
-/** Target 0 restarts with all its writes, and hears that another target of its engine was found. */
-static void
-restart_in_doubt(void)
-{
-	dw.report_rc = -DER_TIMEDOUT;
-	restart_target(0);
-	dw_be(0);
-	dtx_rewind_doubt(&dw_self()->child);
-	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), dw.tgts[2].up ? 0 : -DER_AGAIN);
-	ult_sleep_ns(60 * NSEC_PER_SEC);
-}
-
-static void
-run_doubted_target_needs_one_keeper(void)
-{
-	(void)write_led_by(0);
-	ult_sleep_ns(2 * NSEC_PER_SEC);
-	dw_down(1);
-	restart_in_doubt();
-	assert_int_equal(state_of(0), DTX_REWIND_ASKED);
-	dw_down(2);
-	restart_in_doubt();
-	assert_int_equal(state_of(0), DTX_REWIND_FOUND);
-	dw_up(1);
-	dw_up(2);
-	repair_target();
-	assert_int_equal(dw.doubt_nr, 0);
-}
-
 /** The image has the last write, but not its commit. The other member has forgotten the write's ID by now. */
 static void
 run_image_lacks_only_a_commit(void)
@@ -510,8 +471,6 @@ main(void)
 		WORLD_TEST(run_excluded_meanwhile),
 		WORLD_TEST(run_witness_was_replaced),
 		WORLD_TEST(run_witness_dies_at_once),
-		WORLD_TEST(run_finding_warns_the_engine_once),
-		WORLD_TEST(run_doubted_target_needs_one_keeper),
 		WORLD_TEST(run_image_lacks_only_a_commit),
 		WORLD_TEST(run_image_lacks_the_last_moment),
 		WORLD_TEST(run_resumed_target_gets_no_lease),

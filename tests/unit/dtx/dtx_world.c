@@ -257,13 +257,6 @@ ds_pool_child_rewound(struct ds_pool_child *child, bool *announced)
 }
 
 MAY_YIELD int
-ds_pool_doubt_all(struct ds_pool *pool)
-{
-	dw.doubt_nr++;
-	return 0;
-}
-
-MAY_YIELD int
 ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch, uint32_t *ret_wrote)
 {
 	ult_sleep_ns(MAP_NS);

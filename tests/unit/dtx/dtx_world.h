@@ -106,7 +106,6 @@ extern struct dw {
 	enum dw_fate (*fate)(const struct dw_msg *msg); /**< NULL: all arrive */
 	int      report_rc;                             /**< of ds_pool_child_rewound(); 0: the target is excluded as lost */
 	uint32_t event_nr;                              /**< events that it has raised */
-	uint32_t doubt_nr;                              /**< calls of ds_pool_doubt_all() */
 	int      witness_rc;                            /**< Of ds_pool_witness(). */
 	uint32_t rank_wrote;                            /**< What ds_pool_witness() returns. */
 	uint32_t witness_nr[POOL_USE_NR];               /**< Reports that the pool service has stored. */
