@@ -19,7 +19,6 @@ struct rebuild_copy {
 	struct vos_cont      *vos;
 	daos_unit_oid_t       from, to; /**< For cells, they differ in the slot. */
 	daos_epoch_t          since, epoch;
-	daos_epoch_t          newest;    /**< The object's newest change at the source, without quiet ones. */
 	bool                  sealed;    /**< Keys have come with checksums, so the values are encoded chunks. */
 	uint32_t              running;   /**< The ULTs that copy its dkeys. */
 	uint64_t              record_nr; /**< The records that it has stored. */

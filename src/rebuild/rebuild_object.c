@@ -133,7 +133,8 @@ MAY_YIELD static int
 dkeys_copy(struct rebuild_copy *copy, const struct rebuild_punches *of_object)
 {
 	struct rebuild_array marks = {0};
-	struct rebuild_unlisted rest = {.newest = copy->newest};
+	struct rebuild_unlisted rest = {
+		0}; /* An object's newest change omits quiet writes and those of copies, so it bounds nothing. */
 	daos_anchor_t        anchor = {0};
 	int                  rc = 0;
 
@@ -250,8 +251,7 @@ copy_of(struct rebuild_round *round, const struct rebuild_item *item)
 		.from = item->entry.oid,
 		.to = item->entry.oid,
 		.since = round->work.sources[item->entry.source].since,
-		.epoch = round->epoch,
-		.newest = item->entry.newest};
+		.epoch = round->epoch};
 
 	copy.from.id_shard = item->entry.from;
 	copy.mode = round->salvages ? REBUILD_UPDATE : mode_of(item, copy.since);

@@ -178,9 +178,9 @@ each_unreadable_list_is_marked(void **state)
 
 	w.listed_nr = 0;
 	w.failing_list = OBJ_OPC_ENUM_DKEY;
-	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE, .newest = 9}, NULL), -DER_IO);
+	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
 	assert_int_equal(w.unlisted_nr, 1);
-	assert_int_equal(w.unlisted_epoch, 9);
+	assert_int_equal(w.unlisted_epoch, 0);
 	w.failing_list = OBJ_OPC_ENUM_AKEY;
 	assert_int_equal(dkeys_copy(&(struct rebuild_copy){.round = &round, .mode = REBUILD_UPDATE}, NULL), -DER_IO);
 	assert_int_equal(w.unlisted_nr, 1 + DKEY_NR);
