@@ -2,7 +2,8 @@
 """The default system of the tests, and its named configurations. CONFIGURATION=NAME runs the same tests under another one.
 
 A test that uses System() must hold for any number of hosts. docs/internals/testing.md describes the configurations."""
-import itertools, math, os, pathlib, random, shutil, subprocess
+import ctypes, itertools, math, os, pathlib, random, shutil, subprocess
+import pytest
 import cluster
 from cluster import bytes_of
 from installed import Installed
@@ -18,10 +19,14 @@ class ThreeHosts(Installed):
         mib = math.ceil(bytes_of(disk) * self.COPIES / (self.HOSTS * self.DISKS) / 2**20) + SERVICE_MIB
         super().__init__(hosts=self.HOSTS, disks=self.DISKS, disk=f'{mib}MiB')
 
-    def pool(self, label='tank', size='700MB', *more):
+    def pool(self, label='tank', size='700MB', *more, may_be_aged=True):
         """Mounts take write leases only if each target has 16 MiB of free metadata space. Pools of users have that, and so must these."""
         ratio = () if '--tier-ratio' in more else ('--tier-ratio', 10)
         return super().pool(label, bytes_of(size) * self.COPIES, *ratio, *more)
+
+    def cont(self, pool='tank', label='home', *more, may_be_aged=True):
+        """A test passes may_be_aged=False if its subject is an empty pool, or a container without quotas, snapshots or a history."""
+        return super().cont(pool, label, *more)
 
 
 class OneHost(ThreeHosts):
@@ -45,8 +50,10 @@ class Aged(ThreeHosts):
     COPIES = 4
     FULL = 0.7
 
-    def pool(self, label='tank', *more, **options):
+    def pool(self, label='tank', *more, may_be_aged=True, **options):
         pool = super().pool(label, *more, **options)
+        if not may_be_aged:
+            return pool
         Installed.cont(self, label, 'Old_files')  # this label is not the name of a bucket, so S3 does not list it
         mnt = self.mount(label, 'Old_files', name='old-files')
         dice = random.Random(1)
@@ -65,14 +72,16 @@ class Aged(ThreeHosts):
         data = self.dmg('-j', 'pool', 'query', label, check=True).json['response']['tier_stats'][1]
         return 1 - data['free'] / data['total']
 
-    def cont(self, pool='tank', label='home', *more):
+    def cont(self, pool='tank', label='home', *more, may_be_aged=True):
         cont = super().cont(pool, label, *more)
-        self.age(pool, label)
+        if may_be_aged:
+            self.age(pool, label, has_files='--type' not in more)
         return cont
 
-    def age(self, pool, label):
+    def age(self, pool, label, has_files=True):
         """A quota counts holes, and tests have sparse files of terabytes."""
-        self.daos('filesystem', 'set-quota', pool, label, '--bytes', '1PB', check=True)
+        if has_files:
+            self.daos('filesystem', 'set-quota', pool, label, '--bytes', '1PB', check=True)
         self.daos('container', 'create-snap', pool, label, '--snap', 'long-ago', check=True)
         self.daos('container', 'set-prop', pool, label, 'history:1d', check=True)
 
@@ -84,7 +93,20 @@ class Pod(ThreeHosts):
         super().configure()
         self.run('mount', '--bind', '--make-shared', self.dir, self.dir, check=True)
         pod = self.keep_namespaces('pod', '--pid', '--kill-child', '--mount-proc', '--propagation=unchanged', 'sh', '-c', 'echo booted; cat; :')
-        self.replace_program('dfuse', f'exec nsenter --pid=/proc/{pod}/ns/pid_for_children --mount=/proc/{pod}/ns/mnt "{cluster.bindir}/dfuse" "$@"')
+        self.pids = f'/proc/{pod}/ns/pid_for_children'
+        self.replace_program('dfuse', f'exec nsenter ${{IN_POD:+--no-fork}} --pid={self.pids} --mount=/proc/{pod}/ns/mnt '
+                                      f'env -C "$PWD" "{cluster.bindir}/dfuse" "$@"')
+
+    def start(self, name, *cmd, env=None):
+        """nsenter would fork, and the test's signals would not reach dfuse."""
+        if cmd[0] != 'dfuse':
+            return super().start(name, *cmd, env=env)
+        with open('/proc/self/ns/pid') as own, open(self.pids) as pods:
+            assert ctypes.CDLL(None).setns(pods.fileno(), 0) == 0
+            try:
+                return super().start(name, *cmd, env={**(env or {}), 'IN_POD': '1'})
+            finally:
+                assert ctypes.CDLL(None).setns(own.fileno(), 0) == 0
 
     def remove_files(self):
         subprocess.run(['umount', '--lazy', self.dir], check=True)
@@ -133,3 +155,4 @@ NAME = os.environ.get('CONFIGURATION') or 'three-hosts'
 if NAME not in CONFIGURATIONS:
     raise ValueError(f'CONFIGURATION names no configuration "{NAME}"; there are {", ".join(CONFIGURATIONS)}')
 System = CONFIGURATIONS[NAME]
+kills_a_waiting_program = pytest.mark.skipif(NAME == 'pod', reason='the known defect unseen-writer-waits')

@@ -18,7 +18,7 @@ def system() -> cluster.Cluster:
     c = System()
     c.up().pool()
     for name, options in MOUNTS.items():
-        c.cont('tank', name)
+        c.cont('tank', name, may_be_aged=False)  # With a quota, all writes go through the mount.
         c.mount('tank', name, *options, name=name)
     return c
 

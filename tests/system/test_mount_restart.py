@@ -219,11 +219,12 @@ def test_other_containers_and_snapshots_go_on(c):
         c.daos('cont', 'create-snap', 'tank', 'kept', '--snap', 'then', check=True)
         (m.mnt / 'kept/f').write_text('new')
         fds = [os.open(m.mnt / path, os.O_RDONLY | os.O_DIRECT) for path in ('kept/f', 'kept/.snapshots/then/f', 'destroyed/f')]
-        number = os.fstat(fds[1]).st_ino
+        number, listed = os.fstat(fds[1]).st_ino, os.listdir(m.mnt / 'kept/.snapshots')
+        assert 'then' in listed
         c.daos('cont', 'destroy', '--force', 'tank', 'destroyed', check=True)
         m.crash()
         assert [os.read(fd, 10) for fd in fds[:2]] == [b'new', b'old'] and errno_of(os.read, fds[2], 10) == errno.ESTALE
-        assert os.stat(m.mnt / 'kept/.snapshots/then/f').st_ino == number and os.listdir(m.mnt / 'kept/.snapshots') == ['then']
+        assert os.stat(m.mnt / 'kept/.snapshots/then/f').st_ino == number and os.listdir(m.mnt / 'kept/.snapshots') == listed
         for fd in fds:
             errno_of(os.close, fd)
 

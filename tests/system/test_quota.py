@@ -72,7 +72,7 @@ def test_quotas_on_mounts() -> None:
     with System() as c:
         c.up()
         c.pool()
-        c.cont()
+        c.cont(may_be_aged=False)
         one, two = c.mount(), c.dir / 'two'
         two.mkdir()
         c.start('dfuse', 'dfuse', '-f', two, 'tank', 'home')

@@ -228,7 +228,7 @@ def test_the_dead_files_of_earlier_releases_are_removed(service, b):
 
 def test_orphans_make_room_when_the_pool_is_full(service):
     c = service.c
-    c.pool('small', '300MB')
+    c.pool('small', '300MB', may_be_aged=False)
     c.start('web-small', 'daos_s3', 'start', 'small', '--port', 0)
     url = wait_until('it listens', lambda: re.search(r' is at (\S+)', c.console('web-small')))[1]
     user, body = c.run('daos_s3', '-j', 'user', 'add', 'small', 'ann', check=True).json['response'], bytes(60 * MIB)

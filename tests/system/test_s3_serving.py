@@ -5,7 +5,7 @@ import threading, time, urllib.parse
 
 import pytest
 from cluster import build, signal_twice, top, wait_until
-from configurations import System
+from configurations import NAME, System
 from s3_clients import Boto
 from test_s3 import Gateway, code
 from test_s3_access import post
@@ -67,6 +67,7 @@ def end_put(conn):
 
 # ---- load ----
 
+@pytest.mark.skipif(NAME == 'tsan', reason='ThreadSanitizer cannot map the memory for so many threads')
 def test_ten_thousand_idle_connections(c):
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if hard < 16384:
@@ -85,7 +86,8 @@ def test_ten_thousand_idle_connections(c):
             idle.append(stack.enter_context(socket.create_connection(g.address, 60)))
             assert ask(idle[-1], '/idle') == b'HTTP/1.1 403'
         assert g.k.get('idle', 'k') == b'x' and ask(idle[-1], '/idle/k') == b'HTTP/1.1 200'
-        assert g.metric('process_resident_memory_bytes') - before < len(idle) * 80_000
+        if NAME != 'asan':  # The sanitizer takes several times the program's memory.
+            assert g.metric('process_resident_memory_bytes') - before < len(idle) * 80_000
         # On an overloaded machine, the first connections may have reached the gateway's timeout of 120 s.
         assert g.metric('daos_s3_connections') >= len(idle) or time.monotonic() - begin > 115
         while idle:  # not all at once, which would wake 10,000 threads beside other tests

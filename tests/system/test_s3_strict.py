@@ -376,7 +376,7 @@ def test_a_bucket_with_what_s3_does_not_list_stays(site):
 
 
 def test_only_an_administrator_deletes_a_container_that_s3_did_not_make(site):
-    site.c.cont(label='foreign')
+    site.c.cont(label='foreign', may_be_aged=False)
     assert code(lambda: site.ann.remove_bucket('foreign')) == 'AccessDenied'
     site.gateways[0].boto('root', '--admin').remove_bucket('foreign')
 

@@ -4,7 +4,7 @@ import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sqlite3, 
 import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
-from configurations import System
+from configurations import NAME, System
 from defects import outcome, paused
 from test_outage import begin_or_finish_call, ready
 
@@ -368,6 +368,7 @@ def test_a_waiting_write_fails_if_its_file_was_freed(c, mount, request, options)
         assert writer.wait(60) == errno.ESTALE
 
 
+@pytest.mark.skipif(NAME == 'aged', reason='with a quota, all writes go through the mount')
 def test_an_intercepted_write_fails_if_its_file_was_freed(c, mount, file, request):
     """The program takes the part of the library, so that the eviction falls between the two requests around its write."""
     mnt, name = mount(), request.node.name

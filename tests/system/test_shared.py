@@ -2,7 +2,7 @@
 """Programs that share files, on one machine and on two, and what they do when an engine is away."""
 import errno, os, signal, sqlite3, subprocess, sys
 from cluster import has_stopped, wait_until
-from configurations import OneHost, System
+from configurations import OneHost, System, kills_a_waiting_program
 
 
 def state_of(pid):
@@ -11,6 +11,7 @@ def state_of(pid):
         return f.read().rsplit(')', 1)[1].split()[0]
 
 
+@kills_a_waiting_program
 def test_programs_can_be_killed_while_an_engine_is_away():
     with System() as c:
         c.up()

@@ -12,7 +12,7 @@ def system():
     """A container whose state of monday, tuesday and now differ."""
     c = System(disk='2GiB').up()
     c.pool(size='1g')
-    c.cont()
+    c.cont(may_be_aged=False)
     m = c.mount()
     (m / 'dir').mkdir()
     (m / 'dir/file').write_bytes(b'monday' * 100000)

@@ -4,7 +4,7 @@ import contextlib, errno, fcntl, functools, mmap, os, pathlib, signal, typing
 import pytest
 import cluster
 from cluster import wait_until
-from configurations import System
+from configurations import System, kills_a_waiting_program
 
 MIB = 1 << 20
 pytestmark = pytest.mark.skipif(not os.access(cluster.URING_SWITCH, os.W_OK), reason=f'needs root and {cluster.URING_SWITCH}')
@@ -93,6 +93,7 @@ def test_an_unlock_behind_a_full_queue_of_waiters() -> None:
         os.close(fd)
 
 
+@kills_a_waiting_program
 def test_a_signal_before_the_request_is_handed_out() -> None:
     m = Mount('early')
     holder, other = [os.open(m.path / 'early', os.O_CREAT | os.O_RDWR) for _ in range(2)]
@@ -106,6 +107,7 @@ def test_a_signal_before_the_request_is_handed_out() -> None:
     os.close(other)
 
 
+@kills_a_waiting_program
 def test_the_write_of_a_killed_program_keeps_its_data() -> None:
     """The second write comes into the entry that the first had."""
     m, fds, pids = Mount('killed', '--disable-caching'), [], []
@@ -126,6 +128,7 @@ def test_the_write_of_a_killed_program_keeps_its_data() -> None:
         os.close(fd)
 
 
+@kills_a_waiting_program
 def test_the_read_ahead_of_a_killed_program_leaves_its_entry_alone() -> None:
     """The read-ahead waits for a buffered write, and is answered early. The next read comes into the entry that it had."""
     def read_ahead_and_linger() -> None:

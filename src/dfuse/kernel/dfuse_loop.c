@@ -794,7 +794,8 @@ worker_begin(struct worker *w)
 	ult_eventual_set(&w->ready, 0);
 	if (first) {
 		rc = rings_wait(loop);
-		loop->d->has_rings = rc == 0;
+		if (rc == 0) /* After a restart there are no rings, and the other workers are already reading this. */
+			loop->d->has_rings = true;
 		reading_set(w, true);
 	}
 	(void)ult_eventual_wait(&loop->begun);

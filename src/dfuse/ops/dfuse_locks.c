@@ -254,7 +254,8 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
 		int write_rc = dfuse_behind_close_error(inode, fi->fh);
 
-		dfs_quota_settle(inode->obj);
+		if (d->running.abandoned_nr == 0) /* A killed writer has to end, also in an outage. The release does this too. */
+			dfs_quota_settle(inode->obj);
 		if (dfs_obj_is_lost(inode->obj) || inode->cont->saved.is_unstored)
 			rc = EIO;
 		else if (write_rc != 0)
