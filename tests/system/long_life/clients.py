@@ -65,8 +65,8 @@ class Dfuse(Service):
 
     def start(self):
         self.system.run(*self.user, 'mkdir', '-p', self.path, check=True)
-        self.system.run(*self.user, 'dfuse', self.path, 'tank', *self.options, check=True,
-                        env={'D_LOG_FILE': f'{self.path}.log'})
+        with cluster.kernel_offers_io_uring(None):
+            self.system.run(*self.user, 'dfuse', self.path, 'tank', *self.options, check=True, env={'D_LOG_FILE': f'{self.path}.log'})
         self.system.mounts.append(self.path)
         super().start()
 
