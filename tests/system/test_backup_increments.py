@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Incremental backups miss no kind of change and build only on a safe base.
 Clones, restores and file copies are complete, or say that they are not."""
-import fcntl, http.server, json, os, shutil, signal, stat, threading
+import fcntl, http.server, json, os, re, shutil, signal, stat, threading
 import pytest
 import cluster
 from cluster import wait_until
@@ -135,6 +135,26 @@ def test_a_place_with_missing_files_or_another_writer(c):
     with open(place / 'lock') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         assert 'another backup is writing' in c.daos('cont', 'backup', 'tank', 'gaps', '--to', place).err
+
+
+def test_a_place_with_a_damaged_description(c):
+    m, place = mount_new(c, 'rotten'), c.dir / 'rotten.backups'
+    c.cont('tank', 'stranger')
+    (m / 'file').write_text('text')
+    backup(c, 'rotten')
+    for back, text in (0, '{"format": 1, "epo'), (0, ''), (0, '{}'), (1, '[]'):
+        last = backup(c, 'rotten')['number']
+        damaged = place / f'{last - back:06}/backup.json'
+        damaged.write_text(text)
+        listed = c.daos('cont', 'list-backups', '--from', place)
+        assert listed.rc != 0 and str(damaged.relative_to(place)) in listed.err and re.search(r'^ *1 ', listed.out, re.M), listed
+        assert 'another container' in c.daos('cont', 'backup', 'tank', 'stranger', '--to', place).err
+        r = backup(c, 'rotten')
+        assert (r['number'], r['since']) == (last + 1, 0) and 'is damaged' in r['notes'], r
+        assert damaged.read_text() == text, 'somebody may still repair it'
+    (place / 'latest').write_text('{"num')
+    assert (mount_restored(c, 'rotten') / 'file').read_text() == 'text'
+    assert backup(c, 'rotten')['number'] == last + 2
 
 
 class Bucket(http.server.BaseHTTPRequestHandler):

@@ -16,41 +16,65 @@ backup_number(const json_t *desc, const char *member)
 	return (uint64_t)json_integer_value(json_object_get(desc, member));
 }
 
-static json_t *
-read_json(struct store *store, const char *name, char why[BACKUP_WHY])
+/** A file is damaged unless it holds a JSON object in which @member is a positive number. */
+static enum backup_found
+read_json(struct store *store, const char *name, const char *member, json_t **ret_doc, char why[BACKUP_WHY])
 {
 	void            *data = NULL;
 	size_t           bytes = 0;
-	json_t          *doc;
 	enum store_found found = store_get(store, name, &data, &bytes, why, BACKUP_WHY);
 
+	*ret_doc = NULL;
 	if (found != STORE_FOUND)
-		return NULL;
-	doc = json_loadb(data, bytes, 0, NULL);
+		return found == STORE_NONE ? BACKUP_MISSING : BACKUP_FAILED;
+	*ret_doc = json_loadb(data, bytes, 0, NULL);
 	free(data);
-	if (doc == NULL)
-		snprintf(why, BACKUP_WHY, "the backup is damaged: file %s is not valid JSON", name);
-	return doc;
+	if (json_integer_value(json_object_get(*ret_doc, member)) > 0)
+		return BACKUP_FOUND;
+	snprintf(why, BACKUP_WHY, "the file %s is damaged: it is not a JSON object with a valid \"%s\"", name, member);
+	json_decref(*ret_doc);
+	*ret_doc = NULL;
+	return BACKUP_DAMAGED;
 }
 
 uint32_t
 backup_latest(struct store *store, char why[BACKUP_WHY])
 {
-	json_t  *latest = read_json(store, "latest", why);
-	uint32_t nr = (uint32_t)backup_number(latest, "number");
+	json_t           *latest;
+	enum backup_found found = read_json(store, "latest", "number", &latest, why);
+	uint32_t          nr = (uint32_t)backup_number(latest, "number");
 
-	if (latest != NULL && nr == 0)
-		snprintf(why, BACKUP_WHY, "the backup is damaged: file latest names no backup");
-	if (latest == NULL && why[0] == '\0') /* A new backup must not get the number of one that was deleted. */
-		nr = store_highest_folder(store, "backup.json");
 	json_decref(latest);
+	if (found == BACKUP_MISSING || found == BACKUP_DAMAGED) /* A new backup must not get the number of one that was deleted. */
+		nr = store_highest_folder(store, "backup.json");
+	if (found == BACKUP_DAMAGED && nr != 0)
+		why[0] = '\0';
+	else if (found == BACKUP_DAMAGED)
+		snprintf(why, BACKUP_WHY,
+			 "the file latest is damaged: store {\"number\": N} in it, with the number of the last backup");
 	return nr;
+}
+
+enum backup_found
+backup_find(struct store *store, uint32_t nr, json_t **ret_desc, char why[BACKUP_WHY])
+{
+	char              name[32];
+	enum backup_found found;
+
+	why[0] = '\0';
+	snprintf(name, sizeof(name), "%06u/backup.json", nr);
+	found = read_json(store, name, "format", ret_desc, why);
+	if (found != BACKUP_FOUND || backup_number(*ret_desc, "format") <= BACKUP_FORMAT_EXTENDED)
+		return found;
+	snprintf(why, BACKUP_WHY, "backup %u has an unknown format: a newer version of daos wrote it", nr);
+	json_decref(*ret_desc);
+	*ret_desc = NULL;
+	return BACKUP_FAILED;
 }
 
 json_t *
 backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_WHY])
 {
-	char    name[32];
 	json_t *desc;
 
 	why[0] = '\0';
@@ -58,16 +82,8 @@ backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_
 		nr = backup_latest(store, why);
 	if (nr == 0)
 		return NULL;
-	snprintf(name, sizeof(name), "%06u/backup.json", nr);
-	desc = read_json(store, name, why);
-	if (desc == NULL && why[0] == '\0')
+	if (backup_find(store, nr, &desc, why) == BACKUP_MISSING)
 		snprintf(why, BACKUP_WHY, "there is no backup %u; `daos container list-backups` shows the others", nr);
-	if (desc != NULL && backup_number(desc, "format") != BACKUP_FORMAT_PLAIN &&
-	    backup_number(desc, "format") != BACKUP_FORMAT_EXTENDED) {
-		snprintf(why, BACKUP_WHY, "backup %u has an unknown format: a newer version of daos wrote it", nr);
-		json_decref(desc);
-		return NULL;
-	}
 	*ret_nr = nr;
 	return desc;
 }
@@ -86,20 +102,6 @@ backup_doubt(const json_t *desc)
 	return NULL;
 }
 
-bool
-backup_exists(struct store *store, uint32_t nr, char why[BACKUP_WHY])
-{
-	char             name[32];
-	void            *data = NULL;
-	size_t           bytes;
-	enum store_found found;
-
-	snprintf(name, sizeof(name), "%06u/backup.json", nr);
-	found = store_get(store, name, &data, &bytes, why, BACKUP_WHY);
-	free(data);
-	return found == STORE_FOUND;
-}
-
 static bool
 is_base_of(const json_t *base, const json_t *later)
 {
@@ -113,11 +115,12 @@ backup_chain(struct store *store, uint32_t nr, json_t *chain, char why[BACKUP_WH
 	const json_t *later = NULL;
 
 	for (;;) {
-		json_t  *desc = backup_exists(store, nr, why) ? backup_read(store, nr, &nr, why) : NULL;
-		uint64_t since = backup_number(desc, "since");
+		json_t           *desc;
+		enum backup_found found = backup_find(store, nr, &desc, why);
+		uint64_t          since = backup_number(desc, "since");
 
-		if (why[0] != '\0')
-			return -DER_IO;
+		if (found == BACKUP_FAILED || found == BACKUP_DAMAGED)
+			return found == BACKUP_FAILED ? -DER_IO : -DER_CSUM;
 		if (desc == NULL || (later != NULL && !is_base_of(desc, later))) {
 			snprintf(why, BACKUP_WHY, "there is no backup %u that fits the incremental backup after it", nr);
 			json_decref(desc);
@@ -129,7 +132,7 @@ backup_chain(struct store *store, uint32_t nr, json_t *chain, char why[BACKUP_WH
 			return 0;
 		if (since == 0 || since >= nr) {
 			snprintf(why, BACKUP_WHY, "backup %u is damaged: it names neither its objects nor an earlier backup", nr);
-			return -DER_IO;
+			return -DER_CSUM;
 		}
 		later = desc;
 		nr = (uint32_t)since;

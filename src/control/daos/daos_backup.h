@@ -21,15 +21,23 @@ struct backup_object {
 
 #define BACKUP_WHY 2048
 
+enum backup_found {
+	BACKUP_FAILED, /**< The store could not be asked, or the format is that of a later release. */
+	BACKUP_MISSING,
+	BACKUP_DAMAGED,
+	BACKUP_FOUND,
+};
+
+/** Reads the description of backup @nr into @ret_desc; json_decref(). FAILED and DAMAGED come with a text in @why. */
+enum backup_found backup_find(struct store *store, uint32_t nr, json_t **ret_desc, char why[BACKUP_WHY]) MUST_CHECK;
 /** Read the description of a backup, or with @nr 0 of the latest. NULL with why[0] == 0: there is none. json_decref() */
 json_t *backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_WHY]);
-/** If it returns false, @why is set only if the store could not be asked. */
-bool backup_exists(struct store *store, uint32_t nr, char why[BACKUP_WHY]);
 /** Returns a number of a description, or 0 if it is missing. */
 uint64_t backup_number(const json_t *desc, const char *member);
 /**
  * Reads the descriptions that a restore of backup @nr needs into the array @chain: first its own, and last that of a backup that
- * lists all objects. Each gets the member "number". Errors, with a text in @why: NONEXIST one is missing or was replaced | IO
+ * lists all objects. Each gets the member "number". Errors, with a text in @why: NONEXIST one is missing or was replaced |
+ * CSUM one is damaged | IO
  */
 int backup_chain(struct store *store, uint32_t nr, json_t *chain, char why[BACKUP_WHY]) MUST_CHECK;
 /** Why a backup may differ from the container that it was taken of, as a static text that follows "backup N". NULL: no reason */

@@ -196,29 +196,44 @@ print_list(const json_t *list)
 			       json_string_value(json_object_get(one, "warning")));
 }
 
+/** Goes on after a damaged description, which @damage then names. */
+static void
+list_backups(struct store *store, uint32_t last, json_t *list, char damage[BACKUP_WHY], char why[BACKUP_WHY])
+{
+	static const char intro[] = "a backup cannot be restored if it needs one of these damaged files: ";
+
+	for (uint32_t nr = 1; nr <= last; nr++) {
+		json_t           *desc;
+		enum backup_found found = backup_find(store, nr, &desc, why);
+		size_t            used = strlen(damage);
+
+		if (found == BACKUP_FAILED)
+			return;
+		if (found == BACKUP_DAMAGED)
+			snprintf(damage + used, BACKUP_WHY - used, "%s%06u/backup.json", used == 0 ? intro : ", ", nr);
+		if (found == BACKUP_FOUND)
+			json_array_append_new(list, describe(nr, desc));
+		json_decref(desc);
+		why[0] = '\0';
+	}
+}
+
 int
 cont_run_list_backups(struct cli *cli)
 {
 	struct store *store;
-	uint32_t      last = 0, nr;
-	char          why[BACKUP_WHY] = "";
-	json_t       *list = json_array();
+	uint32_t      last;
+	char          why[BACKUP_WHY] = "", damage[BACKUP_WHY] = "";
+	json_t       *list;
 	int           rc = open_store(cli, "from", &store);
 
-	if (rc != CLI_OK) {
-		json_decref(list);
+	if (rc != CLI_OK)
 		return rc;
-	}
+	list = json_array();
 	last = backup_latest(store, why);
 	if (last == 0 && why[0] == '\0')
 		snprintf(why, sizeof(why), "there is no backup in %s, or its file \"latest\" is missing", cli_get(cli, "from"));
-	for (uint32_t i = 1; why[0] == '\0' && i <= last; i++) {
-		json_t *one = backup_exists(store, i, why) ? backup_read(store, i, &nr, why) : NULL;
-
-		if (one != NULL) /* others were removed */
-			json_array_append_new(list, describe(i, one));
-		json_decref(one);
-	}
+	list_backups(store, last, list, damage, why);
 	store_close(store);
 	if (why[0] != '\0') {
 		json_decref(list);
@@ -226,6 +241,8 @@ cont_run_list_backups(struct cli *cli)
 	}
 	if (!cli->json)
 		print_list(list);
+	if (damage[0] != '\0')
+		return daos_cli_verdict(cli, list, damage);
 	rc = daos_cli_json(cli, list);
 	return rc < 0 ? CLI_OK : rc;
 }

@@ -37,29 +37,64 @@ struct writing {
 
 /* ---- the destination ---- */
 
+/** The file "latest" can be old or lost. A damaged backup keeps its number, because somebody may still repair it. */
+static int
+choose_number(struct writing *w)
+{
+	enum backup_found found;
+
+	w->stats->nr = w->last_nr;
+	do {
+		json_t *desc;
+
+		found = backup_find(w->args->store, ++w->stats->nr, &desc, w->why);
+		json_decref(desc);
+	} while (found == BACKUP_FOUND || found == BACKUP_DAMAGED);
+	return found == BACKUP_MISSING ? 0 : -DER_IO;
+}
+
+/** Finds the last description that is not damaged. It tells whose backups the destination holds. */
+static int
+find_intact(struct writing *w, uint32_t *ret_nr, json_t **ret_desc)
+{
+	enum backup_found found = BACKUP_MISSING;
+
+	*ret_desc = NULL;
+	for (*ret_nr = w->last_nr; *ret_nr != 0; (*ret_nr)--) {
+		found = backup_find(w->args->store, *ret_nr, ret_desc, w->why);
+		if (found != BACKUP_DAMAGED)
+			break;
+	}
+	if (*ret_nr != w->last_nr)
+		w->stats->notice = "the description of the last backup is damaged" IS_FULL;
+	else if (w->last_nr != 0 && found == BACKUP_MISSING)
+		w->stats->notice = "the last backup is missing" IS_FULL;
+	return found == BACKUP_FAILED ? -DER_IO : 0;
+}
+
 /** Chooses the number of the new backup, and reads the description of the previous one. */
 static int
 find_last(struct writing *w, const char *uuid)
 {
+	json_t     *intact = NULL;
+	uint32_t    intact_nr = 0;
 	const char *of;
+	int         rc;
 
 	w->last_nr = backup_latest(w->args->store, w->why);
-	if (w->last_nr != 0 && backup_exists(w->args->store, w->last_nr, w->why))
-		w->last = backup_read(w->args->store, w->last_nr, &w->last_nr, w->why);
-	else if (w->last_nr != 0)
-		w->stats->notice = "the last backup is missing" IS_FULL;
-	w->stats->nr = w->last_nr + 1;
-	while (w->why[0] == '\0' && backup_exists(w->args->store, w->stats->nr, w->why)) /* the file "latest" is old, or lost */
-		w->stats->nr++;
-	if (w->why[0] != '\0')
-		return -DER_IO;
-	of = json_string_value(json_object_get(w->last, "container")) ?: "";
-	if (w->last == NULL || w->args->is_full || strcmp(of, uuid) == 0)
-		return 0;
-	snprintf(w->why, BACKUP_WHY,
-		 "the existing backups belong to another container, %s: choose another destination, or use --full to add to them",
-		 of);
-	return -DER_EXIST;
+	rc = w->why[0] != '\0' ? -DER_IO : find_intact(w, &intact_nr, &intact) ?: choose_number(w);
+	of = json_string_value(json_object_get(intact, "container")) ?: "";
+	if (rc == 0 && intact != NULL && !w->args->is_full && strcmp(of, uuid) != 0) {
+		snprintf(w->why, BACKUP_WHY,
+			 "the existing backups belong to another container, %s: choose another destination, or use --full to add "
+			 "to them",
+			 of);
+		rc = -DER_EXIST;
+	}
+	if (intact_nr == w->last_nr)
+		w->last = json_incref(intact);
+	json_decref(intact);
+	return rc;
 }
 
 /** The file "id" holds the UUID after which the destination's snapshots are named. */
@@ -260,9 +295,10 @@ find_changes(struct writing *w, daos_epoch_t lost_at)
 	if (rc == 0 && chain_lacks_files(w->args->store, chain))
 		rc = -DER_NONEXIST;
 	json_decref(chain);
-	if (rc == -DER_NONEXIST) {
+	if (rc == -DER_NONEXIST || rc == -DER_CSUM) {
 		w->why[0] = '\0';
-		w->stats->notice = "a backup that the last one builds on is missing or incomplete" IS_FULL;
+		w->stats->notice = rc == -DER_CSUM ? "the description of a backup that the last one builds on is damaged" IS_FULL
+						   : "a backup that the last one builds on is missing or incomplete" IS_FULL;
 		return 0;
 	}
 	if (rc == 0)

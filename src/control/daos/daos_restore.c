@@ -263,7 +263,11 @@ backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABE
 	}
 	stats->doubt = backup_doubt(desc);
 	chain = json_array();
-	rc = backup_chain(args->store, stats->nr, chain, why) ?: open_backup(&r, stats->nr); /* that checks the secret */
+	rc = backup_chain(args->store, stats->nr, chain, why);
+	if (rc == -DER_CSUM) /* scripts know damage of a backup by this status */
+		rc = -DER_IO;
+	if (rc == 0)
+		rc = open_backup(&r, stats->nr); /* that checks the secret */
 	if (rc == 0)
 		rc = create(args->poh, args->label, desc, ret_name, &coh, why);
 	if (rc == 0) {
