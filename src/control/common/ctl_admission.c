@@ -254,8 +254,9 @@ slot_of(struct MHD_Connection *conn)
 struct ctl_peer
 ctl_admission_peer(struct MHD_Connection *conn)
 {
+	struct slot *slot = slot_of(conn);
+	/* This query comes last: in libmicrohttpd 1.0, each query of a connection overwrites the result of the one before. */
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(conn, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	struct slot                    *slot = slot_of(conn);
 
 	if (slot == NULL)
 		return (struct ctl_peer){.cn = "nobody", .why = "the server is out of memory"};
