@@ -4,7 +4,7 @@
  * and libdfs, and $S3_PLANTED selects one fault. A pause makes its race likely.
  *
  *     condition        A key is read outside the transaction, and the commit overwrites whatever it has by then.
- *     empty-read       A GET answers with the size that a replaced file has after it was destroyed.
+ *     empty-read       A GET of a file that has just been replaced answers with the size that it has once it is destroyed.
  *     lost-version     The same as "condition", with a new version: the version that has slipped in is not kept.
  *     removed-folder   A new name does not depend on its directory still being there.
  *
@@ -33,6 +33,11 @@ WRAPPED(dfs_record_establish);
 /* The gateway would notice an empty read when it checks the name once more, so that check sees the old file. */
 static _Thread_local bool          is_next_name_check_blind;
 static _Thread_local daos_obj_id_t blind_oid;
+static _Thread_local struct {
+	dfs_obj_t                   *dir;
+	const struct dfs_item_attrs *attrs;
+	daos_obj_id_t                found;
+} last_lookup;
 
 static bool
 is_planted(const char *fault)
@@ -53,6 +58,7 @@ __wrap_dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char
 		     struct dfs_item *ret_item)
 {
 	bool is_key = strcmp(name, "one") == 0 || strcmp(name, "two") == 0;
+	int  rc;
 
 	if (is_next_name_check_blind) {
 		is_next_name_check_blind = false;
@@ -61,7 +67,10 @@ __wrap_dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char
 	}
 	if (txn != NULL && is_key && is_planted("removed-folder"))
 		usleep(10 * PAUSE_US);
-	return __real_dfs_item_open(dfs, is_key && ignores_rivals() ? NULL : txn, dir, name, attrs, ret_item);
+	rc = __real_dfs_item_open(dfs, is_key && ignores_rivals() ? NULL : txn, dir, name, attrs, ret_item);
+	if (rc == 0)
+		last_lookup = (__typeof__(last_lookup)){dir, attrs, ret_item->entry.oid};
+	return rc;
 }
 
 int
@@ -86,18 +95,32 @@ __wrap_dfs_txn_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, con
 	return rc != 0 ? rc : __real_dfs_txn_create(txn, dir, name, file);
 }
 
+/** The gateway destroys a replaced file too late for this race, so the fault does not wait for that. */
+static bool
+is_replaced_after_a_pause(const struct dfs_item *item)
+{
+	struct dfs_item now;
+	daos_obj_id_t   dir_oid;
+	bool            is_replaced;
+
+	if (!dfs_same_oid(last_lookup.found, item->entry.oid))
+		return false;
+	usleep(PAUSE_US);
+	if (__real_dfs_item_open(item->obj->dfs, NULL, last_lookup.dir, dfs_obj_where(item->obj, &dir_oid), last_lookup.attrs,
+				 &now) != 0)
+		return false;
+	is_replaced = !dfs_same_oid(now.entry.oid, item->entry.oid);
+	dfs_item_close(&now);
+	return is_replaced;
+}
+
 int
 __wrap_dfs_item_read_whole(struct dfs_item *item, void *buf, size_t bytes, struct stat *ret_st)
 {
-	int rc;
+	bool is_listing = item->obj->flags == O_RDONLY; /* the fault is that of a GET */
 
-	if (!is_planted("empty-read") ||
-	    item->obj->flags == O_RDONLY) /* a listing opens its items so; the fault is that of a GET */
+	if (!is_planted("empty-read") || is_listing || !is_replaced_after_a_pause(item))
 		return __real_dfs_item_read_whole(item, buf, bytes, ret_st);
-	usleep(PAUSE_US);
-	rc = __real_dfs_item_read_whole(item, buf, bytes, ret_st);
-	if (rc != ESTALE)
-		return rc;
 	dfs_item_stat_entry(item, ret_st);
 	is_next_name_check_blind = true;
 	blind_oid = item->entry.oid;
