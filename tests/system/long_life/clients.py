@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The mounts, the gateway and the libraries that serve the programs, and the set of all of them."""
-import contextlib, os, pathlib, signal, threading
+import contextlib, os, pathlib, signal, threading, time
 import cluster
 from defects import paused
 from .books import Books
@@ -10,6 +10,7 @@ from .model import FOLDERS
 from .programs import CONTEST, JOBS, Job, Rival, Worker
 
 CAN_SUPERVISE = cluster.kernel_version() >= (6, 9)
+EXIT_LIMIT_S = 30
 EXPIRY_DAYS = 30  # No file of a life gets that old, so the bucket's lifecycle rule must never delete one.
 
 # The engines admit this user by the ACL. The capabilities let it mount, and reach the build wherever that lies.
@@ -228,6 +229,9 @@ class Clients:
 
     def kill(self):
         self.ending.set()
-        for service in self.services:
-            for process in service.processes:
-                process.kill()
+        processes = [process for service in self.services for process in service.processes]
+        for process in processes:
+            process.kill()
+        deadline = time.monotonic() + EXIT_LIMIT_S
+        for process in processes:
+            process.await_end(deadline)

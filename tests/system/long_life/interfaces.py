@@ -346,6 +346,12 @@ class Process:
         if self.child:
             self.child.kill()
 
+    def await_end(self, deadline):
+        """A killed process keeps its mount busy until it has closed its files. That can last as long as an outage."""
+        if self.child:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self.child.wait(max(deadline - time.monotonic(), 0))
+
 
 def serve(kind):
     interface = kind.__new__(kind)  # The first call is __init__, so that its errors are reported like all others.
