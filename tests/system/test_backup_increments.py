@@ -142,6 +142,10 @@ def test_a_place_with_a_damaged_description(c):
     c.cont('tank', 'stranger')
     (m / 'file').write_text('text')
     backup(c, 'rotten')
+    (place / '000001/backup.json').rename(place / 'saved')
+    (place / '000001/backup.json').write_text('')
+    assert 'use --full' in c.daos('cont', 'backup', 'tank', 'stranger', '--to', place).err
+    (place / 'saved').rename(place / '000001/backup.json')
     for back, text in (0, '{"format": 1, "epo'), (0, ''), (0, '{}'), (1, '[]'):
         last = backup(c, 'rotten')['number']
         damaged = place / f'{last - back:06}/backup.json'

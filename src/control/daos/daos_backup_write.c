@@ -23,6 +23,7 @@ struct writing {
 	json_t                   *desc;
 	json_t                   *last; /**< the description of the previous backup, or NULL */
 	uint32_t                  last_nr;
+	bool                      is_last_damaged; /**< @last is then that of an earlier backup, and cannot be the base */
 	char                      series[SERIES_PREFIX_BYTES];
 	daos_epoch_t              epoch;
 	uint64_t                  snapshot_max;
@@ -53,22 +54,20 @@ choose_number(struct writing *w)
 	return found == BACKUP_MISSING ? 0 : -DER_IO;
 }
 
-/** Finds the last description that is not damaged. It tells whose backups the destination holds. */
+/** Behind a damaged description, an earlier one tells whose backups the destination holds, and how new they are at least. */
 static int
-find_intact(struct writing *w, uint32_t *ret_nr, json_t **ret_desc)
+read_last(struct writing *w)
 {
-	enum backup_found found = BACKUP_MISSING;
+	enum backup_found found = w->last_nr == 0 ? BACKUP_MISSING : backup_find(w->args->store, w->last_nr, &w->last, w->why);
 
-	*ret_desc = NULL;
-	for (*ret_nr = w->last_nr; *ret_nr != 0; (*ret_nr)--) {
-		found = backup_find(w->args->store, *ret_nr, ret_desc, w->why);
-		if (found != BACKUP_DAMAGED)
-			break;
-	}
-	if (*ret_nr != w->last_nr)
-		w->stats->notice = "the description of the last backup is damaged" IS_FULL;
-	else if (w->last_nr != 0 && found == BACKUP_MISSING)
+	if (found == BACKUP_MISSING && w->last_nr != 0)
 		w->stats->notice = "the last backup is missing" IS_FULL;
+	w->is_last_damaged = found == BACKUP_DAMAGED;
+	if (w->is_last_damaged)
+		w->stats->notice =
+			"the description of the last backup is damaged, so keep its files, which may have newer data" IS_FULL;
+	for (uint32_t nr = w->last_nr; w->is_last_damaged && nr > 1 && (found == BACKUP_DAMAGED || found == BACKUP_MISSING); nr--)
+		found = backup_find(w->args->store, nr - 1, &w->last, w->why);
 	return found == BACKUP_FAILED ? -DER_IO : 0;
 }
 
@@ -76,25 +75,27 @@ find_intact(struct writing *w, uint32_t *ret_nr, json_t **ret_desc)
 static int
 find_last(struct writing *w, const char *uuid)
 {
-	json_t     *intact = NULL;
-	uint32_t    intact_nr = 0;
 	const char *of;
 	int         rc;
 
 	w->last_nr = backup_latest(w->args->store, w->why);
-	rc = w->why[0] != '\0' ? -DER_IO : find_intact(w, &intact_nr, &intact) ?: choose_number(w);
-	of = json_string_value(json_object_get(intact, "container")) ?: "";
-	if (rc == 0 && intact != NULL && !w->args->is_full && strcmp(of, uuid) != 0) {
+	rc = w->why[0] != '\0' ? -DER_IO : read_last(w) ?: choose_number(w);
+	if (rc != 0 || w->args->is_full)
+		return rc;
+	if (w->last == NULL && w->is_last_damaged) {
 		snprintf(w->why, BACKUP_WHY,
-			 "the existing backups belong to another container, %s: choose another destination, or use --full to add "
-			 "to them",
-			 of);
-		rc = -DER_EXIST;
+			 "the file %06u/backup.json is damaged, and no other shows whose backups these are: use --full to add to "
+			 "them",
+			 w->last_nr);
+		return -DER_IO;
 	}
-	if (intact_nr == w->last_nr)
-		w->last = json_incref(intact);
-	json_decref(intact);
-	return rc;
+	of = json_string_value(json_object_get(w->last, "container")) ?: "";
+	if (w->last == NULL || strcmp(of, uuid) == 0)
+		return 0;
+	snprintf(w->why, BACKUP_WHY,
+		 "the existing backups belong to another container, %s: choose another destination, or use --full to add to them",
+		 of);
+	return -DER_EXIST;
 }
 
 /** The file "id" holds the UUID after which the destination's snapshots are named. */
@@ -463,7 +464,7 @@ write_snapshot(struct writing *w)
 	export.worker_nr = args->worker_nr;
 	w->has_files = layout == DAOS_PROP_CO_LAYOUT_POSIX;
 	json_object_set_new(w->desc, "time", json_integer((json_int_t)time(NULL)));
-	if (rc == 0 && w->last != NULL && !args->is_full)
+	if (rc == 0 && w->last != NULL && !w->is_last_damaged && !args->is_full)
 		rc = find_changes(w, examined);
 	if (rc == 0)
 		rc = open_stream(w, "data", &w->data);
