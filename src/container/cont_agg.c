@@ -50,6 +50,7 @@
 #define ROUND_WAIT_NS      (30 * NSEC_PER_SEC) /**< A write does not wait longer for the end of a round. It fails instead. */
 #define ROUND_LOOK_NS      (100 * NSEC_PER_MSEC)
 #define STALLED_NR_MAX     8 /**< A write fails after so many passes that could not reclaim what a history has given up. */
+#define REVIEW_PAUSE_NS    (30 * NSEC_PER_SEC)
 #define FULL_FREE_PCT      5
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
@@ -354,7 +355,7 @@ reclaim(struct cont_tgt *tgt)
 
 	if (tgt->gc)
 		collect(tgt);
-	cont_tgt_touch_all(tgt);
+	(void)cont_tgt_touch_all(tgt, NULL);
 	while ((epoch = now_less(tgt, AGG_LAG_HURRY_NS)) < wanted && !tgt->stopping)
 		(void)pause_for(tgt, hlc_span_to_ns(wanted - epoch) + 1);
 	round_end(tgt);
@@ -367,11 +368,23 @@ reclaim(struct cont_tgt *tgt)
 	cont_agg_moved(tgt);
 }
 
-/** Only a history needs a timer. */
+/**
+ * The walk gives way to writes that wait for space, and to garbage collection while the service is silent.
+ * A request that arrives during the walk needs another one, because the target may have returned meanwhile.
+ */
+MAY_YIELD static void
+review(struct cont_tgt *tgt)
+{
+	tgt->reclaim.wants_all = false;
+	if (!cont_tgt_touch_all(tgt, is_wanted))
+		tgt->reclaim.wants_all = true;
+}
+
+/** Only a history and an unfinished review need a timer. */
 MAY_YIELD static void
 work_await(struct cont_tgt *tgt)
 {
-	uint64_t ns = cont_tgt_expiry_ns(tgt);
+	uint64_t ns = MIN_OF(cont_tgt_expiry_ns(tgt), tgt->reclaim.wants_all ? REVIEW_PAUSE_NS : UINT64_MAX);
 	int      value;
 
 	if (ns == UINT64_MAX)
@@ -400,8 +413,7 @@ agg_ult(void *arg)
 			continue;
 		}
 		if (tgt->reclaim.wants_all)
-			cont_tgt_touch_all(tgt);
-		tgt->reclaim.wants_all = false;
+			review(tgt);
 		cont_tgt_expire_history(tgt);
 		if (tgt->gc)
 			collect(tgt);

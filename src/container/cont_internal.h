@@ -377,7 +377,7 @@ struct cont_reclaim {
 	uint32_t         stalled_nr;  /**< Passes since then that have left its space unreclaimed. */
 	uint64_t         refused;     /**< Who has waited since this time or longer has waited for too many of them. */
 	bool             all_touched; /**< Each container that may have something to reclaim is dirty. */
-	bool             wants_all;   /**< A corrupt block may be among that. */
+	bool             wants_all;   /**< ds_cont_review() was called, and the service has not yet answered for each container. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */
@@ -421,7 +421,10 @@ struct cont_hdl_value {
  */
 MAY_YIELD int cont_iv_fetch(struct ds_pool *pool, const uuid_t cont, const uuid_t hdl, uint64_t not_before,
 			    struct cont_hdl_value *ret_value) MUST_CHECK;
-/** Fetches a container's snapshots without a handle, and with little patience. The caller frees the epochs. Errors: NONEXIST */
+/**
+ * Fetches a container's snapshots without a handle, and with little patience. The caller frees the epochs.
+ * Errors: NONEXIST the leader says so | NO_SERVICE no replica runs | of the service's call
+ */
 MAY_YIELD int cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *ret_snaps) MUST_CHECK;
 /** Sends CONT_HISTORY_TRIM to the service, with little patience. */
 MAY_YIELD int cont_iv_trim_history(struct ds_pool *pool, const uuid_t cont, daos_epoch_t cut) MUST_CHECK;
@@ -475,8 +478,11 @@ MAY_YIELD int  cont_agg_start(struct cont_tgt *tgt) MUST_CHECK;
 MAY_YIELD void cont_agg_stop(struct cont_tgt *tgt);
 /** A request may change the container. */
 void cont_agg_touch(struct cont_child *cc);
-/** Touches all containers of the target. After a restart, any of them may hold deleted data, although no client writes to it. */
-MAY_YIELD void cont_tgt_touch_all(struct cont_tgt *tgt);
+/**
+ * Touches all containers of the target. After a restart, any of them may hold deleted data, although no client writes to it.
+ * With @gives_way, it stops as soon as that is true or the service has left a question unanswered, and then returns false.
+ */
+MAY_YIELD bool cont_tgt_touch_all(struct cont_tgt *tgt, bool (*gives_way)(const struct cont_tgt *tgt));
 /** Give its reference up: the container goes. A pass under way has one of its own, and stops. */
 void cont_agg_forget(struct cont_child *cc);
 /** Something was unlinked. */

@@ -27,6 +27,7 @@
 #include "base/planted.h"
 #include "container/cont_coding.h"
 #include "container/cont_internal.h"
+#include "pool/pool_call.h"
 
 #define RELAY_SPAN      32u /**< so many neighbouring ranks of the pool map share a relay */
 #define RELAY_TIMEOUT_S 1
@@ -392,7 +393,7 @@ ask_relay(d_rank_t relay, const struct cont_hdl_find_in *in, crt_rpc_t **ret_rep
 
 /** The leader's reply also carries the pool's map and properties, if this engine lacks them. */
 MAY_YIELD static int
-ask_root(struct cont_iv *iv, const struct cont_hdl_find_in *in, uint32_t timeout_s, crt_rpc_t **ret_reply)
+ask_root(struct cont_iv *iv, const struct cont_hdl_find_in *in, uint32_t timeout_s, int gone_rc, crt_rpc_t **ret_reply)
 {
 	const struct cont_hdl_find_out *out;
 	d_rank_list_t                  *ranks;
@@ -405,7 +406,7 @@ ask_root(struct cont_iv *iv, const struct cont_hdl_find_in *in, uint32_t timeout
 		ranks->rl_ranks[at] = ranks->rl_ranks[0];
 		ranks->rl_ranks[0] = iv->root;
 	}
-	rc = ds_pool_svc_call(ranks, CONT_OPC(CONT_HDL_FIND), in, sizeof(*in), timeout_s, ret_reply);
+	rc = ds_pool_svc_call_or(gone_rc, ranks, CONT_OPC(CONT_HDL_FIND), in, sizeof(*in), timeout_s, ret_reply);
 	d_rank_list_free(ranks);
 	if (rc != 0)
 		return rc;
@@ -438,7 +439,7 @@ ask_upwards(struct cont_iv *iv, struct fetch *fetch, d_rank_t self)
 		if (rc == 0 || rc == -DER_NO_HDL)
 			return rc;
 	}
-	return ask_root(iv, &in, ROOT_TIMEOUT_S, &fetch->reply);
+	return ask_root(iv, &in, ROOT_TIMEOUT_S, -DER_NONEXIST, &fetch->reply);
 }
 
 /* ---- merging fetches ---- */
@@ -540,6 +541,7 @@ struct lookup {
 	uint64_t               not_before;
 	struct cont_hdl_value *value;
 	struct ds_cont_coding  coding;
+	int                    gone_rc; /**< the result of snaps_lookup_ult() if no replica of the service runs */
 };
 
 MAY_YIELD static int
@@ -608,7 +610,7 @@ snaps_lookup_ult(void *arg)
 	uuid_copy(in.pool.b, lookup->pool);
 	uuid_copy(in.cont.b, lookup->cont);
 	in.map_version = iv->pool->sp_map_version;
-	rc = ask_root(iv, &in, SNAPS_TIMEOUT_S, &reply);
+	rc = ask_root(iv, &in, SNAPS_TIMEOUT_S, lookup->gone_rc, &reply);
 	if (rc == 0) {
 		const struct cont_hdl_find_out *out = reply->cr_output;
 
@@ -625,7 +627,7 @@ MAY_YIELD int
 cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *ret_snaps)
 {
 	struct cont_hdl_value value = {0};
-	struct lookup         lookup = {.pool = pool->sp_uuid, .cont = cont, .value = &value};
+	struct lookup         lookup = {.pool = pool->sp_uuid, .cont = cont, .value = &value, .gone_rc = -DER_NO_SERVICE};
 	int                   rc = dss_ult_execute(pool->sp_engine, DSS_TAG_SYS, snaps_lookup_ult, &lookup);
 
 	*ret_snaps = value.snaps;
@@ -636,7 +638,7 @@ MAY_YIELD int
 ds_cont_coding_fetch(struct ds_pool *pool, const uuid_t cont, struct ds_cont_coding *ret_coding)
 {
 	struct cont_hdl_value value = {0};
-	struct lookup         lookup = {.pool = pool->sp_uuid, .cont = cont, .value = &value};
+	struct lookup         lookup = {.pool = pool->sp_uuid, .cont = cont, .value = &value, .gone_rc = -DER_NONEXIST};
 	int                   rc = dss_ult_execute(pool->sp_engine, DSS_TAG_SYS, snaps_lookup_ult, &lookup);
 
 	free(value.snaps.epochs.v);

@@ -19,6 +19,7 @@
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
 #include "base/invariants.h"
+#include "base/errno_map.h"
 #include "base/log.h"
 #include "base/uuid.h"
 #include "container/cont_internal.h"
@@ -573,8 +574,9 @@ hdl_local_fetched(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **
 	return rc;
 }
 
+/** Sets *@unanswered, unless that is NULL, if the service has given no final reply. */
 MAY_YIELD static int
-hdl_of_member(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+hdl_of_member(struct cont_tgt *tgt, const uuid_t cont, bool *unanswered, struct ds_cont_hdl **ret_hdl)
 {
 	struct cont_child *cc = child_find(tgt, cont);
 	int                fetch_rc, rc;
@@ -582,6 +584,8 @@ hdl_of_member(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **ret_
 	if (cc != NULL && cont_child_is_informed(cc))
 		return hdl_local(tgt->pool, cont, ret_hdl);
 	fetch_rc = hdl_local_fetched(tgt, cont, ret_hdl);
+	if (unanswered != NULL && daos_rc_ask_again(fetch_rc))
+		*unanswered = true;
 	if (fetch_rc == 0 || fetch_rc == -DER_NOSPACE)
 		return fetch_rc;
 	/* The leader has prepared the change, and readers wait for it. So it is accepted now, or refused permanently. */
@@ -597,7 +601,7 @@ ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **re
 
 	if (child == NULL)
 		return -DER_AGAIN;
-	rc = hdl_of_member(child->spc_cont_data, cont, ret_hdl);
+	rc = hdl_of_member(child->spc_cont_data, cont, NULL, ret_hdl);
 	ds_pool_child_put(child);
 	return rc;
 }
@@ -628,7 +632,7 @@ ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **
 		return rc;
 	cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
 	if (!cont_child_is_informed(cc))
-		(void)!cont_child_refresh(cc); /* Its NONEXIST can also say that no replica of the service runs. */
+		(void)!cont_child_refresh(cc);
 	if (!cont_child_is_informed(cc)) {
 		ds_cont_hdl_put(hdl);
 		return -DER_AGAIN;
@@ -674,18 +678,21 @@ cont_next_cb(const uuid_t uuid, void *arg)
 	return 1;
 }
 
-MAY_YIELD void
-cont_tgt_touch_all(struct cont_tgt *tgt)
+MAY_YIELD bool
+cont_tgt_touch_all(struct cont_tgt *tgt, bool (*gives_way)(const struct cont_tgt *tgt))
 {
 	uint64_t returned = tgt->returned;
 	uuid_t   cont = {0};
-	bool     all = true;
+	bool     all = true, unanswered = false;
 
 	while (!tgt->reclaim.all_touched && !tgt->stopping && vos_cont_list(tgt->pool->spc_vos, cont_next_cb, cont) > 0) {
 		struct ds_cont_hdl *hdl;
 		struct cont_child  *cc;
-		int                 rc = hdl_of_member(tgt, cont, &hdl);
+		int                 rc;
 
+		if (gives_way != NULL && (unanswered || gives_way(tgt)))
+			return false;
+		rc = hdl_of_member(tgt, cont, &unanswered, &hdl);
 		if (rc != 0) {
 			all = all && (rc == -DER_NONEXIST || rc == -DER_NO_HDL);
 			continue;
@@ -698,6 +705,7 @@ cont_tgt_touch_all(struct cont_tgt *tgt)
 		ds_cont_hdl_put(hdl);
 	}
 	tgt->reclaim.all_touched = all && tgt->returned == returned;
+	return !unanswered;
 }
 
 /* ---- with the pool's shard ---- */

@@ -5,6 +5,7 @@
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "platform/platform.h"
+#include "pool/pool_call.h"
 #include "pool/pool_internal.h"
 
 #define TRY_TIMEOUT_S 10
@@ -100,8 +101,8 @@ call_round(struct call *call, const d_rank_list_t *ranks, bool *ret_all_notrepli
 }
 
 MAY_YIELD int
-ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
-		 crt_rpc_t **ret_rpc)
+ds_pool_svc_call_or(int gone_rc, const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
+		    crt_rpc_t **ret_rpc)
 {
 	uint64_t    end_ns = plat_now_ns() + timeout_s * NSEC_PER_SEC;
 	uint64_t    pause_ns = PAUSE_NS_MIN;
@@ -110,7 +111,7 @@ ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, s
 	int         rc;
 
 	if (ranks->rl_nr == 0)
-		return -DER_NONEXIST;
+		return gone_rc;
 	name(&call, hlc_get(dss_hlc(dss_engine())));
 	for (;;) {
 		rc = call_round(&call, ranks, &gone);
@@ -120,11 +121,18 @@ ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, s
 		if (!daos_rc_ask_again(rc))
 			return rc;
 		if (gone) /* all answered: there is no such service */
-			return -DER_NONEXIST;
+			return gone_rc;
 		if (plat_now_ns() + pause_ns >= end_ns || pool_module_of(dss_engine())->heal_stopping ||
 		    dss_drpc_is_closing(dss_engine()))
 			return rc;
 		ult_sleep_ns(pause_ns);
 		pause_ns = MIN_OF(pause_ns * 2, PAUSE_NS_MAX);
 	}
+}
+
+MAY_YIELD int
+ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
+		 crt_rpc_t **ret_rpc)
+{
+	return ds_pool_svc_call_or(-DER_NONEXIST, ranks, opc, in, in_bytes, timeout_s, ret_rpc);
 }

@@ -8,6 +8,7 @@
 #include "container/cont_internal.h"
 #include "jumptime.h"
 #include "platform/platform.h"
+#include "pool/pool_call.h"
 
 #define RANK_NR  40u
 #define RELAY    32u
@@ -169,12 +170,14 @@ dss_rpc_send(crt_rpc_t *rpc)
 }
 
 MAY_YIELD int
-ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
-		 crt_rpc_t **ret_rpc)
+ds_pool_svc_call_or(int gone_rc, const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
+		    crt_rpc_t **ret_rpc)
 {
 	crt_rpc_t *rpc;
 	int        rc;
 
+	if (world.root_rc == -DER_NOTREPLICA)
+		return gone_rc;
 	world.root_nr++;
 	world.asker_nr = ((const struct cont_hdl_find_in *)in)->askers->rl_nr;
 	assert_int_equal(crt_req_create(NULL, &(crt_endpoint_t){0}, opc, &rpc), 0);
@@ -185,6 +188,13 @@ ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, s
 	else
 		crt_req_decref(rpc);
 	return rc;
+}
+
+MAY_YIELD int
+ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
+		 crt_rpc_t **ret_rpc)
+{
+	return ds_pool_svc_call_or(-DER_NONEXIST, ranks, opc, in, in_bytes, timeout_s, ret_rpc);
 }
 
 /* ---- askers ---- */
@@ -367,6 +377,15 @@ the_pool_stops_during_a_fetch(void)
 }
 
 MAY_YIELD static void
+a_missing_service_denies_no_container(void)
+{
+	struct cont_snaps snaps;
+
+	world.root_rc = -DER_NOTREPLICA;
+	assert_int_equal(cont_iv_fetch_snaps(&pool, box, &snaps), -DER_NO_SERVICE);
+}
+
+MAY_YIELD static void
 case_ult(void *fn)
 {
 	(*(void (**)(void))fn)();
@@ -408,7 +427,7 @@ main(void)
 		CASE(targets_share_one_fetch),          CASE(closes_drop_copies_and_overtake_fetches),
 		CASE(a_snapshot_overtakes_a_fetch),     CASE(a_relay_merges_but_never_answers_from_the_past),
 		CASE(a_relay_keeps_no_copy_for_others), CASE(the_root_stands_in_for_a_relay),
-		CASE(the_pool_stops_during_a_fetch),
+		CASE(the_pool_stops_during_a_fetch),    CASE(a_missing_service_denies_no_container),
 	};
 
 	return cmocka_run_group_tests_name("container/iv", tests, NULL, NULL);

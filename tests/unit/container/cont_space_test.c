@@ -774,6 +774,55 @@ test_handles(void **state)
 	run(run_handles);
 }
 
+static void
+return_again(void)
+{
+	ds_cont_returned(&child, hlc_get(&eng.hlc));
+	ds_cont_review(&child);
+}
+
+/** A review goes on until the service has answered for each container, also if it says that one does not exist. */
+static void
+run_review(void)
+{
+	delete_units(1);
+	return_again();
+	svc_rc = -DER_TIMEDOUT;
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	svc_rc = -DER_NONEXIST;
+	asked_nr = 0;
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	assert_int_equal(asked_nr, 1);
+
+	return_again();
+	meanwhile = return_again;
+	asked_nr = 0;
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	assert_int_equal(asked_nr, 2);
+}
+
+/** Each question to a silent service takes seconds, in which nothing is reclaimed. */
+static void
+run_review_stops(void)
+{
+	assert_int_equal(vos_cont_create(NULL, box), 0);
+	assert_int_equal(vos_cont_create(NULL, unknown), 0);
+	svc_rc = -DER_NO_SERVICE;
+	return_again();
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_int_equal(asked_nr, 1);
+	svc_rc = -DER_NONEXIST;
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	assert_int_equal(asked_nr, 3);
+}
+
+static void
+test_review(void **state)
+{
+	run(run_review);
+	run(run_review_stops);
+}
+
 int
 main(void)
 {
@@ -781,7 +830,7 @@ main(void)
 		cmocka_unit_test(test_idle),      cmocka_unit_test(test_wanted),    cmocka_unit_test(test_waiters_end),
 		cmocka_unit_test(test_busy),      cmocka_unit_test(test_late_open), cmocka_unit_test(test_member),
 		cmocka_unit_test(test_snapshots), cmocka_unit_test(test_returned),  cmocka_unit_test(test_without_handles),
-		cmocka_unit_test(test_handles),
+		cmocka_unit_test(test_handles),   cmocka_unit_test(test_review),
 	};
 
 	return cmocka_run_group_tests_name("container/space", tests, NULL, NULL);
