@@ -349,7 +349,7 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 	if (rc != 0)
 		return rc;
 	/* Any question to all engines does: their answers carry their clocks, which are above all that they have stored. */
-	rc = pool_svc_space(svc, &space, NULL);
+	rc = pool_svc_space(svc, &space, NULL, NULL);
 	if (rc == 0)
 		rc = pool_op_begin(svc, rpc, &op);
 	if (rc != 0)

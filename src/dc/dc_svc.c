@@ -39,6 +39,7 @@
 #define PAUSE_NS_MAX (2 * NSEC_PER_SEC)
 #define PAUSE_NS_WAITING (500 * NSEC_PER_MSEC) /* the most for a call that waits: its program should go on soon after an outage */
 #define HOP_NR_MAX   4
+#define WORK_MARGIN_S    2
 
 /* ---- RPCs ---- */
 
@@ -225,6 +226,9 @@ svc_time_heard(struct dc_svc *svc, uint64_t time, bool force)
 
 /* ---- a call ---- */
 
+/** See dc_svc_call.work_s. */
+enum svc_attempt { ATTEMPT_USUAL, ATTEMPT_RESENT, ATTEMPT_LONG };
+
 struct svc_call {
 	struct dc_svc_call c;
 	tse_task_t	  *task;
@@ -244,6 +248,8 @@ struct svc_call {
 	uint64_t           patience_ns; /* with a service that is lost */
 	int		   last_rc;
 	uint32_t           timeout_nr; /* attempts without an answer */
+	enum svc_attempt   attempt;    /* the one in flight, or else the next */
+	d_rank_t           resent_to;  /* the rank of the last ATTEMPT_RESENT */
 };
 
 static void svc_call_try(struct svc_call *call, d_rank_t rank);
@@ -467,14 +473,37 @@ svc_call_renewed(void *arg, int rc)
 	svc_call_pause_over(call);
 }
 
+/** Returns true if it has sent the request to the same rank again, after the attempt @ended with the result @rc. */
+static bool
+svc_call_insists(struct svc_call *call, enum svc_attempt ended, int rc, const struct dc_svc_reply *reply)
+{
+	if (ended == ATTEMPT_LONG) /* On a link that loses requests, more of them would use up the call's time. */
+		call->c.work_s = 0;
+	if (call->c.work_s == 0)
+		return false;
+	if (rc == -DER_INPROGRESS && reply->begun) {
+		call->attempt = ATTEMPT_LONG;
+		call->begun = false; /* The leader refuses the old name until it has replied to the attempt that was given up. */
+	} else if (rc == -DER_TIMEDOUT && call->resent_to != call->rank) {
+		call->attempt = ATTEMPT_RESENT;
+		call->resent_to = call->rank;
+	} else {
+		return false;
+	}
+	svc_call_try(call, call->rank);
+	return true;
+}
+
 static void
 svc_call_replied(const struct crt_cb_info *info)
 {
 	struct svc_call	   *call = info->cci_arg;
 	struct dc_svc_reply reply = {0};
+	enum svc_attempt    ended = call->attempt;
 	int		    rc = info->cci_rc;
 
 	dc_task_rec(call->task)->rpc = NULL;
+	call->attempt = ATTEMPT_USUAL;
 	svc_heard(call->c.svc, call->rank, rc);
 	if (rc == 0)
 		rc = call->c.result(info->cci_rpc, call->c.arg, &reply);
@@ -488,7 +517,9 @@ svc_call_replied(const struct crt_cb_info *info)
 		rc = -DER_CANCELED;
 	if (daos_rc_ask_again(rc)) {
 		call->last_rc = rc;
-		call->timeout_nr += rc == -DER_TIMEDOUT;
+		call->timeout_nr += rc == -DER_TIMEDOUT && ended != ATTEMPT_RESENT;
+		if (svc_call_insists(call, ended, rc, &reply))
+			return;
 		svc_call_note_lost(call, rc);
 		svc_call_next(call, &reply);
 		return;
@@ -512,6 +543,8 @@ svc_call_try_timeout(const struct svc_call *call, uint64_t now)
 
 	if (call->timeout_nr < DC_SVC_AGAIN_NR && svc_silent(call->c.svc) == call->rank)
 		most_s = DC_SVC_AGAIN_TIMEOUT_S;
+	if (call->attempt != ATTEMPT_USUAL)
+		most_s = call->attempt == ATTEMPT_RESENT ? DC_SVC_AGAIN_TIMEOUT_S : call->c.work_s + WORK_MARGIN_S;
 	return (uint32_t)MAX_OF(1u, MIN_OF(left_s, most_s));
 }
 
@@ -579,7 +612,7 @@ dc_svc_call(tse_task_t *task, const struct dc_svc_call *params)
 	call->c.in = memcpy(call + 1, params->in, params->in_bytes);
 	call->task = task;
 	call->dctx = dc_task2dctx(task);
-	call->rank = CRT_NO_RANK;
+	call->rank = call->resent_to = CRT_NO_RANK;
 	call->last_rc = -DER_TIMEDOUT;
 	call->pause_ns = PAUSE_NS_MIN;
 	call->patience_ns = patience_ns(timeout_s);

@@ -75,6 +75,12 @@ struct dc_svc_call {
 	const void    *in;        /**< the struct of the request's input, copied for each attempt */
 	size_t         in_bytes;
 	/**
+	 * The service may itself wait so long for others, and its silence then says nothing of its health. So a request that has
+	 * timed out is resent at once. If the leader says that it is still working on it, one attempt gets this time, and a new
+	 * name. It must therefore do no harm to carry the call out twice. 0: the service waits for nobody.
+	 */
+	uint32_t work_s;
+	/**
 	 * The service's own result in a reply; fill in @ret_reply if it hints at a leader.
 	 * Results that say "elsewhere" or "later" (daos_rc_ask_again()) are retried, others end it.
 	 */

@@ -19,6 +19,7 @@
 #include "placement/pool_history.h"
 #include "platform/platform.h"
 #include "pool/pool_client_int.h"
+#include "pool/pool_waits.h"
 #include "pool/pool_losses.h"
 
 /* ---- handles ---- */
@@ -350,6 +351,11 @@ connect_found(void *arg, int rc, const uuid_t uuid, const d_rank_list_t *ranks)
 	const daos_pool_connect_t *args = dc_task_get_args(task);
 	struct pool_connect_in     in = {
 		    .flags = args->flags, .bits = args->info == NULL ? 0 : args->info->pi_bits, .cred = conn->cred};
+	struct dc_svc_call call = {.opc = POOL_OPC(POOL_CONNECT),
+				   .in_bytes = sizeof(in),
+				   .work_s = in.bits & DPI_SPACE ? POOL_SURVEY_S : 0,
+				   .done = connect_done,
+				   .arg = conn};
 
 	if (rc == 0) {
 		uuid_copy(conn->pool->dp_uuid, uuid);
@@ -362,7 +368,7 @@ connect_found(void *arg, int rc, const uuid_t uuid, const d_rank_list_t *ranks)
 	}
 	dc_watch_add(conn->pool->dp_client, uuid,
 		     conn->pool->dp_hdl); /* before: it may be killed at any time */
-	(void)dc_pool_svc_call(task, conn->pool, POOL_OPC(POOL_CONNECT), &in, sizeof(in), connect_done, conn);
+	(void)dc_pool_svc_send(task, conn->pool, &call, &in);
 }
 
 static int
@@ -511,12 +517,23 @@ query_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 	return rc;
 }
 
+static uint32_t
+survey_s(struct dc_pool *pool)
+{
+	struct pool_map *map = dc_pool_map_get(pool);
+	bool             has_relays = pool_map_rank_nr(map) > POOL_DIRECT_NR_MAX;
+
+	pool_map_decref(map);
+	return has_relays ? POOL_SURVEY_S : POOL_TELL_TIMEOUT_S;
+}
+
 /** Takes the reference of @pool. */
 static int
 query_start(tse_task_t *task, struct dc_pool *pool, const struct query *params)
 {
 	struct query        *query = malloc(sizeof(*query));
 	struct pool_query_in in = {.map_version = dc_pool_map_version(pool)};
+	struct dc_svc_call   call = {.opc = POOL_OPC(POOL_QUERY), .in_bytes = sizeof(in), .done = query_done, .arg = query};
 	int                  rc = query == NULL ? -DER_NOMEM : 0;
 
 	if (rc == 0) {
@@ -533,7 +550,8 @@ query_start(tse_task_t *task, struct dc_pool *pool, const struct query *params)
 	}
 	in.bits = query->info == NULL ? 0 : query->info->pi_bits;
 	in.prop_types = query->types;
-	return dc_pool_svc_call(task, pool, POOL_OPC(POOL_QUERY), &in, sizeof(in), query_done, query);
+	call.work_s = in.bits & DPI_SPACE ? survey_s(pool) : 0;
+	return dc_pool_svc_send(task, pool, &call, &in);
 }
 
 int

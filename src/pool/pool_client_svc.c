@@ -5,9 +5,10 @@
 #include "base/log.h"
 #include "dc/dc_call.h"
 #include "pool/pool_client_int.h"
+#include "pool/pool_waits.h"
 
 static int
-pool_call(tse_task_t *task, daos_handle_t poh, uint32_t idx, void *in, size_t in_bytes, dc_rpc_done_t done)
+pool_call(tse_task_t *task, daos_handle_t poh, struct dc_svc_call *call, void *in)
 {
 	struct dc_pool *pool = dc_hdl2pool(dc_task2client(task), poh);
 
@@ -15,7 +16,8 @@ pool_call(tse_task_t *task, daos_handle_t poh, uint32_t idx, void *in, size_t in
 		tse_task_complete(task, -DER_NO_HDL);
 		return -DER_NO_HDL;
 	}
-	return dc_pool_svc_call(task, pool, POOL_OPC(idx), in, in_bytes, done, pool);
+	call->arg = pool;
+	return dc_pool_svc_send(task, pool, call, in);
 }
 
 /* ---- a target ---- */
@@ -66,12 +68,14 @@ dc_pool_query_target(tse_task_t *task)
 {
 	const daos_pool_query_target_t *args = dc_task_get_args(task);
 	struct pool_query_tgts_in       in = {.rank = args->rank, .tgts = {.nr = 1, .v = (uint32_t *)&args->tgt_idx}};
+	struct dc_svc_call              call = {.opc = POOL_OPC(POOL_QUERY_TGTS), .in_bytes = sizeof(in), .done = tgt_done};
 
 	if (args->info == NULL) {
 		tse_task_complete(task, -DER_INVAL);
 		return -DER_INVAL;
 	}
-	return pool_call(task, args->poh, POOL_QUERY_TGTS, &in, sizeof(in), tgt_done);
+	call.work_s = POOL_TELL_TIMEOUT_S;
+	return pool_call(task, args->poh, &call, &in);
 }
 
 /* ---- the service ---- */
@@ -88,6 +92,7 @@ dc_pool_stop_svc(tse_task_t *task)
 {
 	const daos_pool_stop_svc_t *args = dc_task_get_args(task);
 	struct pool_svc_resign_in   in = {0};
+	struct dc_svc_call          call = {.opc = POOL_OPC(POOL_SVC_RESIGN), .in_bytes = sizeof(in), .done = plain_done};
 
-	return pool_call(task, args->poh, POOL_SVC_RESIGN, &in, sizeof(in), plain_done);
+	return pool_call(task, args->poh, &call, &in);
 }

@@ -280,8 +280,8 @@ struct pool_outlook {
 	uint32_t       svc_lacks;  /**< pool_svc_replicas_lacking() */
 	char           text[2048]; /**< lines for people */
 };
-/** How the pool is, and what becomes of it. */
-MAY_YIELD int pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret) MUST_CHECK;
+/** How the pool is, and what becomes of it. Only with @asks_targets does it show that too few nodes are left for a drain. */
+MAY_YIELD int pool_svc_outlook(struct pool_svc *svc, bool asks_targets, struct pool_outlook *ret) MUST_CHECK;
 
 /* pool_svc_policy.c */
 /** DAOS_SELF_HEAL_* */

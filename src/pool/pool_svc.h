@@ -189,8 +189,9 @@ int pool_svc_ranks_all(struct pool_svc *svc, d_rank_list_t **ret_ranks) MUST_CHE
 /** Either of these lists for another map than the service has. */
 int pool_ranks_of_map(const struct pool_map *map, bool all, d_rank_list_t **ret_ranks) MUST_CHECK;
 /** Space of all targets in service; ps_ntargets says how many answered.
- *  Their pool_scrub_counts() are added to @scrub, unless NULL. */
-MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub) MUST_CHECK;
+ *  Their pool_scrub_counts() are added to @scrub, unless NULL. @ret_widest, unless NULL, is as of pool_svc_widest(). */
+MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub,
+			     uint32_t *ret_widest) MUST_CHECK;
 /** The class of erasure code with most cells, of all objects on targets that answer; 0: none. */
 MAY_YIELD int pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid) MUST_CHECK;
 /** The same without the node of @rank. Other nodes have cells of each of its stripes. Errors: AGAIN if no rank replies | NOMEM */

@@ -397,7 +397,7 @@ seconds_left(const struct pool_svc *svc)
 }
 
 MAY_YIELD int
-pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
+pool_svc_outlook(struct pool_svc *svc, bool asks_targets, struct pool_outlook *ret)
 {
 	struct pool_map *map = pool_map_addref(svc->ps_map);
 	d_rank_list_t   *members = NULL;
@@ -413,7 +413,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 	if (rc == 0)
 		rc = pool_svc_replicas_lacking(svc, &ret->svc_lacks);
 	if (rc == 0) {
-		o.drain_needs = copying ? 0 : pool_drain_needs(svc, map);
+		o.drain_needs = copying || !asks_targets ? 0 : pool_drain_needs(svc, map);
 		o.members = members;
 		o.lost = pool_movable(map, o.redun_fac, 0, NULL);
 		say_drain_blocked(&o);

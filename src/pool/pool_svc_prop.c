@@ -59,7 +59,7 @@ pool_info_fill(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t bits, uint32_t kno
 	if (*map_version > known)
 		rc = map_reply(rpc, svc->ps_map, map);
 	if (rc == 0 && (bits & DPI_SPACE))
-		rc = pool_svc_space(svc, space, NULL);
+		rc = pool_svc_space(svc, space, NULL, NULL);
 	return rc;
 }
 
@@ -118,8 +118,8 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 	struct pool_outlook    outlook;
 	int                    rc = pool_svc_status(svc, &out->status);
 
-	if (rc == 0)
-		rc = pool_svc_outlook(svc, &outlook);
+	if (rc == 0) /* Clients ignore the outlook, so they need not wait for a silent engine. */
+		rc = pool_svc_outlook(svc, rpc->cr_ep.ep_rank != CRT_NO_RANK, &outlook);
 	if (rc != 0)
 		return rc;
 	out->copied_objs = svc->ps_copied.objs;
@@ -159,17 +159,6 @@ scrub_text(const uint64_t counts[POOL_SCRUB_COUNT_NR], char *text, size_t bytes)
 			 (unsigned long)counts[POOL_SCRUB_MENDED], (unsigned long)counts[POOL_SCRUB_LEFT]);
 }
 
-/** Behind the outlook, for which query_outlook() has left room, comes what the targets say of damage. */
-MAY_YIELD static int
-query_targets(struct pool_svc *svc, struct pool_query_out *out)
-{
-	uint64_t scrub[POOL_SCRUB_COUNT_NR] = {0};
-	int      rc = pool_svc_space(svc, &out->space, scrub);
-
-	scrub_text(scrub, out->outlook + strlen(out->outlook), SCRUB_TEXT_BYTES);
-	return rc;
-}
-
 /** A rank that was given up stays DOWN if no other node can take its replicas. */
 static uint32_t
 nodes_left(const struct pool_map *map)
@@ -183,16 +172,15 @@ nodes_left(const struct pool_map *map)
 }
 
 /** Copies of what was on lost nodes are whole again, but cells that found no node are not. Only targets know the classes in use. */
-MAY_YIELD static int
-query_width(struct pool_svc *svc, struct pool_query_out *out)
+static void
+width_tell(struct pool_query_out *out, uint32_t cid, uint32_t left)
 {
-	uint32_t        left = nodes_left(svc->ps_map), cid = 0, lack;
+	uint32_t        lack;
 	struct pl_class cls;
 	char            name[MAX_OBJ_CLASS_NAME_LEN];
-	int             rc = left < MIN_OF(pool_map_node_nr(svc->ps_map), PL_CELL_NR_MAX) ? pool_svc_widest(svc, &cid) : 0;
 
-	if (rc != 0 || pl_class_find(cid, &cls) != 0 || pl_class_cell_nr(cid) <= left)
-		return rc;
+	if (pl_class_find(cid, &cls) != 0 || pl_class_cell_nr(cid) <= left)
+		return;
 	out->too_wide = cid;
 	lack = cls.grp_size - left;
 	(void)daos_oclass_id2name(cid, name);
@@ -203,12 +191,31 @@ query_width(struct pool_svc *svc, struct pool_query_out *out)
 			 "the loss "
 			 "again does not help. Destroy their containers, or run `dmg pool extend {pool}` and restore them",
 			 name, pl_class_data_nr(cid), left);
-		return 0;
+		return;
 	}
 	snprintf(out->outlook + strlen(out->outlook), WIDTH_TEXT_BYTES,
 		 "\nObjects of class %s need %u nodes, and %u are left: they survive the loss of %u more, not %u. Restart the "
 		 "excluded ranks, or add a host and run `dmg pool extend {pool}`",
 		 name, cls.grp_size, left, cls.parity_nr - MIN_OF(lack, cls.parity_nr), cls.parity_nr);
+}
+
+/** Waits for a silent engine at most once. query_outlook() has left room for the texts. */
+MAY_YIELD static int
+query_targets(struct pool_svc *svc, uint64_t bits, struct pool_query_out *out)
+{
+	uint64_t scrub[POOL_SCRUB_COUNT_NR] = {0};
+	uint32_t left = nodes_left(svc->ps_map), cid = 0;
+	bool     has_shrunk = left < MIN_OF(pool_map_node_nr(svc->ps_map), PL_CELL_NR_MAX);
+	int      rc = 0;
+
+	if (bits & DPI_SPACE)
+		rc = pool_svc_space(svc, &out->space, scrub, has_shrunk ? &cid : NULL);
+	else if ((bits & POOL_QUERY_HEALTH) && has_shrunk)
+		rc = pool_svc_widest(svc, &cid);
+	if (rc != 0)
+		return rc;
+	width_tell(out, cid, left);
+	scrub_text(scrub, out->outlook + strlen(out->outlook), SCRUB_TEXT_BYTES);
 	return 0;
 }
 
@@ -250,8 +257,6 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = query_outlook(svc, rpc);
-	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)))
-		rc = query_width(svc, out);
 	if (rc == 0 && ((in->bits & POOL_QUERY_HEALTH) || ((in->bits & DPI_SPACE) && rpc->cr_ep.ep_rank != CRT_NO_RANK)))
 		rc = query_shortfall(svc, out);
 	if (rc == 0)
@@ -261,7 +266,7 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);
 	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)) && !(in->bits & POOL_QUERY_STANDBYS) && uuid_is_null(in->hdl.b))
 		keep_voters(svc, out->svc_ranks);
-	return rc == 0 && (in->bits & DPI_SPACE) ? query_targets(svc, out) : rc;
+	return rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)) ? query_targets(svc, in->bits, out) : rc;
 }
 
 /* ---- properties and ACL: the control plane's ---- */

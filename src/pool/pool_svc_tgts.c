@@ -9,10 +9,8 @@
 #include "pool/pool_internal.h"
 #include "pool/pool_losses.h"
 #include "pool/pool_scrub.h"
+#include "pool/pool_waits.h"
 #include "umem/umem.h"
-
-/** An engine that doesn't answer keeps whoever waits for the others this long. */
-#define TELL_TIMEOUT_S 5
 
 static bool
 dom_is_in(const struct pool_map *map, const struct pool_domain *dom)
@@ -186,7 +184,7 @@ pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *ret_untold)
 				  .opc = POOL_OPC(POOL_TGT_UPDATE),
 				  .in = &cast.in,
 				  .in_bytes = sizeof(cast.in),
-				  .timeout_s = TELL_TIMEOUT_S,
+				  .timeout_s = POOL_TELL_TIMEOUT_S,
 				  .done = update_done,
 				  .arg = &cast};
 	d_rank_list_t     *ranks = NULL;
@@ -221,6 +219,7 @@ struct space_cast {
 	uint64_t                *scrub;
 	uint32_t                 widest;
 	const d_rank_t          *skipped; /**< NULL, or a rank whose node is not asked */
+	d_rank_list_t           *ranks;   /**< NULL, or those to ask. Whoever does not report is deleted from it. */
 	bool                     has_reply;
 };
 
@@ -253,6 +252,8 @@ space_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 	if (rc != 0) {
 		D_WARN("pool " DF_UUID ": rank %u did not report its space: " DF_RC, DP_UUID(((struct space_cast *)arg)->in.pool.b),
 		       rank, DP_RC(rc));
+		if (((struct space_cast *)arg)->ranks != NULL)
+			(void)d_rank_list_del(((struct space_cast *)arg)->ranks, rank);
 		return 0; /* ps_ntargets says how many did */
 	}
 	((struct space_cast *)arg)->has_reply = true;
@@ -272,14 +273,14 @@ space_ask(struct pool_svc *svc, struct space_cast *cast)
 			       .opc = POOL_OPC(POOL_TGT_QUERY),
 			       .in = &cast->in,
 			       .in_bytes = sizeof(cast->in),
-			       .timeout_s = TELL_TIMEOUT_S,
+			       .timeout_s = POOL_TELL_TIMEOUT_S,
 			       .done = space_done,
 			       .arg = cast};
 	d_rank_list_t  *ranks;
 	int             rc;
 
 	uuid_copy(cast->in.pool.b, svc->ps_rsvc.rs_uuid);
-	rc = pool_svc_ranks_in(svc, &ranks);
+	rc = cast->ranks != NULL ? d_rank_list_dup(cast->ranks, &ranks) : pool_svc_ranks_in(svc, &ranks);
 	if (rc != 0)
 		return rc;
 	for (uint32_t r = 0; cast->skipped != NULL && r < pool_map_rank_nr(svc->ps_map); r++)
@@ -291,18 +292,27 @@ space_ask(struct pool_svc *svc, struct space_cast *cast)
 	return rc;
 }
 
+/** The classes get a question of their own, because an engine may scan its objects for longer than the service waits. */
 MAY_YIELD int
-pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub)
+pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub, uint32_t *ret_widest)
 {
-	struct space_cast       cast = {.scrub = scrub};
+	struct space_cast       cast = {.scrub = scrub}, classes = {.in.asks_widest = true};
 	struct daos_pool_space *space = &cast.space;
-	int                     rc = space_ask(svc, &cast);
+	int                     rc = ret_widest != NULL ? pool_svc_ranks_in(svc, &cast.ranks) : 0;
 
+	if (rc == 0)
+		rc = space_ask(svc, &cast);
+	classes.ranks = cast.ranks;
+	if (rc == 0 && ret_widest != NULL)
+		rc = space_ask(svc, &classes);
+	d_rank_list_free(cast.ranks);
 	if (rc != 0)
 		return rc;
 	for (int m = 0; m < DAOS_MEDIA_MAX && space->ps_ntargets > 0; m++)
 		space->ps_free_mean[m] = space->ps_space.s_free[m] / space->ps_ntargets;
 	*ret_space = *space;
+	if (ret_widest != NULL)
+		*ret_widest = classes.widest;
 	return 0;
 }
 
@@ -349,7 +359,7 @@ rank_space(struct pool_svc *svc, d_rank_t rank, crt_rpc_t **ret_rpc, struct tgt_
 	if (rc != 0)
 		return rc;
 	uuid_copy(((struct pool_tgt_query_in *)rpc->cr_input)->pool.b, svc->ps_rsvc.rs_uuid);
-	rc = crt_req_set_timeout(rpc, TELL_TIMEOUT_S); /* all healing of the pool waits for the answer */
+	rc = crt_req_set_timeout(rpc, POOL_TELL_TIMEOUT_S); /* all healing of the pool waits for the answer */
 	if (rc == 0)
 		rc = dss_rpc_send(rpc);
 	out = rpc->cr_output;

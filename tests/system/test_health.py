@@ -110,6 +110,24 @@ def test_all_pools_wait_for_a_frozen_host_side_by_side():
         assert check.wait(60) == 0 and c.console('health').count('No containers in pool') == 17
 
 
+@pytest.mark.parametrize('has_shrunk', [False, True], ids=['whole', 'shrunk'])
+def test_a_query_waits_for_a_frozen_host_at_the_leader(has_shrunk):
+    """The client gives up a short attempt, hears that the leader works on it, and makes a long one.
+    A shrunken pool also asks its ranks for the classes in use."""
+    with Cluster(engines=3, targets=1) as c:
+        c.env['SWIM_SUSPECT_TIMEOUT'] = '600000'
+        c.up().pool('tank', '300MB', '--properties=rd_fac:0', '--nsvc=1' if has_shrunk else '--nsvc=3')
+        leader = c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_ldr']
+        if has_shrunk:
+            c.dmg('pool', 'drain', 'tank', f'--ranks={(leader + 2) % 3}', '--wait', check=True)
+        c.dmg('server', 'set-logmasks', 'WARN', check=True)
+        log = c.dir / 'query.log'
+        with stopped(c.engine_pid((leader + 1) % 3)):
+            says(c.daos('pool', 'query', 'tank', env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG'}), 'Pool space info')
+            assert re.findall(r'pool_query id \w+ to rank (\d+) .* bits=3 ', log.read_text()) == 3 * [str(leader)]
+            assert (c.dir / f'engine{leader}.log').read_text().count('did not report its space') == 2
+
+
 def test_the_status_waits_for_the_address_of_a_rank_that_has_returned():
     with Cluster(engines=2, targets=1) as c:
         c.up().pool('tank', '200MB', '--properties=rd_fac:0', '--nsvc=1')

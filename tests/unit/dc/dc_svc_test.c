@@ -18,12 +18,16 @@ static struct dc_svc svc;
 static _Atomic bool     replies_begun;
 static _Atomic uint64_t service_time;
 
+/** In cases about a service that waits for others. */
+static uint32_t work_s;
+
 static int
 setup(void **state)
 {
 	d_rank_t      ranks[] = {0, 1, 2};
 	d_rank_list_t list = {.rl_ranks = ranks, .rl_nr = 3};
 
+	work_s = 0;
 	dt_start(&dt, 3);
 	return dc_svc_init(&svc, &list);
 }
@@ -70,6 +74,7 @@ svc_task(tse_task_t *task)
 				   .timeout_s = *(uint32_t *)dc_task_get_args(task),
 				   .in = &in,
 				   .in_bytes = sizeof(in),
+				   .work_s = work_s,
 				   .result = result,
 				   .done = done,
 				   .arg = &x};
@@ -355,6 +360,43 @@ service_that_refuses_any_name(void **state)
 	assert_in_range(name_nr, 2, 8);
 }
 
+/* ---- a service that waits for others ---- */
+
+static void
+silent_leader_is_asked_once_more(void **state)
+{
+	work_s = 20;
+	svc.ds_silent = 0; /* shortens the first attempt */
+	dt.srv[0].silent = true;
+	assert_int_equal(svc_run(10, NULL), 0);
+	assert_int_equal(dt.srv[0].asked, 2);
+}
+
+/** Rank 0 never finishes a request, and answers only the second one. */
+static void
+stay_busy(crt_rpc_t *rpc, const struct dtx_id *op)
+{
+	keep_name(rpc, op);
+	dt.srv[0].silent = name_nr != 2;
+}
+
+static void
+busy_leader_gets_one_long_attempt(void **state)
+{
+	uint64_t start = plat_now_ns();
+
+	work_s = 1;
+	svc.ds_silent = 0;
+	svc.ds_name = stay_busy;
+	replies_begun = true;
+	dt.srv[0].rc = -DER_INPROGRESS;
+	assert_int_equal(svc_run(0, NULL), 0);
+	assert_int_equal(dt.srv[0].asked, 3);
+	assert_int_equal(dtx_id_cmp(&names[0], &names[1]), 0);
+	assert_int_not_equal(dtx_id_cmp(&names[1], &names[2]), 0);
+	assert_true(plat_now_ns() - start > (DC_SVC_AGAIN_TIMEOUT_S + work_s + 1) * NSEC_PER_SEC);
+}
+
 #define NAMED(f) cmocka_unit_test_setup_teardown(f, named_setup, teardown)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
@@ -381,6 +423,8 @@ main(void)
 		NAMED(time_is_the_services),
 		NAMED(refused_after_it_may_have_been_done),
 		NAMED(service_that_refuses_any_name),
+		NAMED(silent_leader_is_asked_once_more),
+		NAMED(busy_leader_gets_one_long_attempt),
 	};
 
 	return cmocka_run_group_tests_name("dc/svc", tests, NULL, NULL);

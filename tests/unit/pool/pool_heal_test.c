@@ -347,7 +347,7 @@ assert_says(const char *words, enum pool_next next)
 {
 	struct pool_outlook outlook;
 
-	assert_int_equal(pool_svc_outlook(sw.svc, &outlook), 0);
+	assert_int_equal(pool_svc_outlook(sw.svc, true, &outlook), 0);
 	if (strstr(outlook.text, words) == NULL)
 		fail_msg("'%s' is not in '%s'", words, outlook.text);
 	assert_int_equal(outlook.next, next);

@@ -7,6 +7,7 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_stall.h"
+#include "pool/pool_waits.h"
 
 #define ACCUSER 1u
 #define VICTIM  2u
@@ -97,7 +98,7 @@ assert_says(const char *text)
 {
 	struct pool_outlook outlook;
 
-	assert_int_equal(pool_svc_outlook(sw.svc, &outlook), 0);
+	assert_int_equal(pool_svc_outlook(sw.svc, true, &outlook), 0);
 	if (strstr(outlook.text, text) == NULL)
 		fail_msg("'%s' is not in '%s'", text, outlook.text);
 }
@@ -554,6 +555,44 @@ run_query_skips_the_whole_node(void)
 	assert_int_equal(cid, 0);
 }
 
+/** Rank 3 is still scanning its objects when the service stops waiting. */
+static void
+reply_late(d_rank_t rank, crt_rpc_t *rpc)
+{
+	reply_edit(rank, rpc);
+	if (rank == 3 && rpc->cr_opc == POOL_OPC(POOL_TGT_QUERY) && ((struct pool_tgt_query_in *)rpc->cr_input)->asks_widest)
+		((struct pool_tgt_query_out *)rpc->cr_output)->rc = -DER_TIMEDOUT;
+}
+
+static void
+run_space_does_not_depend_on_a_scan(void)
+{
+	struct daos_pool_space all, space;
+	uint64_t               begin_ns;
+	uint32_t               cid;
+
+	begin();
+	widest[1] = OC_EC_4P1G1;
+	sw.replied = reply_late;
+	assert_int_equal(pool_svc_space(sw.svc, &all, NULL, NULL), 0);
+	assert_int_equal(pool_svc_space(sw.svc, &space, NULL, &cid), 0);
+	assert_int_equal(space.ps_ntargets, all.ps_ntargets);
+	assert_int_equal(cid, OC_EC_4P1G1);
+
+	sw.ranks[4].silent = true;
+	begin_ns = plat_now_ns();
+	assert_int_equal(pool_svc_space(sw.svc, &space, NULL, &cid), 0);
+	assert_int_equal((plat_now_ns() - begin_ns) / NSEC_PER_SEC, POOL_TELL_TIMEOUT_S);
+	assert_int_equal(cid, OC_EC_4P1G1);
+	sw.ranks[4].silent = false;
+}
+
+static void
+test_space_and_classes(void **state)
+{
+	sw_run(5, 1, run_space_does_not_depend_on_a_scan);
+}
+
 static void
 test_query_without_reply(void **state)
 {
@@ -593,6 +632,7 @@ main(void)
 		cmocka_unit_test(test_shrunk_pool),
 		cmocka_unit_test(test_query_without_reply),
 		cmocka_unit_test(test_query_skips_a_node),
+		cmocka_unit_test(test_space_and_classes),
 	};
 
 	return cmocka_run_group_tests_name("pool/return", tests, NULL, NULL);
