@@ -319,6 +319,8 @@ dev_add(struct engine *eng, const uuid_t owner, const struct engine_bdev *entry,
 static int
 is_also_on(const struct bio_blob_id *id, uint64_t bytes, void *dev)
 {
+	if (id->tgt == BIO_TGT_SYS && id->role == BIO_ROLE_DATA) /* the mark of unfinished shards, which each of their disks has */
+		return 0;
 	return (id->role == BIO_ROLE_WAL || id->role == BIO_ROLE_META || id->role == BIO_ROLE_DATA) && bio_blob_exists(dev, id);
 }
 

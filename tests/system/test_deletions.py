@@ -330,6 +330,17 @@ def test_a_mark_of_unfinished_shards_erases_no_unreadable_shard_of_another_disk(
         assert has_data(c, 'used')
 
 
+def test_an_engine_starts_with_a_mark_of_unfinished_shards_on_each_disk():
+    with TwoDisks(targets=2, disk='512MiB') as c:
+        c.up()
+        unfinished, disks = c.pool('unfinished', '100MB')['uuid'], (c.dir / 'disk0', c.dir / 'second')
+        c.dmg('system', 'stop', check=True)
+        for disk in disks:
+            mark_as_unfinished(disk, unfinished)
+        c.dmg('system', 'start', check=True)
+        assert not [blob for disk in disks for blob in blobs_of(disk, unfinished) if blob[0] != SERVICE or blob[1] == 4]
+
+
 def test_the_test_of_a_pool_destroys_only_its_own_container():
     with Cluster() as c:
         c.up()
