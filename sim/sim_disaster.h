@@ -226,6 +226,8 @@ void rot_judge(bool may_have_lost_groups);
 
 /** Checks availability and the reported health while some hosts are still away. */
 void judge_outage(void);
+/** One attempt of the administrator to accept the pool's loss through @se, and to give up the dead hosts. */
+int judge_ask_to_accept(struct sim_engine *se);
 /** Checks the pool after all living hosts have returned, accepts a loss if there is one, and waits for full redundancy. */
 void judge_recovery(void);
 /** Waits until the pool has all the redundancy that its living hosts allow, and checks that all is well. */

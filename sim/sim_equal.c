@@ -357,6 +357,30 @@ left_behind(void)
 	return NULL;
 }
 
+/** Has the object only one member, which has lost it with a disk? */
+static bool
+is_lost_with_disk(const struct pool_map *map, daos_unit_oid_t oid)
+{
+	uint32_t          grp = uoid_grp(oid.id_shard);
+	struct pl_layout *lo;
+	bool              is;
+
+	SIM_CHECK(pl_obj_layout(map, oid.id_pub, &lo) == 0, "object " DF_UOID " has no place", DP_UOID(oid));
+	is = lo->grp_size == 1 && grp < lo->grp_nr && pl_group_state(lo, grp) == PL_GROUP_LOST &&
+	     sim.engines[lo->shards[grp].rank].lost_nr > 0;
+	free(lo);
+	return is;
+}
+
+/** A target must keep its old copy of a lost group until the loss is accepted. Afterwards, the copy has no excuse. */
+static void
+old_copy_release(const struct held *left)
+{
+	if (is_lost_with_disk(sim_newest_map(), left->oid))
+		sim_log("the administrator accepts the loss of object " DF_UOID ", which has an old copy: %d", DP_UOID(left->oid),
+			judge_ask_to_accept(&sim.engines[left->rank]));
+}
+
 static uint32_t
 ranks_in_service(const struct pool_map *map)
 {
@@ -483,6 +507,8 @@ sim_equal_verify(bool (*is_whole)(void))
 			  left->rank, left->tgt);
 		SIM_CHECK(psim_now() < until, "%lu s later %s", (unsigned long)(SETTLE_NS_MAX / SIM_SEC),
 			  is_whole() ? "changes are prepared still" : "a target is out of service still");
+		if (left != NULL)
+			old_copy_release(left);
 		psim_sleep_ns(SIM_SEC);
 	}
 	for (; all.destroyed_nr > 0; look_around()) {

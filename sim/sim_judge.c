@@ -293,10 +293,16 @@ accept_job(struct engine *eng, void *arg)
 	return dss_ult_execute(eng, DSS_TAG_SYS, accept_ult, arg);
 }
 
+int
+judge_ask_to_accept(struct sim_engine *se)
+{
+	return sim_engine_do(se, accept_job, NULL);
+}
+
 static const char *
 check_loss_is_accepted(void)
 {
-	int rc = sim_engine_do(&sim.engines[__builtin_ctz(hosts_running())], accept_job, NULL);
+	int rc = judge_ask_to_accept(&sim.engines[__builtin_ctz(hosts_running())]);
 
 	return rc == 0 ? NULL : complain(NULL, "the loss cannot be accepted: " DF_RC, DP_RC(rc));
 }
