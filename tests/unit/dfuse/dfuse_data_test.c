@@ -4,6 +4,7 @@
 #include <linux/fuse.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "mount_util.h"
@@ -137,12 +138,27 @@ step_truncate(struct model *m)
 	m->size = m->at;
 }
 
+/** DFUSE_AVOID=fallocate-counts-deleted-data leaves out that known defect, which a long run meets in this small pool. */
+static bool
+avoids_allocation(const struct model *m)
+{
+	struct statvfs st;
+
+	if (strcmp(getenv("DFUSE_AVOID") ?: "", "fallocate-counts-deleted-data") != 0)
+		return false;
+	succeeds(fsync(m->fd));
+	succeeds(fstatvfs(m->fd, &st));
+	return st.f_bavail * st.f_frsize < (uint64_t)m->len;
+}
+
 static void
 step_allocate(struct model *m)
 {
 	static const int modes[] = {0, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, FALLOC_FL_ZERO_RANGE};
 	int              mode = modes[rand() % ARRAY_NR(modes)];
 
+	if (!(mode & FALLOC_FL_PUNCH_HOLE) && avoids_allocation(m))
+		return;
 	succeeds(fallocate(m->fd, mode, m->at, m->len));
 	if (mode != 0)
 		memset(m->bytes + m->at, 0, m->len);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #define URING_SWITCH "/sys/module/fuse/parameters/enable_uring"
+#define MOUNT_PREFIX "/tmp/dfuse_mount_"
 
 static struct testcluster *cluster;
 static bool                with_leases;
@@ -133,7 +135,7 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 	m->d.args = *args;
 	m->d.args.leases |= with_leases && args->caching && !args->exported;
 	m->d.args.read_leases = args->caching;
-	snprintf(m->dir, sizeof(m->dir), "/tmp/dfuse_mount_XXXXXX");
+	snprintf(m->dir, sizeof(m->dir), MOUNT_PREFIX "XXXXXX");
 	assert_non_null(mkdtemp(m->dir));
 	snprintf(m->d.args.mountpoint, sizeof(m->d.args.mountpoint), "%s", m->dir);
 	m->status = -1;
@@ -152,13 +154,28 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 	assert_int_equal(m->status, -1);
 }
 
+/** A test that has failed leaves files open. The process could not close them at its exit, because it serves their mounts. */
+static void
+mounts_abort(void)
+{
+	FILE *table = setmntent("/proc/self/mounts", "r");
+
+	assert_non_null(table);
+	for (const struct mntent *entry; (entry = getmntent(table)) != NULL;)
+		if (strncmp(entry->mnt_dir, MOUNT_PREFIX, strlen(MOUNT_PREFIX)) == 0)
+			(void)umount2(entry->mnt_dir, MNT_FORCE);
+	endmntent(table);
+}
+
 void
 mount_stop(struct mount *m)
 {
 	int rc = umount2(m->dir, 0);
 
-	if (rc != 0) /* a test that failed left files open: else the process could not end */
-		umount2(m->dir, MNT_FORCE | MNT_DETACH);
+	if (rc != 0) {
+		mounts_abort();
+		umount2(m->dir, MNT_DETACH);
+	}
 	plat_thread_join(m->thread);
 	assert_int_equal(rc, 0);
 	assert_int_equal(m->status, 0);
