@@ -376,8 +376,10 @@ MAY_YIELD static void
 review(struct cont_tgt *tgt)
 {
 	tgt->reclaim.wants_all = false;
-	if (!cont_tgt_touch_all(tgt, is_wanted))
-		tgt->reclaim.wants_all = true;
+	if (cont_tgt_touch_all(tgt, is_wanted))
+		return;
+	tgt->reclaim.wants_all = true;
+	tgt->reclaim.review_from_ns = plat_now_ns() + REVIEW_PAUSE_NS;
 }
 
 /** Only a history and an unfinished review need a timer. */
@@ -412,7 +414,7 @@ agg_ult(void *arg)
 			reclaim(tgt);
 			continue;
 		}
-		if (tgt->reclaim.wants_all)
+		if (tgt->reclaim.wants_all && plat_now_ns() >= tgt->reclaim.review_from_ns)
 			review(tgt);
 		cont_tgt_expire_history(tgt);
 		if (tgt->gc)

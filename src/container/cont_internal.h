@@ -306,8 +306,11 @@ MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CH
 MAY_YIELD int cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** cont_svc_gone.c: it is being removed in @tx, and the targets were told so when the map had @told_version. */
 MAY_YIELD int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint32_t told_version) MUST_CHECK;
-/** An engine has asked for a container that does not exist. If it is known to be destroyed, the ranks will be told so again. */
-MAY_YIELD void cont_gone_recall(struct pool_svc *svc, const uuid_t cont);
+/**
+ * An engine has asked for a container that does not exist. If it is known to be destroyed, the ranks will be told so again.
+ * Returns the reply: NONEXIST, or an error after which the engine asks again.
+ */
+MAY_YIELD int cont_gone_recall(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** ds_pool_cont_ops.sweep_stray */
 MAY_YIELD void cont_gone_sweep_stray(struct pool_svc *svc);
 /** ds_pool_cont_ops.sweep */
@@ -378,6 +381,7 @@ struct cont_reclaim {
 	uint64_t         refused;     /**< Who has waited since this time or longer has waited for too many of them. */
 	bool             all_touched; /**< Each container that may have something to reclaim is dirty. */
 	bool             wants_all;   /**< ds_cont_review() was called, and the service has not yet answered for each container. */
+	uint64_t         review_from_ns; /**< An unanswered review pauses until then, because each question costs seconds. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */
@@ -423,7 +427,7 @@ MAY_YIELD int cont_iv_fetch(struct ds_pool *pool, const uuid_t cont, const uuid_
 			    struct cont_hdl_value *ret_value) MUST_CHECK;
 /**
  * Fetches a container's snapshots without a handle, and with little patience. The caller frees the epochs.
- * Errors: NONEXIST the leader says so | NO_SERVICE no replica runs | of the service's call
+ * Errors: NONEXIST of the container or the pool | NO_SERVICE no replica runs | of the service's call
  */
 MAY_YIELD int cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *ret_snaps) MUST_CHECK;
 /** Sends CONT_HISTORY_TRIM to the service, with little patience. */

@@ -765,7 +765,7 @@ cont_op_hdl_find(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = pool_losses_reply(tx, rpc, &out->losses);
 	rc = pool_tx_end(svc, tx, false, rc);
 	if (rc == -DER_NONEXIST && uuid_is_null(in->cont_hdl.b))
-		cont_gone_recall(svc, in->cont.b);
+		rc = cont_gone_recall(svc, in->cont.b);
 	if (rc != 0)
 		return rc;
 	return pool_info_fill(svc, rpc, 0, in->map_version, &version, &out->map, &out->svc_ranks, &leader, &space);

@@ -13,6 +13,7 @@
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
+#include "base/errno_map.h"
 #include "base/log.h"
 #include "container/cont_internal.h"
 #include "platform/platform.h"
@@ -118,7 +119,7 @@ check_destroyed(struct rdb_tx *tx, const uuid_t cont, bool *ret_has_note)
 }
 
 /** The ranks cannot be told here, because the target that asks has the container open. */
-MAY_YIELD void
+MAY_YIELD int
 cont_gone_recall(struct pool_svc *svc, const uuid_t cont)
 {
 	struct cont_svc *cs = svc->ps_cont;
@@ -131,9 +132,10 @@ cont_gone_recall(struct pool_svc *svc, const uuid_t cont)
 	if (rc == 0 && !has_note && (rc = pool_tx_begin(svc, true, &tx)) == 0)
 		rc = pool_tx_end(svc, tx, true, note_put(svc, tx, cont));
 	if (rc != 0)
-		return;
+		return daos_rc_ask_again(rc) ? rc : -DER_NONEXIST;
 	uuid_copy(cs->stray, cont);
 	pool_svc_sweep_anew(svc);
+	return -DER_NONEXIST;
 }
 
 /** If this fails, the target asks again. The note stays, because the copy may pass the container on meanwhile. */

@@ -351,11 +351,8 @@ connect_found(void *arg, int rc, const uuid_t uuid, const d_rank_list_t *ranks)
 	const daos_pool_connect_t *args = dc_task_get_args(task);
 	struct pool_connect_in     in = {
 		    .flags = args->flags, .bits = args->info == NULL ? 0 : args->info->pi_bits, .cred = conn->cred};
-	struct dc_svc_call call = {.opc = POOL_OPC(POOL_CONNECT),
-				   .in_bytes = sizeof(in),
-				   .work_s = in.bits & DPI_SPACE ? POOL_SURVEY_S : 0,
-				   .done = connect_done,
-				   .arg = conn};
+	/* No work_s: a copy under a new name could overtake the first one, which would then revive a disconnected handle. */
+	struct dc_svc_call call = {.opc = POOL_OPC(POOL_CONNECT), .in_bytes = sizeof(in), .done = connect_done, .arg = conn};
 
 	if (rc == 0) {
 		uuid_copy(conn->pool->dp_uuid, uuid);
