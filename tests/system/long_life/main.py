@@ -57,7 +57,7 @@ def begun(options, report):
             life.begin()
             yield life
         except BaseException:
-            report.say(f'{traceback.format_exc()}{system.logs()}')
+            report.say(f'{traceback.format_exc()}{system.logs()}{system.last_state()}')
             raise
         finally:
             life.clients.kill()

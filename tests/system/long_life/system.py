@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The installed system, whose hosts and disks change during its life."""
-import contextlib, os, pathlib, signal
+import contextlib, os, pathlib, signal, subprocess
 from cluster import bytes_of, wait_until
 from installed import Installed
 from wrong_clock import WrongClocks
@@ -91,6 +91,13 @@ class System(WrongClocks, Installed):
             return {'no_answer': result.json['error']}
         assert (status['verdict'] == 'healthy') == (not status['problems']), result
         return {problem['id']: ' '.join([problem['summary'], *problem['advice']]) for problem in status['problems']}
+
+    def last_state(self):
+        """For the report of a run that ends early. Its logs do not show whether a rebuild is stuck or slow."""
+        try:
+            return ''.join(f'\n--- dmg {line}\n{self.dmg(*line.split(), timeout=20).out}' for line in ('status', 'pool query tank'))
+        except subprocess.TimeoutExpired as error:
+            return f'\n{error}'
 
     def scrub(self):
         return self.dmg('pool', 'scrub', 'tank', '--wait', timeout=600)
