@@ -168,7 +168,12 @@ fuzz_seeds(const char *dir)
 {
 	static const char attr[24] = {1, 0, 0, 0, 0x7a, 0xa7, 5, 0xda, 8, 0, 0, 0, 0, 0, 0, 0, 16};
 	const uint8_t     head[] = {0, 1, 2};
+	const uint32_t    flags_and_mode[] = {O_RDONLY, S_IFDIR | 0755};
+	char              directory[400];
 
+	memcpy(directory, file_desc.data + 4, sizeof(directory));
+	memcpy(directory, flags_and_mode, sizeof(flags_and_mode));
+	fuzz_seed(dir, "directory", &head[1], 1, directory, sizeof(directory));
 	fuzz_seed(dir, "array", &head[0], 1, array_desc.data + 8, array_desc.glob.iov_len - 24);
 	fuzz_seed(dir, "file", &head[1], 1, file_desc.data + 4, 400);
 	fuzz_seed(dir, "attributes", &head[2], 1, attr, sizeof(attr));

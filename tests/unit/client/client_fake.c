@@ -47,7 +47,8 @@ static struct {
 } handles[64]; /* by cookie - 1 */
 static struct na_self_world *world;
 static struct client	    *client;
-static struct dc_cont	     fake_cont;
+static struct dc_pool        fake_pool;
+static struct dc_cont        fake_cont = {.dc_pool = &fake_pool};
 
 /* ---- what the rest of libdaos links with ---- */
 
@@ -175,7 +176,7 @@ dc_obj_dkey_order(const daos_key_t *dkey)
 uint32_t
 dc_pool_map_version(struct dc_pool *pool)
 {
-	abort();
+	return 1;
 }
 
 struct pool_map *
