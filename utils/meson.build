@@ -9,7 +9,7 @@ if has_server
   install_data('daos_quickstart', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x')
   install_data('prometheus/daos_alerts.yml', 'prometheus/daos_dashboard.json', install_dir: get_option('datadir') / 'daos')
 endif
-if is_variable('expat_dep')
+if is_variable('s3_text_dep')
   units += {'daos_s3@.service': 'system'}
   install_data('systemd/daos-s3.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
 endif

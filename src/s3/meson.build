@@ -2,7 +2,6 @@
 if not is_variable('libdaos_dep') or not is_variable('ctl_peer_dep')
   subdir_done()
 endif
-expat_dep = dependency('expat', version: '>=2.5')
 # Access control, forms and events: the parts that are text, and those that need a request.
 s3_access_text = files('s3_acl.c', 's3_base64.c', 's3_event.c', 's3_form_data.c', 's3_form_policy.c', 's3_load.c',
   's3_policy_cond.c', 's3_policy_keys.c', 's3_session.c')

@@ -16,6 +16,7 @@ fuzz_targets = {
   'pool_calendar': [[], [base_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],
   'backup_records': [files('../../src/control/daos/daos_link.c', '../../src/control/daos/daos_record.c'), [ctl_common_dep]],
+  'backup_files': [files('../../src/control/daos/daos_listing.c', '../../src/control/daos/daos_parity.c'), [ctl_common_dep, expat_dep]],
   'join_token': [[], [ctl_common_dep]],
   'metrics_text': [[], [ctl_common_dep]],
   'yaml_config': [files('../../src/control/server/server_config.c', '../../src/control/server/server_fabric.c'), [ctl_common_dep, na_dep]],

@@ -78,6 +78,7 @@ class TestWithData:
         fails(c.daos('cont', 'list-backups', '--from', ''), 'empty')
         for _ in range(2):
             c.daos('cont', 'backup', 'tank', 'home', '--full', '--to', place, check=True)
+        (place / '000001/backup.json.parity').unlink()
         (place / '000001/backup.json').write_text('{')
         fails(c.daos('cont', 'list-backups', '--from', place), 'damaged')
         shutil.rmtree(place / '000001')

@@ -179,6 +179,7 @@ def test_what_is_damaged_is_refused():
         for name in ('data.000000', 'objects.000000', 'times.000000', 'backup.json'):
             file = pathlib.Path(place / '000001' / name)
             good = file.read_bytes()
+            file.with_name(f'{name}.parity').unlink()  # test_backup_damage.py keeps it
             for bad in (good[:-1], b'x' + good[1:], None):
                 file.unlink() if bad is None else file.write_bytes(bad)
                 r = c.daos('cont', 'restore', 'tank', 'x', '--from', place)

@@ -189,7 +189,7 @@ def test_the_base_snapshot():
     assert 'max_snapshot' in step('at-the-limit')['notes'] and snapshots(c, 'base') == ['backup-mine', 'other']
 
     description = c.dir / 'base.backups/000001/backup.json'
-    description.write_text(json.dumps({**json.loads(description.read_text()), 'epoch': 1}))
+    description.write_text(json.dumps({k: v for k, v in json.loads(description.read_text()).items() if k != 'checksum'} | {'epoch': 1}))
     r = c.daos('cont', 'restore', 'tank', 'mixed', '--from', c.dir / 'base.backups', '-n', 2)
     assert r.rc == 1 and 'no backup 1 that fits' in r.err, r
 

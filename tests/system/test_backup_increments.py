@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Incremental backups miss no kind of change and build only on a safe base.
 Clones, restores and file copies are complete, or say that they are not."""
-import fcntl, http.server, json, os, re, shutil, signal, stat, threading
+import fcntl, json, os, re, shutil, signal, stat
 import pytest
 import cluster
 from cluster import wait_until
@@ -102,8 +102,9 @@ def test_no_backup_builds_on_one_of_an_earlier_release(c):
     (place / '000002/backup.json').write_text(json.dumps({**second, 'since': 1, 'data': {'bytes': 0, 'crc32c': []}}))
     for name in 'objects.000000', 'times.000000':
         shutil.copy(place / '000001' / name, place / '000002')
+    later_members = 'object_count', 'incomplete', 'checksum'
     for path in place.glob('*/backup.json'):
-        path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k not in ('object_count', 'incomplete')}))
+        path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k not in later_members}))
     assert 'Warning: backup 2 is an increment' in c.daos('cont', 'restore', 'tank', 'doubtful', '--from', place, check=True).err
     assert (c.mount(cont='doubtful', name='doubtful') / 'file').read_text() == 'text'
     r = backup(c, 'old')
@@ -143,12 +144,14 @@ def test_a_place_with_a_damaged_description(c):
     (m / 'file').write_text('text')
     backup(c, 'rotten')
     (place / '000001/backup.json').rename(place / 'saved')
+    (place / '000001/backup.json.parity').unlink()
     (place / '000001/backup.json').write_text('')
     assert 'use --full' in c.daos('cont', 'backup', 'tank', 'stranger', '--to', place).err
     (place / 'saved').rename(place / '000001/backup.json')
     for back, text in (0, '{"format": 1, "epo'), (0, ''), (0, '{}'), (1, '[]'):
         last = backup(c, 'rotten')['number']
         damaged = place / f'{last - back:06}/backup.json'
+        damaged.with_suffix('.json.parity').unlink()
         damaged.write_text(text)
         listed = c.daos('cont', 'list-backups', '--from', place)
         assert listed.rc != 0 and str(damaged.relative_to(place)) in listed.err and re.search(r'^ *1 ', listed.out, re.M), listed
@@ -161,50 +164,26 @@ def test_a_place_with_a_damaged_description(c):
     assert backup(c, 'rotten')['number'] == last + 2
 
 
-class Bucket(http.server.BaseHTTPRequestHandler):
-    """It has no objects, and forgets those that it gets."""
-    protocol_version = 'HTTP/1.1'
+def test_linked_containers_are_named(c):
+    def linked(response):
+        return {link['name']: link['target'][-36:] for link in response.get('linked_containers', [])}
 
-    def reply(self, status):
-        self.rfile.read(int(self.headers.get('Content-Length', 0)))
-        self.server.seen.append(self.headers)
-        self.send_response(status)
-        self.send_header('Content-Length', '0')
-        self.end_headers()
-
-    def do_GET(self):
-        self.reply(404)
-
-    def do_PUT(self):
-        self.reply(200)
-
-
-def test_temporary_credentials(c):
-    c.cont('tank', 'token')
-    with http.server.ThreadingHTTPServer(('127.0.0.1', 0), Bucket) as server:
-        server.seen = []
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        env = {'AWS_ACCESS_KEY_ID': 'id', 'AWS_SECRET_ACCESS_KEY': 'secret', 'AWS_SESSION_TOKEN': 'to/ken+' * 300 + '=',
-               'AWS_ENDPOINT_URL': f'http://127.0.0.1:{server.server_port}'}
-        c.daos('cont', 'backup', 'tank', 'token', '--to', 's3://bucket/token', env=env, check=True)
-        bad = c.daos('cont', 'backup', 'tank', 'token', '--to', 's3://bucket/token', env={**env, 'AWS_SESSION_TOKEN': 'a\r\nb'})
-        server.shutdown()
-    assert bad.rc != 0 and 'AWS_SESSION_TOKEN' in bad.err, bad
-    assert server.seen
-    for headers in server.seen:
-        assert headers['x-amz-security-token'] == env['AWS_SESSION_TOKEN'] and 'x-amz-security-token' in headers['Authorization']
-
-
-def test_the_endpoint_for_s3_alone_comes_first(c):
-    c.cont('tank', 'endpoint')
-    with http.server.ThreadingHTTPServer(('127.0.0.1', 0), Bucket) as server:
-        server.seen = []
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        env = {'AWS_ACCESS_KEY_ID': 'id', 'AWS_SECRET_ACCESS_KEY': 'secret', 'AWS_ENDPOINT_URL': '',
-               'AWS_ENDPOINT_URL_S3': f'http://127.0.0.1:{server.server_port}'}
-        r = c.daos('cont', 'backup', 'tank', 'endpoint', '--to', 's3://bucket/endpoint', env=env)
-        server.shutdown()
-    assert r.rc == 0 and server.seen, r
+    def link(label, name):
+        return c.cont('tank', label, '--path', m / name)['container_uuid']
+    m = mount_new(c, 'tree')
+    links = {'project': link('project', 'project'), 'gone': link('gone', 'gone')}
+    r = backup(c, 'tree')
+    assert linked(r) == links and "'project' is a link to another container" in r['notes'], r
+    c.daos('cont', 'destroy', '--path', m / 'gone', '--force', check=True)
+    del links['gone']
+    links['größer'] = link('later', 'größer')
+    r = backup(c, 'tree')
+    assert r['since'] == 1 and 'größer' in linked(r), r
+    r = c.daos('-j', 'cont', 'restore', 'tank', 'tree2', '--from', c.dir / 'tree.backups', check=True)
+    assert linked(r.json['response']) == links and "'größer' is a link" in r.err, r
+    c.start('follower', 'daos', 'cont', 'backup', 'tank', 'tree', '--follow', '--to', 'daos://tank/tree3')
+    wait_until('the follower names the link', lambda: "'project' is a link" in c.console('follower'))
+    c.stop('follower')
 
 
 def test_a_clone_keeps_times(c):

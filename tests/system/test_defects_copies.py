@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""The right results for the known defects of past states, backups and libraries (docs/reference/known-defects.md)."""
-import os, sys
+"""The right results for the known defects of past states and libraries (docs/reference/known-defects.md)."""
+import sys
 import pytest
 import cluster
-from cluster import Cluster, expect_right, wait_until
-from defects import attempts, outcome, paused, write_synced
-from test_s3 import Gateway
+from cluster import Cluster, expect_right
+from defects import write_synced
 
 
 @pytest.fixture(scope='module')
@@ -19,10 +18,6 @@ def c():
 def mount_new(c, label, *options):
     c.cont('tank', label, *options)
     return c.mount('tank', label, name=label)
-
-
-def has_file(c, label, name):
-    return c.daos('fs', 'get-attr', 'tank', label, '--dfs-path', f'/{name}').rc == 0
 
 
 # ---- past states ----
@@ -50,75 +45,6 @@ def test_a_rollback_restores_the_time_of_a_file(c):
     c.umount(mnt)
     c.daos('cont', 'rollback', 'tank', 'rolled', '--snap', 'then', '--evict', check=True)
     expect_right((c.mount('tank', 'rolled', name='rolled') / 'file').stat().st_mtime_ns == before, 'the file has another time')
-
-
-# ---- backups and followers ----
-
-@pytest.mark.known_defect('backup-omits-linked-containers')
-def test_a_backup_has_or_names_a_linked_container(c):
-    mnt = mount_new(c, 'tree')
-    c.cont('tank', 'project', '--path', mnt / 'project')
-    write_synced(mnt / 'project/thesis', b'text')
-    c.umount(mnt)
-    r = c.daos('cont', 'backup', 'tank', 'tree', '--to', c.dir / 'tree.backup', check=True)
-    c.daos('cont', 'destroy', 'tank', 'project', '--force', check=True)
-    c.daos('cont', 'restore', 'tank', 'tree2', '--from', c.dir / 'tree.backup', check=True)
-    names = outcome(os.listdir, c.mount('tank', 'tree2', name='tree2') / 'project')
-    expect_right('project' in r.out + r.err or names != [], 'the folder is empty, and no command has said so')
-
-
-@pytest.mark.known_defect('one-bad-bit-ends-all-backups')
-def test_a_bad_bit_in_a_deleted_file_spares_later_backups(c):
-    mnt, place, scratch = mount_new(c, 'nightly'), c.dir / 'nightly.backup', os.urandom(100_000)
-    write_synced(mnt / 'thesis', b'text')
-    write_synced(mnt / 'scratch', scratch)
-    c.daos('cont', 'backup', 'tank', 'nightly', '--to', place, check=True)
-    [part] = [path for path in place.glob('*/*') if scratch[:64] in path.read_bytes()]
-    part.write_bytes(part.read_bytes().replace(scratch[:64], bytes([scratch[0] ^ 1]) + scratch[1:64]))
-    (mnt / 'scratch').unlink()
-    is_noticed = c.daos('cont', 'backup', 'tank', 'nightly', '--to', place).rc != 0
-    c.daos('cont', 'restore', 'tank', 'morning', '--from', place)
-    expect_right(is_noticed or has_file(c, 'morning', 'thesis'), 'a backup that has succeeded restores nothing')
-
-
-@pytest.mark.known_defect('bucket-of-backups-has-no-lock')
-def test_two_backups_to_one_bucket_do_not_ruin_each_other(c):
-    gateway = Gateway(c, '--address', '127.0.0.1')
-    env = dict(zip(('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'), gateway.user('backup')), AWS_ENDPOINT_URL=gateway.url)
-    c.cont('tank', 'backups')
-    for nr in attempts():
-        slow, fast, place = f'slow{nr}', f'fast{nr}', f's3://backups/{nr}'
-        for label, file_nr in (slow, 40), (fast, 1):
-            mnt = mount_new(c, label)
-            for i in range(file_nr):
-                (mnt / f'{label}.{i}').write_text(label)
-            c.umount(mnt)
-        c.daos('cont', 'set-prop', 'tank', slow, 'max_iops:20', check=True)  # its backup takes some seconds
-        first = c.start('backup', 'daos', 'cont', 'backup', 'tank', slow, '--to', place, env=env)
-        wait_until('it has its snapshot', lambda: c.daos('-j', 'cont', 'list-snaps', 'tank', slow, check=True).json['response'])
-        with paused(first.pid):
-            c.daos('cont', 'set-prop', 'tank', slow, 'max_iops:none', check=True)
-            second = c.daos('cont', 'backup', 'tank', fast, '--to', place, env=env)
-        first.wait(120)
-        c.daos('cont', 'restore', 'tank', f'back{nr}', '--from', place, env=env)
-        expect_right(second.rc != 0 or has_file(c, f'back{nr}', f'{fast}.0'), 'a backup that has succeeded was overwritten')
-
-
-@pytest.mark.known_defect('copy-keeps-the-old-acl')
-def test_a_user_who_loses_access_loses_it_to_the_copy_too(c):
-    def has_arrived(name):
-        write_synced(mnt / name, b'x')
-        wait_until('the copy has the file', lambda: has_file(c, 'standby', name))
-    mnt = mount_new(c, 'followed')
-    c.daos('cont', 'update-acl', 'tank', 'followed', '--entry', 'A::ann@:rt', check=True)
-    c.start('follower', 'daos', 'cont', 'backup', 'tank', 'followed', '--follow', '--to', 'daos://tank/standby', '--interval', 1)
-    try:
-        has_arrived('first')
-        c.daos('cont', 'delete-acl', 'tank', 'followed', '--principal', 'u:ann@', check=True)
-        has_arrived('secret')
-        expect_right('ann@' not in c.daos('cont', 'get-acl', 'tank', 'standby', check=True).out, 'she may read the copy')
-    finally:
-        c.stop('follower')
 
 
 # ---- Python ----

@@ -358,6 +358,51 @@ def test_a_follower_ends_when_another_container_takes_the_label(sites):
     assert follower.process.wait(60) == 1 and 'another container' in a.console(follower.name)
 
 
+def test_the_copy_follows_the_changes_of_the_acl(sites):
+    def entries():
+        return {line for line in b.daos('cont', 'get-acl', 'tank', 'guarded', check=True).out.splitlines() if line.startswith('A:')}
+
+    def change(site, *entries, deleted=()):
+        for entry in entries:
+            site.daos('cont', 'update-acl', 'tank', 'guarded', '--entry', entry, check=True)
+        for user in deleted:
+            site.daos('cont', 'delete-acl', 'tank', 'guarded', '--principal', f'u:{user}@', check=True)
+    a, b = sites
+    a.daos('cont', 'create', 'tank', 'guarded', check=True)
+    change(a, 'A::ann@:rt', 'A::bob@:rwt', 'A::cat@:rt', 'A::dan@:rt')
+    follower = Follower(a, 'guarded')
+    follower.catch_up()
+    change(b, 'A::local@:rt', deleted=['cat'])
+    first = entries()
+    change(a, 'A::bob@:rt', 'A:G:new@:r', 'A::OWNER@:rwtaA', deleted=['ann'])
+    follower.catch_up()
+    second = first - {'A::ann@:rt', 'A::bob@:rwt'} | {'A::bob@:rt', 'A:G:new@:r'}
+    assert entries() == second and 'A::local@:rt' in second and 'A::cat@:rt' not in second
+    follower.kill()
+    change(a, 'A::cat@:r', deleted=['dan'])
+    follower = Follower(a, 'guarded')
+    follower.catch_up()
+    follower.kill()
+    assert entries() == second - {'A::dan@:rt'}
+    b.daos('cont', 'promote', 'tank', 'guarded', '--force', check=True)
+    assert 'daos.internal' not in b.daos('cont', 'list-attr', 'tank', 'guarded', check=True).out
+
+
+def test_the_receiver_does_not_lock_itself_out(sites):
+    a, b = sites
+    a.daos('cont', 'create', 'tank', 'narrowed', check=True)
+    a.daos('cont', 'update-acl', 'tank', 'narrowed', '--entry', 'A:G:GROUP@:rwtTaA', check=True)
+    a.daos('cont', 'delete-acl', 'tank', 'narrowed', '--principal', 'OWNER@', check=True)
+    follower = Follower(a, 'narrowed')
+    follower.catch_up()
+    for entry in 'A::OWNER@:rwtTaA', 'A:G:GROUP@:t':
+        a.daos('cont', 'update-acl', 'tank', 'narrowed', '--entry', entry, check=True)
+    follower.catch_up()
+    follower.kill()
+    assert 'A:G:GROUP@:t\n' in b.daos('cont', 'get-acl', 'tank', 'narrowed', check=True).out
+    b.daos('cont', 'promote', 'tank', 'narrowed', '--force', check=True)
+
+
 def test_mistakes_are_refused(sites):
     a, _ = sites
     a.cont('tank', 'mine')

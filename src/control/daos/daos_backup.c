@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Reads the descriptions of backups. */
+/** The descriptions of backups. */
 #include "control/daos/daos_backup.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/crc32c.h"
 #include "control/daos/daos_salvage.h"
 #include "control/daos/daos_times.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
 _Static_assert(sizeof(struct backup_object) == 40 && sizeof(struct file_time) == 24, "no padding");
+
+#define CHECKSUM "checksum"
+
+const char *const backup_stream_kinds[] = {"data", "objects", "times", NULL};
 
 uint64_t
 backup_number(const json_t *desc, const char *member)
@@ -16,56 +22,80 @@ backup_number(const json_t *desc, const char *member)
 	return (uint64_t)json_integer_value(json_object_get(desc, member));
 }
 
-/** A file is damaged unless it holds a JSON object in which @member is a positive number. */
-static enum backup_found
-read_json(struct store *store, const char *name, const char *member, json_t **ret_doc, char why[BACKUP_WHY])
+static int
+add_to_checksum(const char *text, size_t bytes, void *arg)
 {
-	void            *data = NULL;
-	size_t           bytes = 0;
-	enum store_found found = store_get(store, name, &data, &bytes, why, BACKUP_WHY);
-
-	*ret_doc = NULL;
-	if (found != STORE_FOUND)
-		return found == STORE_NONE ? BACKUP_MISSING : BACKUP_FAILED;
-	*ret_doc = json_loadb(data, bytes, 0, NULL);
-	free(data);
-	if (json_integer_value(json_object_get(*ret_doc, member)) > 0)
-		return BACKUP_FOUND;
-	snprintf(why, BACKUP_WHY, "the file %s is damaged: it is not a JSON object with a valid \"%s\"", name, member);
-	json_decref(*ret_doc);
-	*ret_doc = NULL;
-	return BACKUP_DAMAGED;
+	*(uint32_t *)arg = d_crc32c(*(uint32_t *)arg, text, bytes);
+	return 0;
 }
 
-uint32_t
-backup_latest(struct store *store, char why[BACKUP_WHY])
+/** It covers the values, and not the layout of the text. */
+static uint32_t
+checksum_of(const json_t *desc)
 {
-	json_t           *latest;
-	enum backup_found found = read_json(store, "latest", "number", &latest, why);
-	uint32_t          nr = (uint32_t)backup_number(latest, "number");
+	uint32_t crc = 0;
 
-	json_decref(latest);
-	if (found == BACKUP_MISSING || found == BACKUP_DAMAGED) /* A new backup must not get the number of one that was deleted. */
-		nr = store_highest_folder(store, "backup.json");
-	if (found == BACKUP_DAMAGED && nr != 0)
-		why[0] = '\0';
-	else if (found == BACKUP_DAMAGED)
-		snprintf(why, BACKUP_WHY,
-			 "the file latest is damaged: store {\"number\": N} in it, with the number of the last backup");
-	return nr;
+	(void)json_dump_callback(desc, add_to_checksum, &crc, JSON_COMPACT | JSON_SORT_KEYS);
+	return crc;
+}
+
+static enum part_verdict
+check_description(const char *text, size_t bytes)
+{
+	json_t           *desc = json_loadb(text, bytes, 0, NULL);
+	uint64_t          checksum = backup_number(desc, CHECKSUM);
+	enum part_verdict verdict = json_integer_value(json_object_get(desc, "format")) > 0 ? VERDICT_UNCHECKED : VERDICT_DAMAGED;
+
+	if (verdict == VERDICT_UNCHECKED && json_object_del(desc, CHECKSUM) == 0)
+		verdict = checksum == checksum_of(desc) ? VERDICT_INTACT : VERDICT_DAMAGED;
+	json_decref(desc);
+	return verdict;
+}
+
+struct part
+backup_description_part(uint32_t nr)
+{
+	struct part part = {.check_text = check_description};
+
+	snprintf(part.name, sizeof(part.name), "%06u/backup.json", nr);
+	return part;
+}
+
+bool
+backup_put_description(struct store *store, uint32_t nr, json_t *desc, char why[BACKUP_WHY])
+{
+	struct part part = backup_description_part(nr);
+	char       *text = NULL;
+	bool        is_stored;
+
+	if (json_object_set_new(desc, CHECKSUM, json_integer(checksum_of(desc))) == 0)
+		text = json_dumps(desc, JSON_INDENT(1));
+	is_stored = text != NULL && part_put(store, part.name, text, strlen(text), why, BACKUP_WHY);
+	free(text);
+	return is_stored;
 }
 
 enum backup_found
 backup_find(struct store *store, uint32_t nr, json_t **ret_desc, char why[BACKUP_WHY])
 {
-	char              name[32];
-	enum backup_found found;
+	struct part     part = backup_description_part(nr);
+	void           *text;
+	size_t          bytes = 0;
+	enum part_state state;
 
 	why[0] = '\0';
-	snprintf(name, sizeof(name), "%06u/backup.json", nr);
-	found = read_json(store, name, "format", ret_desc, why);
-	if (found != BACKUP_FOUND || backup_number(*ret_desc, "format") <= BACKUP_FORMAT_EXTENDED)
-		return found;
+	*ret_desc = NULL;
+	state = part_get(store, &part, &text, &bytes, why, BACKUP_WHY);
+	if (state == PART_FAILED || state == PART_MISSING)
+		return state == PART_FAILED ? BACKUP_FAILED : BACKUP_MISSING;
+	if (state == PART_DAMAGED) {
+		snprintf(why, BACKUP_WHY, "the file %s is damaged or missing, and cannot be repaired", part.name);
+		return BACKUP_DAMAGED;
+	}
+	*ret_desc = json_loadb(text, bytes, 0, NULL);
+	free(text);
+	if (*ret_desc != NULL && backup_number(*ret_desc, "format") <= BACKUP_FORMAT_EXTENDED)
+		return BACKUP_FOUND;
 	snprintf(why, BACKUP_WHY, "backup %u has an unknown format: a newer version of daos wrote it", nr);
 	json_decref(*ret_desc);
 	*ret_desc = NULL;
@@ -73,19 +103,29 @@ backup_find(struct store *store, uint32_t nr, json_t **ret_desc, char why[BACKUP
 }
 
 json_t *
-backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_WHY])
+backup_read(struct store *store, uint32_t nr, char why[BACKUP_WHY])
 {
 	json_t *desc;
 
-	why[0] = '\0';
-	if (nr == 0)
-		nr = backup_latest(store, why);
-	if (nr == 0)
-		return NULL;
 	if (backup_find(store, nr, &desc, why) == BACKUP_MISSING)
 		snprintf(why, BACKUP_WHY, "there is no backup %u; `daos container list-backups` shows the others", nr);
-	*ret_nr = nr;
 	return desc;
+}
+
+bool
+backup_has_parity(const json_t *desc)
+{
+	return json_object_get(desc, CHECKSUM) != NULL;
+}
+
+bool
+backup_has_valid_streams(const json_t *desc)
+{
+	if (!stream_is_valid(json_object_get(desc, "data")))
+		return false;
+	if (json_object_get(desc, "objects") == NULL)
+		return backup_number(desc, "since") != 0;
+	return stream_is_valid(json_object_get(desc, "objects")) && stream_is_valid(json_object_get(desc, "times"));
 }
 
 const char *
@@ -102,8 +142,8 @@ backup_doubt(const json_t *desc)
 	return NULL;
 }
 
-static bool
-is_base_of(const json_t *base, const json_t *later)
+bool
+backup_is_base_of(const json_t *base, const json_t *later)
 {
 	return backup_number(base, "epoch") == backup_number(later, "base_epoch") &&
 	       json_equal(json_object_get(base, "container"), json_object_get(later, "container"));
@@ -121,7 +161,7 @@ backup_chain(struct store *store, uint32_t nr, json_t *chain, char why[BACKUP_WH
 
 		if (found == BACKUP_FAILED || found == BACKUP_DAMAGED)
 			return found == BACKUP_FAILED ? -DER_IO : -DER_CSUM;
-		if (desc == NULL || (later != NULL && !is_base_of(desc, later))) {
+		if (desc == NULL || (later != NULL && !backup_is_base_of(desc, later))) {
 			snprintf(why, BACKUP_WHY, "there is no backup %u that fits the incremental backup after it", nr);
 			json_decref(desc);
 			return -DER_NONEXIST;

@@ -5,6 +5,7 @@
 #include <daos.h>
 #include <jansson.h>
 
+#include "control/daos/daos_linked.h"
 #include "control/daos/daos_stream.h"
 
 enum backup_format {
@@ -28,10 +29,16 @@ enum backup_found {
 	BACKUP_FOUND,
 };
 
+/** The members of a description that describe its streams. NULL ends the list. */
+extern const char *const backup_stream_kinds[];
+
+struct part backup_description_part(uint32_t nr);
+/** Writes the description of backup @nr, with a checksum. That backup exists from then on. */
+bool backup_put_description(struct store *store, uint32_t nr, json_t *desc, char why[BACKUP_WHY]) MUST_CHECK;
 /** Reads the description of backup @nr into @ret_desc; json_decref(). FAILED and DAMAGED come with a text in @why. */
 enum backup_found backup_find(struct store *store, uint32_t nr, json_t **ret_desc, char why[BACKUP_WHY]) MUST_CHECK;
-/** Read the description of a backup, or with @nr 0 of the latest. NULL with why[0] == 0: there is none. json_decref() */
-json_t *backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_WHY]);
+/** The same, but NULL always comes with a text in @why. */
+json_t *backup_read(struct store *store, uint32_t nr, char why[BACKUP_WHY]);
 /** Returns a number of a description, or 0 if it is missing. */
 uint64_t backup_number(const json_t *desc, const char *member);
 /**
@@ -40,16 +47,24 @@ uint64_t backup_number(const json_t *desc, const char *member);
  * CSUM one is damaged | IO
  */
 int backup_chain(struct store *store, uint32_t nr, json_t *chain, char why[BACKUP_WHY]) MUST_CHECK;
+bool backup_is_base_of(const json_t *base, const json_t *later);
+/** Earlier releases wrote no parity. */
+bool backup_has_parity(const json_t *desc);
+bool backup_has_valid_streams(const json_t *desc);
 /** Why a backup may differ from the container that it was taken of, as a static text that follows "backup N". NULL: no reason */
 const char *backup_doubt(const json_t *desc);
 
 struct backup_stats {
 	uint32_t    nr, since; /**< @since 0: everything was written */
+	uint32_t      previous;  /**< the latest backup when this one began, or 0 */
+	uint32_t      later;     /**< of a restore: a backup that the file "latest" should name; 0: none is known */
 	uint64_t    obj_nr, changed_nr, bytes;
+	bool          is_unlisted; /**< The store refuses a listing, so the files of the base were not checked. */
 	const char *notice;      /**< why more was written than what has changed; NULL: it was not */
 	const char *base_notice; /**< what the user should know about the base snapshot, or NULL */
 	const char *doubt;       /**< backup_doubt() */
-	json_t     *stalled;     /**< fs_warn_of_stalled(); owned */
+	json_t       *stalled;     /**< fs_warn_of_stalled(); owned */
+	struct linked linked;      /**< linked_clear() */
 };
 
 struct backup_args {
@@ -76,5 +91,3 @@ struct restore_args {
 /** Creates a container from a backup. @ret_name gets its UUID. */
 int backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN], struct backup_stats *stats,
 		   char why[BACKUP_WHY]) MUST_CHECK;
-/** Returns the number in the file "latest", or 0 if there is none. After an error, @why is not empty. */
-uint32_t backup_latest(struct store *store, char why[BACKUP_WHY]);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: backup, restore, list-backups. */
+#include "control/daos/daos_backup_cmd.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -7,12 +9,12 @@
 #include "base/release.h"
 #include "cli/cli_number.h"
 #include "cli/cli_text.h"
-#include "control/daos/daos_backup.h"
+#include "control/daos/daos_backup_number.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_workers.h"
 
-static int
-open_store(struct cli *cli, const char *opt, struct store **ret_store)
+int
+backup_cli_store(struct cli *cli, const char *opt, struct store **ret_store)
 {
 	char why[BACKUP_WHY];
 
@@ -27,10 +29,33 @@ fail(struct cli *cli, const char *what, const char *name, int rc, const char *wh
 	return why[0] != '\0' ? cli_fail(cli, CLI_FAILED, rc, "%s %s: %s", what, name, why) : daos_cli_error(cli, what, name, rc);
 }
 
+static void
+warn_of_recovered(const struct store *store)
+{
+	const char *name;
+	json_t     *value;
+
+	json_object_foreach(store_recovered(store), name, value)
+		fprintf(stderr,
+			"Warning: the file %s is damaged, and was read with its parity. Run `daos container verify-backup`\n",
+			name);
+}
+
 /* ---- backup ---- */
 
+static void
+name_unfinished(struct store *store, const struct backup_stats *stats)
+{
+	for (uint32_t nr = stats->previous + 1; nr < stats->nr; nr++)
+		if (backup_is_unfinished(store, nr))
+			fprintf(stderr,
+				"Note: backup %u has not finished. If no backup runs and its folder %06u has no backup.json, "
+				"delete that folder\n",
+				nr, nr);
+}
+
 static int
-report_backup(struct cli *cli, const struct backup_stats *stats)
+report_backup(struct cli *cli, const struct backup_stats *stats, json_t *links)
 {
 	char size[32];
 
@@ -38,12 +63,15 @@ report_backup(struct cli *cli, const struct backup_stats *stats)
 		fprintf(stderr, "Note: %s\n", stats->notice);
 	if (stats->base_notice != NULL)
 		fprintf(stderr, "Note: %s\n", stats->base_notice);
+	if (stats->is_unlisted)
+		fprintf(stderr, "Note: the destination refuses a listing, so a missing file of an earlier backup goes unnoticed\n");
 	if (stats->doubt != NULL)
 		return cli_fail(cli, CLI_FAILED, -DER_RF, "backup %u was written, but it %s", stats->nr, stats->doubt);
 	if (cli->json)
-		return daos_cli_json(cli, json_pack("{s:i, s:i, s:I, s:I, s:I, s:O*}", "number", stats->nr, "since", stats->since,
-						    "objects", (json_int_t)stats->obj_nr, "changed", (json_int_t)stats->changed_nr,
-						    "bytes", (json_int_t)stats->bytes, "stalled_clients", stats->stalled));
+		return daos_cli_json(cli, json_pack("{s:i, s:i, s:I, s:I, s:I, s:O*, s:O*}", "number", stats->nr, "since",
+						    stats->since, "objects", (json_int_t)stats->obj_nr, "changed",
+						    (json_int_t)stats->changed_nr, "bytes", (json_int_t)stats->bytes,
+						    "stalled_clients", stats->stalled, "linked_containers", links));
 	printf("backup %u: %llu objects, of which %llu with %s %s\n", stats->nr, (unsigned long long)stats->obj_nr,
 	       (unsigned long long)stats->changed_nr, text_ibytes(stats->bytes, size, sizeof(size)),
 	       stats->since == 0 ? "were written" : "changed since the last one");
@@ -60,20 +88,28 @@ backup_once(struct cli *cli)
 	int                 err, rc = cli_get_number(cli, "workers", 1, WORKERS_MAX, &args.worker_nr);
 
 	if (rc == CLI_OK)
-		rc = open_store(cli, "to", &args.store);
+		rc = backup_cli_store(cli, "to", &args.store);
 	if (rc != CLI_OK)
 		return rc;
 	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
 	if (rc == CLI_OK && (cli_has(cli, "snap") || cli_has(cli, "epc")))
 		rc = cont_find_snap(cli, &args.epoch);
 	if (rc == CLI_OK) {
+		json_t *links;
+
 		args.poh = s->poh;
 		args.coh = s->coh;
 		args.keeps_base = !cli_has(cli, "no-base") && !d_compat_3480b63();
 		args.salvages = cli_has(cli, "salvage");
 		args.is_full |= args.salvages;
 		err = backup_write(&args, &stats, why);
-		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats);
+		warn_of_recovered(args.store);
+		if (err == 0)
+			name_unfinished(args.store, &stats);
+		links = err != 0 ? NULL : linked_warn(&stats.linked, "The backup lacks its files, so back it up too");
+		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats, links);
+		json_decref(links);
+		linked_clear(&stats.linked);
 		json_decref(stats.stalled);
 	}
 	daos_cli_close(cli);
@@ -102,8 +138,8 @@ cont_run_backup(struct cli *cli)
 
 /* ---- restore ---- */
 
-static int
-number(struct cli *cli, uint32_t *ret_nr)
+int
+backup_cli_number(struct cli *cli, uint32_t *ret_nr)
 {
 	const char   *text = cli_get(cli, "number");
 	char         *end;
@@ -115,6 +151,24 @@ number(struct cli *cli, uint32_t *ret_nr)
 	return CLI_OK;
 }
 
+static int
+report_restore(struct cli *cli, const char *label, const char *uuid, const struct backup_stats *stats)
+{
+	json_t *links = linked_warn(&stats->linked, "The backup lacks its files. If it is lost too, restore it and link it again");
+
+	if (stats->doubt != NULL)
+		fprintf(stderr, "Warning: backup %u %s\n", stats->nr, stats->doubt);
+	if (stats->later != 0)
+		fprintf(stderr, "Warning: the file \"latest\" names backup %u, but backup %u exists too. --number chooses it\n",
+			stats->nr, stats->later);
+	if (cli->json)
+		return daos_cli_json(cli, json_pack("{s:s, s:i, s:I, s:o*}", "container_uuid", uuid, "number", stats->nr, "objects",
+						    (json_int_t)stats->obj_nr, "linked_containers", links));
+	json_decref(links);
+	printf("container %s has the %llu objects of backup %u\n", label ?: uuid, (unsigned long long)stats->obj_nr, stats->nr);
+	return CLI_OK;
+}
+
 int
 cont_run_restore(struct cli *cli)
 {
@@ -123,12 +177,12 @@ cont_run_restore(struct cli *cli)
 	struct store       *store = NULL;
 	uint32_t            nr = 0, worker_nr = WORKERS_DEFAULT;
 	char                why[BACKUP_WHY] = "", name[DAOS_PROP_MAX_LABEL_BUF_LEN] = "";
-	int                 err, rc = number(cli, &nr);
+	int                 err, rc = backup_cli_number(cli, &nr);
 
 	if (rc == CLI_OK)
 		rc = cli_get_number(cli, "workers", 1, WORKERS_MAX, &worker_nr);
 	if (rc == CLI_OK)
-		rc = open_store(cli, "from", &store);
+		rc = backup_cli_store(cli, "from", &store);
 	if (rc != CLI_OK)
 		return rc;
 	rc = daos_cli_open(cli, WANT_POOL, DAOS_PC_RW, 0);
@@ -137,16 +191,9 @@ cont_run_restore(struct cli *cli)
 		struct restore_args args = {.poh = s->poh, .store = store, .nr = nr, .label = label, .worker_nr = worker_nr};
 
 		err = backup_restore(&args, name, &stats, why);
-		if (err == 0 && stats.doubt != NULL)
-			fprintf(stderr, "Warning: backup %u %s\n", stats.nr, stats.doubt);
-		if (err != 0)
-			rc = fail(cli, "restore to pool", s->pool, err, why);
-		else if (!cli->json)
-			printf("container %s has the %llu objects of backup %u\n", label != NULL ? label : name,
-			       (unsigned long long)stats.obj_nr, stats.nr);
-		else
-			rc = daos_cli_json(cli, json_pack("{s:s, s:i, s:I}", "container_uuid", name, "number", stats.nr, "objects",
-							  (json_int_t)stats.obj_nr));
+		warn_of_recovered(store);
+		rc = err != 0 ? fail(cli, "restore to pool", s->pool, err, why) : report_restore(cli, label, name, &stats);
+		linked_clear(&stats.linked);
 	}
 	daos_cli_close(cli);
 	store_close(store);
@@ -225,7 +272,7 @@ cont_run_list_backups(struct cli *cli)
 	uint32_t      last;
 	char          why[BACKUP_WHY] = "", damage[BACKUP_WHY] = "";
 	json_t       *list;
-	int           rc = open_store(cli, "from", &store);
+	int           rc = backup_cli_store(cli, "from", &store);
 
 	if (rc != CLI_OK)
 		return rc;
@@ -234,6 +281,7 @@ cont_run_list_backups(struct cli *cli)
 	if (last == 0 && why[0] == '\0')
 		snprintf(why, sizeof(why), "there is no backup in %s, or its file \"latest\" is missing", cli_get(cli, "from"));
 	list_backups(store, last, list, damage, why);
+	warn_of_recovered(store);
 	store_close(store);
 	if (why[0] != '\0') {
 		json_decref(list);

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "base/prop_table.h"
-#include "control/daos/daos_backup.h"
+#include "control/daos/daos_backup_number.h"
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_obj_copy.h"
@@ -38,22 +38,6 @@ struct writing {
 
 /* ---- the destination ---- */
 
-/** The file "latest" can be old or lost. A damaged backup keeps its number, because somebody may still repair it. */
-static int
-choose_number(struct writing *w)
-{
-	enum backup_found found;
-
-	w->stats->nr = w->last_nr;
-	do {
-		json_t *desc;
-
-		found = backup_find(w->args->store, ++w->stats->nr, &desc, w->why);
-		json_decref(desc);
-	} while (found == BACKUP_FOUND || found == BACKUP_DAMAGED);
-	return found == BACKUP_MISSING ? 0 : -DER_IO;
-}
-
 /** Behind a damaged description, an earlier one tells whose backups the destination holds, and how new they are at least. */
 static int
 read_last(struct writing *w)
@@ -68,10 +52,13 @@ read_last(struct writing *w)
 			"the description of the last backup is damaged, so keep its files, which may have newer data" IS_FULL;
 	for (uint32_t nr = w->last_nr; w->is_last_damaged && nr > 1 && (found == BACKUP_DAMAGED || found == BACKUP_MISSING); nr--)
 		found = backup_find(w->args->store, nr - 1, &w->last, w->why);
-	return found == BACKUP_FAILED ? -DER_IO : 0;
+	if (found == BACKUP_FAILED)
+		return -DER_IO;
+	w->why[0] = '\0';
+	return 0;
 }
 
-/** Chooses the number of the new backup, and reads the description of the previous one. */
+/** Reads the description of the previous backup. */
 static int
 find_last(struct writing *w, const char *uuid)
 {
@@ -79,7 +66,7 @@ find_last(struct writing *w, const char *uuid)
 	int         rc;
 
 	w->last_nr = backup_latest(w->args->store, w->why);
-	rc = w->why[0] != '\0' ? -DER_IO : read_last(w) ?: choose_number(w);
+	rc = w->why[0] != '\0' ? -DER_IO : read_last(w);
 	if (rc != 0 || w->args->is_full)
 		return rc;
 	if (w->last == NULL && w->is_last_damaged) {
@@ -98,47 +85,56 @@ find_last(struct writing *w, const char *uuid)
 	return -DER_EXIST;
 }
 
-/** The file "id" holds the UUID after which the destination's snapshots are named. */
 static int
-find_series(struct writing *w)
+read_id(struct writing *w, char id[UUID_STR_LEN])
 {
-	char             id[UUID_STR_LEN] = "";
 	void            *data = NULL;
 	size_t           bytes = 0;
 	uuid_t           uuid;
 	enum store_found found = store_get(w->args->store, "id", &data, &bytes, w->why, BACKUP_WHY);
 
-	if (found == STORE_FOUND && bytes == sizeof(id) - 1)
+	memset(id, 0, UUID_STR_LEN);
+	if (found == STORE_FOUND && bytes == UUID_STR_LEN - 1)
 		memcpy(id, data, bytes);
 	free(data);
-	if (found == STORE_FAILED)
-		return -DER_IO;
-	if (found == STORE_NONE) {
-		uuid_generate_random(uuid);
-		uuid_unparse_lower(uuid, id);
-		if (!store_put(w->args->store, "id", id, strlen(id), w->why, BACKUP_WHY))
-			return -DER_IO;
-	} else if (uuid_parse(id, uuid) != 0) {
+	if (found != STORE_FAILED && uuid_parse(id, uuid) != 0)
 		snprintf(w->why, BACKUP_WHY, "the destination's file \"id\" does not hold a UUID: move that file away");
+	return w->why[0] == '\0' ? 0 : -DER_IO;
+}
+
+/** The file "id" holds the UUID after which the destination's snapshots are named. */
+static int
+find_series(struct writing *w)
+{
+	char            id[UUID_STR_LEN];
+	uuid_t          uuid;
+	enum store_made made;
+
+	uuid_generate_random(uuid);
+	uuid_unparse_lower(uuid, id);
+	made = store_create(w->args->store, "id", id, w->why, BACKUP_WHY);
+	if (made == STORE_NOT_MADE || (made == STORE_TAKEN && read_id(w, id) != 0))
 		return -DER_IO;
-	}
 	snprintf(w->series, sizeof(w->series), "backup-%.13s-", id);
 	return 0;
+}
+
+/** This comes just before the first write, because a bucket keeps the number even if the backup fails. */
+static int
+claim_number(struct writing *w)
+{
+	w->stats->previous = w->last_nr;
+	return backup_claim_number(w->args->store, w->last_nr, &w->stats->nr, w->why) ? 0 : -DER_IO;
 }
 
 static int
 publish_backup(struct writing *w)
 {
-	char  name[32], latest[64];
-	char *text = json_dumps(w->desc, JSON_INDENT(1));
-	bool  good;
+	struct store *store = w->args->store;
 
-	snprintf(name, sizeof(name), "%06u/backup.json", w->stats->nr);
-	snprintf(latest, sizeof(latest), "{\"number\": %u}\n", w->stats->nr);
-	good = text != NULL && store_put(w->args->store, name, text, strlen(text), w->why, BACKUP_WHY) &&
-	       store_put(w->args->store, "latest", latest, strlen(latest), w->why, BACKUP_WHY);
-	free(text);
-	return good ? 0 : -DER_IO;
+	return backup_put_description(store, w->stats->nr, w->desc, w->why) && backup_set_latest(store, w->stats->nr, w->why)
+		       ? 0
+		       : -DER_IO;
 }
 
 /* ---- the source ---- */
@@ -265,19 +261,41 @@ last_objection(const struct writing *w)
 }
 
 static bool
-chain_lacks_files(struct store *store, const json_t *chain)
+listing_lacks_files(const json_t *sizes, uint32_t nr, const json_t *desc)
 {
-	static const char *const kinds[] = {"data", "objects", "times"};
+	for (const char *const *kind = backup_stream_kinds; *kind != NULL; kind++) {
+		const json_t *stream = json_object_get(desc, *kind);
 
-	for (size_t i = 0; i < json_array_size(chain); i++) {
-		const json_t *desc = json_array_get(chain, i);
-		uint32_t      nr = (uint32_t)backup_number(desc, "number");
+		for (size_t i = 0; i < stream_part_nr(stream); i++) {
+			struct part part = stream_part(nr, *kind, stream, json_object_get(desc, "key") != NULL, i);
 
-		for (size_t k = 0; k < ARRAY_NR(kinds); k++)
-			if (stream_lacks_files(store, nr, kinds[k], json_object_get(desc, kinds[k])))
+			if (backup_number(sizes, strchr(part.name, '/') + 1) < part.bytes)
 				return true;
+		}
 	}
 	return false;
+}
+
+/** Errors: NONEXIST a file of that backup is missing, or too short | IO */
+static int
+check_files(struct writing *w, const json_t *desc)
+{
+	uint32_t         nr = (uint32_t)backup_number(desc, "number");
+	json_t          *sizes = json_object();
+	char             folder[16];
+	enum store_found found;
+	int              rc = 0;
+
+	snprintf(folder, sizeof(folder), "%06u/", nr);
+	found = store_list(w->args->store, folder, sizes, w->why, BACKUP_WHY);
+	if (found == STORE_FAILED)
+		rc = -DER_IO;
+	else if (found == STORE_NONE || json_object_get(sizes, "backup.json") == NULL) /* That file was just read. */
+		w->stats->is_unlisted = true;
+	else if (listing_lacks_files(sizes, nr, desc))
+		rc = -DER_NONEXIST;
+	json_decref(sizes);
+	return rc;
 }
 
 /** Lists the changes since the last backup, and sets stats->since. If that is not possible, stats->notice says why. */
@@ -293,8 +311,8 @@ find_changes(struct writing *w, daos_epoch_t lost_at)
 		return 0;
 	chain = json_array();
 	rc = backup_chain(w->args->store, w->last_nr, chain, w->why);
-	if (rc == 0 && chain_lacks_files(w->args->store, chain))
-		rc = -DER_NONEXIST;
+	for (size_t i = 0; rc == 0 && i < json_array_size(chain); i++)
+		rc = check_files(w, json_array_get(chain, i));
 	json_decref(chain);
 	if (rc == -DER_NONEXIST || rc == -DER_CSUM) {
 		w->why[0] = '\0';
@@ -336,7 +354,9 @@ store_record(void *arg, const struct record *record)
 {
 	struct writing *w = arg;
 
-	return stream_out_add(&w->data, record->encoded.iov_buf, record->encoded.iov_len) ? 0 : -DER_IO;
+	if (!stream_out_add(&w->data, record->encoded.iov_buf, record->encoded.iov_len))
+		return -DER_IO;
+	return linked_note(&w->stats->linked, record);
 }
 
 static int
@@ -358,7 +378,7 @@ store_record_of_full(void *arg, const struct record *record)
 	rc = end_object(w);
 	w->object = (struct backup_object){.hi = record->head.idx, .lo = record->head.nr, .off = w->data.bytes};
 	w->object.backup = w->stats->nr;
-	return rc;
+	return rc != 0 ? rc : linked_note(&w->stats->linked, record);
 }
 
 static int
@@ -448,6 +468,20 @@ check_losses(struct writing *w, uint64_t *examined)
 	return w->args->salvages ? 0 : salvage_check_source(w->args->poh, w->args->coh, w->epoch, examined, w->why, BACKUP_WHY);
 }
 
+/** A user or a second backup to the same bucket can destroy a snapshot. What was read from it since may be wrong. */
+static int
+check_snapshots(struct writing *w, int rc)
+{
+	int exists = snapshot_check(w->args->coh, w->epoch);
+
+	if (exists == 0 && w->stats->since != 0)
+		exists = snapshot_check(w->args->coh, backup_number(w->last, "epoch"));
+	if (exists != -DER_NONEXIST || w->why[0] != '\0')
+		return rc != 0 ? rc : exists;
+	snprintf(w->why, BACKUP_WHY, "its snapshot was destroyed meanwhile, perhaps by another backup to this destination");
+	return exists;
+}
+
 /** The settings are read after the snapshot was taken, so they cover all object IDs that it uses. */
 static int
 write_snapshot(struct writing *w)
@@ -467,7 +501,7 @@ write_snapshot(struct writing *w)
 	if (rc == 0 && w->last != NULL && !w->is_last_damaged && !args->is_full)
 		rc = find_changes(w, examined);
 	if (rc == 0)
-		rc = open_stream(w, "data", &w->data);
+		rc = claim_number(w) ?: open_stream(w, "data", &w->data);
 	if (rc == 0 && args->salvages)
 		rc = write_salvaged(w, export, &counts, &is_incomplete);
 	else if (rc == 0)
@@ -483,7 +517,7 @@ write_snapshot(struct writing *w)
 		rc = table_may_lack_objects(args->coh, &is_incomplete);
 	if (rc == 0)
 		rc = describe_backup(w, is_incomplete, has_open_loss);
-	return rc != 0 ? rc : publish_backup(w);
+	return check_snapshots(w, rc) ?: publish_backup(w);
 }
 
 int
@@ -510,8 +544,8 @@ backup_write(const struct backup_args *args, struct backup_stats *stats, char wh
 			 DP_RC(rc));
 	if (rc == 0)
 		keep_base(&w);
-	else if (w.epoch != args->epoch)
-		(void)!prune_unused(&w);
+	else if (w.epoch != args->epoch) /* The other snapshots of the series may be those of a second backup to the bucket. */
+		(void)daos_cont_destroy_snap(args->coh, (daos_epoch_range_t){.epr_lo = w.epoch, .epr_hi = w.epoch}, NULL);
 	if (w.rewound_to != 0)
 		stats->notice = "the container has gone back in time, so keep the earlier backups, which have newer data" IS_FULL;
 	stats->doubt = backup_doubt(w.desc);

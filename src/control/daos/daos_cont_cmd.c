@@ -832,6 +832,13 @@ static const struct cli_opt list_backups_opts[] = {
 	ENDPOINT_OPT,
 	{0},
 };
+static const struct cli_opt verify_backup_opts[] = {
+	{"from", 'f', CLI_VALUE, "LOCATION", "folder or s3://BUCKET/PREFIX that holds the backups", .required = true},
+	{"number", 'n', CLI_VALUE, "N", "verify only this backup and those that it builds on (default: all)"},
+	{"repair", 0, CLI_FLAG, NULL, "rewrite the damaged files from their parity", .whole = true},
+	ENDPOINT_OPT,
+	{0},
+};
 
 #define CONT_ARGS "<pool> <container>"
 const struct cli_cmd daos_cont_cmds[] = {
@@ -871,6 +878,8 @@ const struct cli_cmd daos_cont_cmds[] = {
 	{"restore", NULL, "Create a container from a backup", "<pool> [<label>]", 0, 2, restore_opts, .run = cont_run_restore},
 	{"list-backups", NULL, "List the backups in a folder or on an S3 server", .opts = list_backups_opts,
 	 .run = cont_run_list_backups},
+	{"verify-backup", NULL, "Read all files of backups, and find or repair damage", .opts = verify_backup_opts,
+	 .run = cont_run_verify_backup},
 	{"promote", NULL, "Make the copy of `backup --follow` a writable container", CONT_ARGS, 0, 2, promote_opts,
 	 .run = cont_run_promote},
 	{"receive", NULL, "Write the copy for `backup --follow`, which runs this command", "<pool> <label>", 2, 2,

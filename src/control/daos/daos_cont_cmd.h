@@ -43,6 +43,7 @@ int cont_run_rollback(struct cli *cli);
 int cont_run_backup(struct cli *cli);
 int cont_run_restore(struct cli *cli);
 int cont_run_list_backups(struct cli *cli);
+int cont_run_verify_backup(struct cli *cli);
 
 /* daos_follow_cmd.c, daos_receive_cmd.c and daos_promote_cmd.c */
 int cont_run_follow(struct cli *cli);

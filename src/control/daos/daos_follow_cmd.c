@@ -21,6 +21,7 @@
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_follow_metrics.h"
 #include "control/daos/daos_link.h"
+#include "control/daos/daos_linked.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_salvage.h"
 #include "control/daos/daos_series.h"
@@ -47,6 +48,7 @@ struct follower {
 	pid_t             receiver;
 	struct link      *link;
 	struct record_buf batch;
+	struct linked     linked; /**< of the present transfer */
 
 	bool                  gives_up;
 	char                  why[WHY_BYTES], printed[WHY_BYTES];
@@ -229,6 +231,8 @@ send_record(void *arg, const struct record *record)
 	struct follower *f = arg;
 	int              rc = record_append(&f->batch, record->head, &record->dkey, &record->akey, record->data.iov_buf);
 
+	if (rc == 0)
+		rc = linked_note(&f->linked, record);
 	return rc == 0 && f->batch.bytes >= BATCH_BYTES ? send_batch(f, LINK_RECORDS) : rc;
 }
 
@@ -272,6 +276,9 @@ send_objects(struct follower *f, daos_epoch_t epoch, bool has_files)
 		rc = export_run(&export, NULL);
 	}
 	delta_free(&delta);
+	if (rc == 0)
+		json_decref(linked_warn(&f->linked, "The copy lacks its files, so follow it too"));
+	linked_clear(&f->linked);
 	return rc == 0 && f->batch.bytes > 0 ? send_batch(f, LINK_RECORDS) : rc;
 }
 

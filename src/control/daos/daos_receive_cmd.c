@@ -10,6 +10,7 @@
 
 #include "base/prop_table.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_copy_acl.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_link.h"
 #include "control/daos/daos_obj_copy.h"
@@ -53,10 +54,26 @@ refuse_follower(struct receiver *r, int rc, const char *why)
 	return rc;
 }
 
+/** A user who has lost access to the source must lose it to the copy, before a snapshot there has later files. */
+static int
+follow_source_acl(struct receiver *r, const json_t *settings)
+{
+	int rc = json_equal(settings, r->settings) ? 0 : copy_acl_follow(r->copy.coh, settings);
+
+	if (rc == -DER_NO_PERM)
+		return refuse_follower(r, rc,
+				       "the source's ACL has changed, and the receiver needs the permissions 'aA' on the copy");
+	if (rc == -DER_OVERFLOW)
+		return refuse_follower(r, rc, "the copy's ACL has no room for the source's new entries: delete some there");
+	if (rc == -DER_CSUM)
+		return refuse_follower(r, rc, "the copy's attribute " COPY_ACL_ATTR " is invalid: follow into a new copy");
+	return rc;
+}
+
 /* ---- becoming the writer ---- */
 
 static int
-mark_and_label(struct receiver *r, const char *uuid)
+mark_and_label(struct receiver *r, const char *uuid, const json_t *settings)
 {
 	struct daos_prop_entry label = {.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = (char *)r->label};
 	struct cont_copy_df    state = {0};
@@ -66,7 +83,7 @@ mark_and_label(struct receiver *r, const char *uuid)
 	if (rc != 0)
 		return rc == -DER_INVAL ? refuse_follower(r, rc, "its servers run an earlier release: upgrade them") : rc;
 	uuid_copy(state.source, r->source);
-	rc = standby_state_write(coh, &state);
+	rc = standby_state_write(coh, &state) ?: copy_acl_follow(coh, settings);
 	if (rc == 0)
 		rc = daos_cont_set_prop(coh, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &label}, NULL);
 	(void)daos_cont_close(coh, NULL);
@@ -91,7 +108,7 @@ create_copy(struct receiver *r, const json_t *settings)
 	daos_prop_free(props);
 	if (rc == -DER_INVAL || rc == -DER_NOTSUPPORTED)
 		return refuse_follower(r, rc, "its pool does not accept the properties of the source, such as rd_fac");
-	return rc != 0 ? rc : daos_cont_creation_end(&creation, mark_and_label(r, creation.cc_name));
+	return rc != 0 ? rc : daos_cont_creation_end(&creation, mark_and_label(r, creation.cc_name, settings));
 }
 
 /** Reads the state of the copy, and checks that it belongs to the follower's source. */
@@ -166,7 +183,7 @@ accept_hello(struct receiver *r, json_t *hello)
 	if (obj_check_secret(r->copy.coh) == -DER_NO_PERM)
 		return refuse_follower(r, -DER_NO_PERM, "the copy is encrypted, and " SECRET_IS_WRONG " on that system");
 	uuid_copy(r->copy.state.follower, r->follower);
-	return standby_state_write(r->copy.coh, &r->copy.state);
+	return standby_state_write(r->copy.coh, &r->copy.state) ?: follow_source_acl(r, settings);
 }
 
 static void *
@@ -229,6 +246,8 @@ commit_transfer(struct receiver *r, json_t *commit)
 	bool         may_lack, is_damaged = false;
 	int          rc = json_unpack(commit, "{s:I, s:o}", "epoch", &epoch, "settings", &settings) == 0 ? 0 : -DER_PROTO;
 
+	if (rc == 0)
+		rc = follow_source_acl(r, settings);
 	if (rc == 0 && r->phase == PHASE_WRITING)
 		rc = standby_import_end(&r->importer, 0) ?: standby_snapshot(&r->copy, &snapshot);
 	if (rc == 0 && !json_equal(settings, r->settings))

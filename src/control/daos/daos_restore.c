@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/prop_table.h"
-#include "control/daos/daos_backup.h"
+#include "control/daos/daos_backup_number.h"
 #include "control/daos/daos_import.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
@@ -43,7 +43,7 @@ close_backup(struct restoring *r)
 static bool
 open_stream(struct restoring *r, const char *kind, struct stream_in *in)
 {
-	const json_t *desc = json_object_get(r->desc, kind);
+	json_t *desc = json_object_get(r->desc, kind);
 
 	return stream_in_open(in, r->args->store, (uint32_t)r->nr, kind, desc, &r->key, r->why, BACKUP_WHY);
 }
@@ -51,7 +51,7 @@ open_stream(struct restoring *r, const char *kind, struct stream_in *in)
 static int
 open_backup(struct restoring *r, uint64_t backup)
 {
-	uint32_t nr;
+	uint32_t nr = (uint32_t)backup;
 	int      rc;
 
 	if (backup == 0 || backup > UINT32_MAX)
@@ -59,7 +59,7 @@ open_backup(struct restoring *r, uint64_t backup)
 	if (r->nr == backup)
 		return 0;
 	close_backup(r);
-	r->desc = backup_read(r->args->store, (uint32_t)backup, &nr, r->why);
+	r->desc = backup_read(r->args->store, nr, r->why);
 	if (r->desc == NULL)
 		return -DER_IO;
 	r->nr = nr;
@@ -88,6 +88,14 @@ read_list(struct restoring *r, const char *kind, size_t size, void **ret_list, s
 	return rc;
 }
 
+static int
+restore_record(void *arg, const struct record *record)
+{
+	struct restoring *r = arg;
+
+	return import_record(&r->importer, record) ?: linked_note(&r->stats->linked, record);
+}
+
 /** Imports the records in a range of the open backup's data. Errors: PROTO they are not valid */
 static int
 restore_records(struct restoring *r, uint64_t off, uint64_t bytes)
@@ -107,7 +115,7 @@ restore_records(struct restoring *r, uint64_t off, uint64_t bytes)
 		memcpy(r->record.v, &head, sizeof(head));
 		if (!stream_in_read(&r->data, off + sizeof(head), r->record.v + sizeof(head), size - sizeof(head)))
 			return -DER_IO;
-		rc = record_each(r->record.v, size, import_record, &r->importer);
+		rc = record_each(r->record.v, size, restore_record, r);
 	}
 	return rc;
 }
@@ -136,8 +144,10 @@ restore_objects(struct restoring *r)
 		qsort(objects, nr, sizeof(*objects), by_place);
 	for (size_t i = 0; rc == 0 && i < nr; i++) {
 		const struct backup_object *o = &objects[i];
+		daos_obj_id_t               oid = {.hi = o->hi, .lo = o->lo};
 
-		rc = open_backup(r, o->backup) ?: import_object(&r->importer, (daos_obj_id_t){.hi = o->hi, .lo = o->lo});
+		r->stats->linked.oid = oid;
+		rc = open_backup(r, o->backup) ?: import_object(&r->importer, oid);
 		if (rc == 0)
 			rc = restore_records(r, o->off, o->bytes);
 	}
@@ -247,20 +257,35 @@ fill_container(struct restoring *r, daos_handle_t coh, const json_t *chain)
 	return rc;
 }
 
+/** The file "latest" has no checksum. If it is old or wrong, the next number usually exists too. */
+static uint32_t
+choose_latest(struct store *store, struct backup_stats *stats, char why[BACKUP_WHY])
+{
+	uint32_t    nr = backup_latest(store, why);
+	struct part next = backup_description_part(nr + 1);
+	char        ignored[BACKUP_WHY];
+
+	if (nr == 0 && why[0] == '\0')
+		snprintf(why, BACKUP_WHY, "there are no backups");
+	if (nr != 0 && store_has(store, next.name, ignored, sizeof(ignored)) == STORE_FOUND)
+		stats->later = nr + 1;
+	return nr;
+}
+
 int
 backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN], struct backup_stats *stats,
 	       char why[BACKUP_WHY])
 {
 	struct restoring r = {.args = args, .stats = stats, .why = why};
-	json_t          *chain, *desc = backup_read(args->store, args->nr, &stats->nr, why);
+	json_t          *chain, *desc;
 	daos_handle_t    coh = DAOS_HDL_INVAL;
 	int              rc;
 
-	if (desc == NULL) {
-		if (why[0] == '\0')
-			snprintf(why, BACKUP_WHY, "there are no backups");
+	why[0] = '\0';
+	stats->nr = args->nr ?: choose_latest(args->store, stats, why);
+	desc = stats->nr == 0 ? NULL : backup_read(args->store, stats->nr, why);
+	if (desc == NULL)
 		return -DER_NONEXIST;
-	}
 	stats->doubt = backup_doubt(desc);
 	chain = json_array();
 	rc = backup_chain(args->store, stats->nr, chain, why);

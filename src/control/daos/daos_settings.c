@@ -8,6 +8,7 @@
 #include "base/prop_table.h"
 #include "container/cont_copy.h"
 #include "control/daos/daos_attr.h"
+#include "control/daos/daos_copy_acl.h"
 #include "control/daos/daos_like.h"
 
 static json_t *
@@ -59,6 +60,13 @@ attr_read(daos_handle_t coh, const char *name, json_t *attrs)
 	return rc;
 }
 
+/** A follower of an earlier release does not know the second name, and sends such an attribute of its source. */
+static bool
+is_state_of_copy(const char *name)
+{
+	return strcmp(name, CONT_ATTR_COPY) == 0 || strcmp(name, COPY_ACL_ATTR) == 0;
+}
+
 static int
 attrs_read(daos_handle_t coh, json_t *attrs)
 {
@@ -67,7 +75,7 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 	int    rc = attr_list_names(&attr_ops_of_cont, coh, &names, &bytes);
 
 	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
-		if (strcmp(names + at, CONT_ATTR_COPY) != 0)
+		if (!is_state_of_copy(names + at))
 			rc = attr_read(coh, names + at, attrs);
 	free(names);
 	return rc;
@@ -143,7 +151,7 @@ settings_set_attrs(daos_handle_t coh, const json_t *settings, enum settings_attr
 			name[name_bytes] = '\0';
 		if (name == NULL || value == NULL)
 			rc = -DER_IO;
-		else if (which == SETTINGS_ALL_ATTRS || !attr_exists(coh, name))
+		else if (!is_state_of_copy(name) && (which == SETTINGS_ALL_ATTRS || !attr_exists(coh, name)))
 			rc = daos_cont_set_attr(coh, 1, (char const *const *)&name, (void const *const *)&value, &bytes, NULL);
 		free(name);
 		free(value);

@@ -8,6 +8,7 @@
 
 #include "base/errno_map.h"
 #include "base/prop_table.h"
+#include "control/daos/daos_copy_acl.h"
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
@@ -208,7 +209,7 @@ standby_promote(struct standby *copy)
 	}
 	delta_free(&delta);
 	if (rc == 0)
-		rc = daos_cont_del_attr(copy->coh, 1, &attr_name, NULL);
+		rc = daos_cont_del_attr(copy->coh, 2, (const char *const[]){CONT_ATTR_COPY, COPY_ACL_ATTR}, NULL);
 	if (rc == 0) /* a snapshot that remains only takes space */
 		(void)!series_prune(copy->coh, SERIES, 0);
 	return rc;

@@ -37,7 +37,7 @@ flush(struct stream_out *o)
 		}
 		o->filled += BACKUP_TRAILER_BYTES;
 	}
-	if (!store_put(o->store, name, o->buf, o->filled, o->why, o->why_bytes))
+	if (!part_put(o->store, name, o->buf, o->filled, o->why, o->why_bytes))
 		return false;
 	json_array_append_new(o->crcs, json_integer(d_crc32c(0, o->buf, o->filled)));
 	o->filled = 0;
@@ -77,29 +77,48 @@ stream_out_close(struct stream_out *o)
 
 /* ---- in ---- */
 
-bool
-stream_lacks_files(struct store *store, uint32_t backup, const char *kind, const json_t *desc)
+static uint64_t
+stream_bytes(const json_t *desc)
 {
-	uint64_t bytes = (uint64_t)json_integer_value(json_object_get(desc, "bytes"));
-	char     name[80];
+	return (uint64_t)json_integer_value(json_object_get(desc, "bytes"));
+}
 
-	for (size_t nr = 0; nr < json_array_size(json_object_get(desc, "crc32c")); nr++) {
-		snprintf(name, sizeof(name), "%06u/%s.%06zu", backup, kind, nr);
-		if (store_lacks(store, name, MIN_OF(bytes - nr * STREAM_PIECE_BYTES, (uint64_t)STREAM_PIECE_BYTES)))
-			return true;
-	}
-	return false;
+size_t
+stream_part_nr(const json_t *desc)
+{
+	return json_array_size(json_object_get(desc, "crc32c"));
 }
 
 bool
-stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc,
+stream_is_valid(const json_t *desc)
+{
+	uint64_t bytes = stream_bytes(desc);
+
+	return json_is_array(json_object_get(desc, "crc32c")) &&
+	       stream_part_nr(desc) == bytes / STREAM_PIECE_BYTES + (bytes % STREAM_PIECE_BYTES != 0);
+}
+
+struct part
+stream_part(uint32_t backup, const char *kind, const json_t *desc, bool is_encrypted, size_t nr)
+{
+	struct part part = {.crc = (uint32_t)json_integer_value(json_array_get(json_object_get(desc, "crc32c"), nr))};
+
+	snprintf(part.name, sizeof(part.name), "%06u/%s.%06zu", backup, kind, nr);
+	part.bytes = MIN_OF(stream_bytes(desc) - (uint64_t)nr * STREAM_PIECE_BYTES, (uint64_t)STREAM_PIECE_BYTES);
+	part.bytes += is_encrypted ? BACKUP_TRAILER_BYTES : 0;
+	return part;
+}
+
+bool
+stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, json_t *desc,
 	       const struct backup_key *key, char *why, size_t why_bytes)
 {
 	*i = (struct stream_in){.store = store, .key = key, .piece_nr = SIZE_MAX, .why = why, .why_bytes = why_bytes};
-	snprintf(i->name, sizeof(i->name), "%06u/%s", backup, kind);
-	i->crcs = json_incref(json_object_get(desc, "crc32c"));
-	i->bytes = (uint64_t)json_integer_value(json_object_get(desc, "bytes"));
-	if (!json_is_array(i->crcs) || json_array_size(i->crcs) != (i->bytes + STREAM_PIECE_BYTES - 1) / STREAM_PIECE_BYTES) {
+	i->backup = backup;
+	i->kind = kind;
+	i->desc = json_incref(desc);
+	i->bytes = stream_bytes(desc);
+	if (!stream_is_valid(desc)) {
 		snprintf(why, why_bytes, "backup %u is damaged: its description of '%s' is invalid", backup, kind);
 		return false;
 	}
@@ -109,30 +128,25 @@ stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const 
 static bool
 load(struct stream_in *i, size_t nr)
 {
-	uint64_t         plain_bytes = MIN_OF(i->bytes - (uint64_t)nr * STREAM_PIECE_BYTES, (uint64_t)STREAM_PIECE_BYTES);
-	char             name[80];
-	void            *data = NULL;
-	size_t           bytes = 0;
-	enum store_found found;
+	struct part     part;
+	void           *data;
+	size_t          bytes = 0;
+	enum part_state state;
 
 	if (nr == i->piece_nr)
 		return true;
-	snprintf(name, sizeof(name), "%s.%06zu", i->name, nr);
-	found = store_get(i->store, name, &data, &bytes, i->why, i->why_bytes);
-	if (found == STORE_NONE)
-		snprintf(i->why, i->why_bytes, "the backup is damaged: file %s is missing", name);
-	if (found != STORE_FOUND)
+	part = stream_part(i->backup, i->kind, i->desc, i->key->is_set, nr);
+	state = part_get(i->store, &part, &data, &bytes, i->why, i->why_bytes);
+	if (state == PART_FAILED)
 		return false;
-	if (bytes != plain_bytes + (i->key->is_set ? BACKUP_TRAILER_BYTES : 0) ||
-	    d_crc32c(0, data, bytes) != (uint32_t)json_integer_value(json_array_get(i->crcs, nr)) ||
-	    (i->key->is_set && !backup_decrypt(i->key, name, data, plain_bytes))) {
-		snprintf(i->why, i->why_bytes, "the backup is damaged: file %s differs from what was written", name);
+	if (data == NULL || (i->key->is_set && !backup_decrypt(i->key, part.name, data, bytes - BACKUP_TRAILER_BYTES))) {
+		snprintf(i->why, i->why_bytes, "the backup is damaged: file %s %s", part.name,
+			 state == PART_MISSING ? "is missing" : "differs from what was written");
 		free(data);
 		return false;
 	}
 	free(i->piece);
 	i->piece = data;
-	i->piece_bytes = plain_bytes;
 	i->piece_nr = nr;
 	return true;
 }
@@ -141,7 +155,8 @@ bool
 stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes)
 {
 	if (off > i->bytes || bytes > i->bytes - off) {
-		snprintf(i->why, i->why_bytes, "the backup is damaged: %s ends before byte %" PRIu64, i->name, off + bytes);
+		snprintf(i->why, i->why_bytes, "the backup is damaged: %06u/%s ends before byte %" PRIu64, i->backup, i->kind,
+			 off + bytes);
 		return false;
 	}
 	while (bytes > 0) {
@@ -160,7 +175,7 @@ stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes)
 void
 stream_in_close(struct stream_in *i)
 {
-	json_decref(i->crcs);
+	json_decref(i->desc);
 	free(i->piece);
 	*i = (struct stream_in){0};
 }

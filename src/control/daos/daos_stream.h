@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "control/daos/daos_backup_key.h"
-#include "control/daos/daos_store.h"
+#include "control/daos/daos_part.h"
 
 #define STREAM_PIECE_BYTES (16u << 20)
 
@@ -32,11 +32,11 @@ void    stream_out_close(struct stream_out *o);
 
 struct stream_in {
 	struct store *store;
-	char          name[64];
-	json_t       *crcs;
+	uint32_t      backup;
+	const char   *kind; /**< borrowed */
+	json_t       *desc;
 	uint64_t      bytes;
 	char         *piece;
-	size_t        piece_bytes;
 	size_t        piece_nr; /**< which one is in memory; SIZE_MAX: none */
 	char         *why;
 	size_t        why_bytes;
@@ -44,10 +44,14 @@ struct stream_in {
 	const struct backup_key *key; /**< borrowed */
 };
 
-/** Checks each file of a stream with store_lacks(). @desc may be NULL. */
-bool stream_lacks_files(struct store *store, uint32_t backup, const char *kind, const json_t *desc);
+/** The number of files of a stream. @desc may be NULL. */
+size_t stream_part_nr(const json_t *desc);
+/** Describes the file @nr of a stream. */
+struct part stream_part(uint32_t backup, const char *kind, const json_t *desc, bool is_encrypted, size_t nr);
+/** Does @desc have one checksum for each file? */
+bool stream_is_valid(const json_t *desc);
 /** @desc  of stream_out_end() */
-bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc,
+bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, json_t *desc,
 		    const struct backup_key *key, char *why, size_t why_bytes) MUST_CHECK;
 /** false: it is damaged, or ends before */
 bool stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
