@@ -123,6 +123,8 @@ def test_backups_between_releases():
             (m / 'file').chmod(mode)
             c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True, env=env)
         c.daos('cont', 'restore', 'tank', 'copy', '--from', c.dir / 'backup', check=True)
+        c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True)
+        assert '4 of 4 backups' in c.daos('cont', 'verify-backup', '--from', c.dir / 'backup', check=True, env=new).out
         assert (c.mount(cont='copy', name='copy') / 'file').stat().st_mode & 0o777 == 0o604
         c.umount(m)
         wait_until('the mount has closed the container', lambda: 'Done!' in c.daos('fs', 'check', 'tank', 'home').out)
