@@ -87,6 +87,12 @@ current_file(struct commit *m)
 
 /* ---- guards ---- */
 
+static int
+test_permission(struct commit *m, const struct s3_object *obj)
+{
+	return m->c->permission == NULL ? 0 : refuse_unless_ok(m, m->c->permission(m->c->arg, obj));
+}
+
 /**
  * A write on a mount changes the ETag and the age of a file, so it must conflict with the commit. A refusal comes before a restart,
  * because a file that is being written would restart every try.
@@ -95,10 +101,10 @@ current_file(struct commit *m)
 static int
 test_condition(struct commit *m, dfs_obj_t *dir, struct s3_object *obj)
 {
-	int rc = 0, depend_rc = 0;
+	int rc = test_permission(m, obj), depend_rc = 0;
 
-	if (m->c->condition == NULL)
-		return 0;
+	if (rc != 0 || m->c->condition == NULL)
+		return rc;
 	if (obj != NULL && !m->is_too_wide)
 		depend_rc = dfs_txn_depend_on_data(m->at.txn, &obj->item);
 	if (obj != NULL)
@@ -274,7 +280,7 @@ discard_older_null(struct commit *m)
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
 	m->has_used_versions = true;
-	rc = rely_on_settings(m);
+	rc = test_permission(m, &m->at.older) ?: rely_on_settings(m);
 	return rc != 0 ? rc : discard_version(m, m->at.versions, &m->at.older);
 }
 

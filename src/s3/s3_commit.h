@@ -19,8 +19,9 @@ struct s3_change {
 	const char       *version; /**< the version to delete or edit; NULL: the current one */
 
 	/* Each callback may be NULL. */
-	s3_guard_t condition; /**< sees the version that the request is about, or NULL if there is none */
-	void      *arg;       /**< of these two */
+	s3_guard_t condition;  /**< sees the version that the request is about, or NULL if there is none */
+	s3_guard_t permission; /**< runs before it, and also sees a version "null" that gives way. It must use only the metadata. */
+	void      *arg;        /**< of these two */
 	/** Adds reads or changes to the transaction, or ends it with an errno. In a deletion it runs after @condition. */
 	int (*also)(struct dfs_txn *txn, void *also_arg);
 	void *also_arg;

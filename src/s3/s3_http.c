@@ -171,6 +171,7 @@ on_end(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_RequestT
 		MHD_destroy_response(r->response);
 	json_decref(r->config);
 	json_decref(r->body_tags);
+	s3_permit_forget(r);
 	s3_bucket_put(&r->gw->pool, r->b);
 	s3_session_fini(&r->session);
 	s3_text_fini(&r->headers);

@@ -15,9 +15,10 @@
 
 /** One object or version to delete. */
 struct deletion {
-	const char *key;
-	const char *version; /**< NULL: the current object */
-	const char *etags;   /**< the condition, as in If-Match; NULL: none */
+	struct s3_req *r;
+	const char    *key;
+	const char    *version; /**< NULL: the current object */
+	const char    *etags;   /**< the condition, as in If-Match; NULL: none */
 	/* The result. */
 	bool mark;                      /**< a delete marker was made or removed */
 	char mark_id[S3_VERSION_BYTES]; /**< of one that was made */
@@ -34,6 +35,14 @@ test_etags(void *arg, const struct s3_object *obj)
 }
 
 static enum s3_code
+confirm_deletion(void *arg, const struct s3_object *obj)
+{
+	const struct deletion *d = arg;
+
+	return s3_permit_confirm(d->r, d->key, d->version, obj == NULL ? NULL : obj->meta);
+}
+
+static enum s3_code
 delete_key(struct s3_req *r, struct deletion *d)
 {
 	struct s3_change change = {
@@ -41,6 +50,7 @@ delete_key(struct s3_req *r, struct deletion *d)
 	int rc;
 
 	change.bypass_governance = s3_lock_is_bypassed(r, d->key, d->version);
+	change.permission = confirm_deletion;
 	change.client_ms = s3_lock_client_ms(r);
 	rc = s3_commit_delete(&change);
 	if (rc == ENOENT && d->etags == NULL)
@@ -55,7 +65,7 @@ delete_key(struct s3_req *r, struct deletion *d)
 static enum s3_code
 delete_object(struct s3_req *r)
 {
-	struct deletion d = {.key = r->key, .version = s3_arg(r, "versionId"), .etags = s3_header(r, "If-Match")};
+	struct deletion d = {.r = r, .key = r->key, .version = s3_arg(r, "versionId"), .etags = s3_header(r, "If-Match")};
 	enum s3_code    code;
 
 	if (d.version != NULL && d.version[0] == '\0')
@@ -102,6 +112,7 @@ static void
 delete_listed(struct s3_req *r, const struct s3_xml *x, bool quiet)
 {
 	struct deletion d = {
+		.r = r,
 		.key = s3_xml_text(x, "Key"),
 		.version = optional_text(x, "VersionId"),
 		.etags = optional_text(x, "ETag"),
@@ -115,6 +126,7 @@ delete_listed(struct s3_req *r, const struct s3_xml *x, bool quiet)
 	if (code != S3_OK || !quiet)
 		write_result(r, &d, code);
 	r->detail[0] = '\0';
+	s3_permit_forget(r);
 }
 
 struct delete_list {

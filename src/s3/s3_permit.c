@@ -11,6 +11,7 @@
  */
 #include <errno.h>
 #include <gnutls/gnutls.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "s3/s3_acl.h"
@@ -28,6 +29,17 @@ struct inquiry {
 	json_t                   *meta;    /**< of the object, after it was looked up; NULL: there is none */
 	enum s3_code              failure; /**< of that lookup */
 	json_t                   *header_tags;
+	bool                      has_read_tags; /**< of the object */
+};
+
+/** A permitted action whose test has read the tags of an object in the request's bucket. */
+struct s3_grant {
+	struct s3_grant *next;
+	const char      *action; /**< static */
+	char            *key, *version;
+	bool             only_deny, properties_elsewhere;
+	json_t          *new_tags;
+	time_t           when; /**< A slow upload must not fail a condition on the time that it had met. */
 };
 
 /** A bucket without an owner, as containers that were not made here are, belongs to all users. */
@@ -77,7 +89,10 @@ object_meta(struct inquiry *q)
 static const json_t *
 object_tags(void *arg)
 {
-	return json_object_get(object_meta(arg), "tags");
+	struct inquiry *q = arg;
+
+	q->has_read_tags = true;
+	return json_object_get(object_meta(q), "tags");
 }
 
 static const char *
@@ -115,7 +130,7 @@ describe_request(struct inquiry *q)
 	ask->listing = r->op->level == S3_BUCKET ? &r->uri : NULL;
 	ask->headers = &r->sent;
 	ask->auth = &r->auth;
-	ask->now = time(NULL);
+	ask->now = ask->now ?: time(NULL);
 	ask->token_issued = r->session.issued;
 	ask->object_tags = object_tags;
 	ask->arg = q;
@@ -172,6 +187,26 @@ decide_by_bucket(struct inquiry *q, bool only_deny)
 	return s3_fail(r, S3_ACCESS_DENIED, "Access denied: you do not own the bucket, and no policy allows you %s", action);
 }
 
+static bool
+remember_grant(const struct inquiry *q, const char *action, bool only_deny)
+{
+	const struct s3_resource *on = q->on;
+	struct s3_grant          *g;
+
+	if (!q->has_read_tags || !q->looked_up || strcmp(on->bucket, q->r->bucket) != 0)
+		return true;
+	g = malloc(sizeof(*g));
+	if (g == NULL)
+		return false;
+	*g = (struct s3_grant){.next = q->r->grants, .action = action, .only_deny = only_deny, .when = q->ask.now};
+	g->key = strdup(on->key);
+	g->version = strdup(on->version ?: "");
+	g->properties_elsewhere = q->ask.properties_elsewhere;
+	g->new_tags = json_incref((json_t *)q->ask.new_tags);
+	q->r->grants = g;
+	return g->key != NULL && g->version != NULL;
+}
+
 /** @param only_deny  permit the action if no policy says anything about it */
 static enum s3_code
 decide_inquiry(struct inquiry *q, const char *action, bool only_deny)
@@ -192,6 +227,8 @@ decide_inquiry(struct inquiry *q, const char *action, bool only_deny)
 	else
 		code = s3_fail(q->r, S3_ACCESS_DENIED, "Access denied: the policy of these temporary credentials does not allow %s",
 			       q->ask.action);
+	if (code == S3_OK && !remember_grant(q, action, only_deny))
+		code = S3_INTERNAL;
 	json_decref(q->meta);
 	json_decref(q->header_tags);
 	if (q->failure == S3_OK || q->failure == code)
@@ -254,6 +291,38 @@ s3_permit_opened(struct s3_req *r, const char *action, const struct s3_resource 
 
 	D_ASSERT(on->meta != NULL);
 	return r->object_decided ? decide_inquiry(&q, action, false) : S3_OK;
+}
+
+enum s3_code
+s3_permit_confirm(struct s3_req *r, const char *key, const char *version, const json_t *meta)
+{
+	const struct s3_resource on = {r->bucket, r->config, key, version, meta ?: json_null()};
+	enum s3_code             code = S3_OK;
+
+	for (const struct s3_grant *g = r->grants; code == S3_OK && g != NULL; g = g->next) {
+		struct inquiry q = {.r = r, .on = &on, .ask = {.new_tags = g->new_tags, .now = g->when}};
+
+		q.ask.properties_elsewhere = g->properties_elsewhere;
+		if (g->key == NULL || g->version == NULL)
+			code = S3_INTERNAL;
+		else if (strcmp(g->key, key) == 0 && strcmp(g->version, version ?: "") == 0)
+			code = decide_inquiry(&q, g->action, g->only_deny);
+	}
+	return code;
+}
+
+void
+s3_permit_forget(struct s3_req *r)
+{
+	while (r->grants != NULL) {
+		struct s3_grant *g = r->grants;
+
+		r->grants = g->next;
+		free(g->key);
+		free(g->version);
+		json_decref(g->new_tags);
+		free(g);
+	}
 }
 
 enum s3_code

@@ -140,27 +140,76 @@ s3_term_check_resource(const char *text)
 	return NULL;
 }
 
+/** The bucket's name in a resource, up to a wildcard or a variable. Its length is 0 if the text is no ARN. */
+static const char *
+bucket_in_resource(const char *text, size_t *ret_len)
+{
+	const char *name = text + (strncmp(text, S3_ARN_PREFIX, strlen(S3_ARN_PREFIX)) == 0 ? strlen(S3_ARN_PREFIX) : strlen(text));
+
+	*ret_len = strcspn(name, "/$*?");
+	return name;
+}
+
+static enum s3_match
+names_bucket(const char *text, const void *bucket)
+{
+	size_t      len;
+	const char *name = bucket_in_resource(text, &len);
+
+	return s3_match_if(len == strlen(bucket) && strncmp(name, bucket, len) == 0 && (name[len] == '/' || name[len] == '\0'));
+}
+
+/** A bucket keeps its policy when it is restored or cloned under another label, or is renamed. */
+static bool
+is_of_former_name(const char *text, const struct s3_trial *trial)
+{
+	size_t      len, i;
+	const char *name = bucket_in_resource(text, &len), *bucket = trial->ask->bucket;
+	json_t     *s;
+
+	if (trial->bucket_policy == NULL || len == 0)
+		return false;
+	if (strncmp(name, bucket, len) == 0 && (bucket[len] == '\0' || (name[len] != '/' && name[len] != '\0')))
+		return false;
+	/* An earlier release accepted one policy for several buckets. */
+	json_array_foreach(json_object_get(trial->bucket_policy, "Statement"), i, s)
+		if (s3_match_any(json_object_get(s, "Resource") ?: json_object_get(s, "NotResource"), names_bucket, bucket) ==
+		    S3_MATCH_YES)
+			return false;
+	return true;
+}
+
 struct resource_test {
 	const struct s3_trial *trial;
-	char                   arn[2048];
+	bool                   restricts; /**< A match can only take access away, so a former name of the bucket counts too. */
 };
 
 static enum s3_match
 match_resource(const char *text, const void *arg)
 {
 	const struct resource_test *t = arg;
+	const struct s3_ask        *ask = t->trial->ask;
+	const char                 *bucket = ask->bucket;
+	size_t                      len = strlen(bucket);
 	struct s3_text              pattern = {0};
+	char                        arn[2048];
 	enum s3_match               m;
 
 	if (s3_term_check_resource(text) != NULL)
 		return S3_MATCH_UNCLEAR;
-	if (strncmp(text, t->arn, strcspn(text, "$*?")) != 0) /* what comes before a variable is clear in any case */
+	if (t->restricts && is_of_former_name(text, t->trial)) {
+		bucket = bucket_in_resource(text, &len);
+		if (strcspn(bucket, "/") > len + (bucket[len] == '*')) /* the pattern does not give the whole name */
+			return S3_MATCH_UNCLEAR;
+	}
+	snprintf(arn, sizeof(arn), S3_ARN_PREFIX "%.*s%s%s", (int)len, bucket, ask->key[0] == '\0' ? "" : "/", ask->key);
+	if (strncmp(text, arn, strcspn(text, "$*?")) != 0) /* what comes before a variable is clear in any case */
 		return S3_MATCH_NO;
 	if (s3_term_check_variables(text, t->trial->variables) != NULL)
 		return S3_MATCH_UNCLEAR;
-	m = s3_term_expand(text, t->trial->ask, true, &pattern);
+	m = s3_term_expand(text, ask, true, &pattern);
 	if (m == S3_MATCH_YES)
-		m = s3_match_if(s3_policy_like(pattern.data, t->arn));
+		m = s3_match_if(s3_policy_like(pattern.data, arn));
 	s3_text_fini(&pattern);
 	return m;
 }
@@ -168,12 +217,11 @@ match_resource(const char *text, const void *arg)
 static enum s3_match
 match_resources(const json_t *s, const struct s3_trial *trial)
 {
-	const struct s3_ask *ask = trial->ask;
-	struct resource_test t = {.trial = trial};
+	const json_t        *resources = json_object_get(s, "Resource");
+	struct resource_test t = {.trial = trial, .restricts = trial->deny == (resources != NULL)};
 
-	snprintf(t.arn, sizeof(t.arn), S3_ARN_PREFIX "%s%s%s", ask->bucket, ask->key[0] == '\0' ? "" : "/", ask->key);
-	if (json_object_get(s, "Resource") != NULL)
-		return s3_match_any(json_object_get(s, "Resource"), match_resource, &t);
+	if (resources != NULL)
+		return s3_match_any(resources, match_resource, &t);
 	return s3_match_not(s3_match_any(json_object_get(s, "NotResource"), match_resource, &t));
 }
 
@@ -218,7 +266,10 @@ ask_statements(const json_t *policy, const struct s3_ask *ask, bool session)
 	size_t          i;
 
 	json_array_foreach(json_object_get(policy, "Statement"), i, s) {
-		const struct s3_trial trial = {.ask = ask, .variables = s3_term_has_variables(policy), .deny = !is_allow(s)};
+		const struct s3_trial trial = {.ask = ask,
+					       .variables = s3_term_has_variables(policy),
+					       .deny = !is_allow(s),
+					       .bucket_policy = session ? NULL : policy};
 		enum s3_match         m = match_statement(s, &trial, session);
 
 		if (trial.deny && m != S3_MATCH_NO)

@@ -57,6 +57,7 @@ struct s3_trial {
 	const struct s3_ask *ask;
 	bool                 variables; /**< the policy's Version has them */
 	bool                 deny;
+	const json_t        *bucket_policy; /**< NULL: it is a session policy */
 };
 
 /* ---- s3_policy.c ---- */

@@ -92,6 +92,7 @@ struct s3_req {
 	struct s3_user         user;
 	struct s3_session      session;        /**< of temporary credentials; else zeroed */
 	bool                   object_decided; /**< the permission rests on the ACL or the tags of the object */
+	struct s3_grant       *grants;         /**< see s3_permit_confirm() */
 	json_t                *body_tags;      /**< that PutObjectTagging sets */
 	struct s3_form        *form;           /**< of S3_FORM */
 	uint64_t               received_bytes; /**< of the body, with all framing */
@@ -175,6 +176,13 @@ enum s3_code s3_permit_body(struct s3_req *r) MUST_CHECK;
  * because the key may have got another object in between.
  */
 enum s3_code s3_permit_opened(struct s3_req *r, const char *action, const struct s3_resource *on) MUST_CHECK;
+/**
+ * A permission that rests on an object's tags is remembered in r->grants. A change must call this within its transaction,
+ * because the key may have got other tags or another object since. @meta is that of the version that it has found, or NULL.
+ */
+enum s3_code s3_permit_confirm(struct s3_req *r, const char *key, const char *version, const json_t *meta) MUST_CHECK;
+/** Empties r->grants. */
+void s3_permit_forget(struct s3_req *r);
 /** Do the settings in @config allow the canned ACL @acl? ACL_NOT_SUPPORTED | ACCESS_DENIED */
 enum s3_code s3_permit_acl(struct s3_req *r, const json_t *config, const char *acl) MUST_CHECK;
 

@@ -118,12 +118,24 @@ test_headers(void *arg, const struct s3_object *obj)
 	return s3_header(arg, "If-Match") == NULL ? S3_OK : S3_NO_SUCH_KEY;
 }
 
+static enum s3_code
+confirm_permission(void *arg, const struct s3_object *obj)
+{
+	struct s3_req *r = arg;
+
+	return s3_permit_confirm(r, r->key, NULL, obj == NULL ? NULL : obj->meta);
+}
+
 struct s3_change
 s3_store_change(struct s3_req *r)
 {
 	bool is_conditional = s3_header(r, "If-None-Match") != NULL || s3_header(r, "If-Match") != NULL;
 
-	return (struct s3_change){.b = r->b, .key = r->key, .condition = is_conditional ? test_headers : NULL, .arg = r};
+	return (struct s3_change){.b = r->b,
+				  .key = r->key,
+				  .condition = is_conditional ? test_headers : NULL,
+				  .permission = confirm_permission,
+				  .arg = r};
 }
 
 enum s3_code

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of the S3 gateway (docs/reference/known-defects.md)."""
-import base64, concurrent.futures, contextlib, hashlib, json, os, signal
+import base64, concurrent.futures, contextlib, hashlib, json, os, re, signal, threading
 import pytest
 import cluster
 from cluster import Cluster, expect_right, store
 from defects import outcome, write_synced
-from s3_http import Connection
+from s3_http import Connection, part_list
 from test_full_metadata import fill
 from test_s3 import Gateway
 from test_s3_serving import Receiver
@@ -141,7 +141,6 @@ def test_a_new_user_does_not_get_the_buckets_of_a_namesake(c, connect):
     expect_right(connect(c.gateway.user('chris')).send('GET', '/diary/key').body != b'private', 'the new user reads the bucket')
 
 
-@pytest.mark.known_defect('tag-condition-is-tested-early')
 def test_a_condition_on_tags_holds_for_the_object_that_is_replaced(ann, bob):
     ann.make_bucket('tagged')
     set_policy(ann, 'tagged', {'Effect': 'Allow', 'Action': 's3:PutObject',
@@ -151,19 +150,98 @@ def test_a_condition_on_tags_holds_for_the_object_that_is_replaced(ann, bob):
     assert bob.http.sock.recv(100).startswith(b'HTTP/1.1 100')
     ann.must('PUT', '/tagged/key', b'final', {'x-amz-tagging': 'state=final'})
     bob.http.send(b'x')
-    bob.reply()
-    expect_right(ann.must('GET', '/tagged/key').body == b'final', 'a user has replaced an object against the policy')
+    assert bob.reply().status == 403 and ann.must('GET', '/tagged/key').body == b'final'
+    ann.must('PUT', '/tagged/key', b'draft', {'x-amz-tagging': 'state=draft'})
+    bob.must('PUT', '/tagged/key', b'allowed')
 
 
-@pytest.mark.known_defect('restored-bucket-loses-its-deny')
+def test_a_condition_on_tags_holds_for_the_null_version_that_gives_way(ann):
+    ann.make_bucket('held')
+    ann.must('PUT', '/held/key', b'held', {'x-amz-tagging': 'hold=true'})
+    ann.set_versioning('held', 'Enabled')
+    ann.must('PUT', '/held/key', b'newer')
+    ann.set_versioning('held', 'Suspended')
+    set_policy(ann, 'held', {'Effect': 'Deny', 'Action': ['s3:PutObject', 's3:DeleteObject'],
+                             'Condition': {'StringEquals': {'s3:ExistingObjectTag/hold': 'true'}}})
+    assert [ann.send(method, '/held/key').status for method in ('PUT', 'DELETE')] == [403, 403]
+    assert ann.must('GET', '/held/key', versionId='null').body == b'held'
+
+
+def complete_over_a_final_object(ann, bucket, condition):
+    """Returns what the key holds after an upload that began while it was free."""
+    ann.make_bucket(bucket)
+    set_policy(ann, bucket, {'Effect': 'Deny', 'Action': 's3:PutObject',
+                             'Condition': {'StringEquals': {'s3:ExistingObjectTag/state': 'final'}, **condition}})
+    upload = re.search('<UploadId>(.*?)<', ann.must('POST', f'/{bucket}/key', uploads='').body.decode())[1]
+    etag = ann.must('PUT', f'/{bucket}/key', b'draft', partNumber='1', uploadId=upload).headers['ETag']
+    ann.must('PUT', f'/{bucket}/key', b'final', {'x-amz-tagging': 'state=final'})
+    ann.send('POST', f'/{bucket}/key', part_list({1: etag}), uploadId=upload)
+    return ann.must('GET', f'/{bucket}/key').body
+
+
+@pytest.mark.known_defect('upload-evades-a-combined-deny')
+def test_a_deny_on_old_and_new_tags_holds_for_a_multipart_upload(ann):
+    assert complete_over_a_final_object(ann, 'simple', {}) == b'final'
+    combined = {'StringNotEquals': {'s3:RequestObjectTag/state': 'final'}}
+    expect_right(complete_over_a_final_object(ann, 'combined', combined) == b'final', 'the upload has replaced the object')
+
+
+def test_a_condition_on_tags_holds_for_the_object_that_is_deleted(ann, bob):
+    def delete_drafts():
+        statuses = set()
+        while not is_done.is_set():
+            statuses.add(bob.send('DELETE', '/raced/key').status)
+        return statuses
+    ann.make_bucket('raced')
+    set_policy(ann, 'raced', {'Effect': 'Allow', 'Action': 's3:DeleteObject',
+                              'Condition': {'StringEquals': {'s3:ExistingObjectTag/state': 'draft'}}})
+    is_done = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        deleter = pool.submit(delete_drafts)
+        try:
+            for _ in range(300):
+                for state in 'draft', 'final':
+                    ann.must('PUT', '/raced/key', b'', {'x-amz-tagging': f'state={state}'})
+                ann.must('HEAD', '/raced/key')
+        finally:
+            is_done.set()
+    assert deleter.result() == {204, 403}
+
+
 def test_a_deny_applies_to_a_bucket_that_was_restored_under_another_label(c, ann):
     ann.make_bucket('archive')
     ann.must('PUT', '/archive/key', b'kept')
     set_policy(ann, 'archive', {'Effect': 'Deny', 'Action': 's3:DeleteObject'})
     assert ann.send('DELETE', '/archive/key').status == 403
     c.daos('cont', 'backup', 'tank', 'archive', '--to', c.dir / 'backup', check=True)
-    warning = c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True).err
-    expect_right('policy' in warning or ann.send('DELETE', '/restored/key').status == 403, 'the Deny has no effect')
+    c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True)
+    assert ann.send('DELETE', '/restored/key').status == 403
+    ann.must('DELETE', '/restored', policy='')
+    ann.must('DELETE', '/restored/key')
+
+
+def test_a_renamed_bucket_keeps_its_restrictions_and_grants_no_more(c, ann, bob):
+    ann.make_bucket('former')
+    for key in 'open', 'denied', 'excepted':
+        ann.must('PUT', f'/former/{key}', b'text')
+    rules = [{'Effect': 'Allow', 'Action': 's3:GetObject', 'NotResource': 'arn:aws:s3:::former/excepted'},
+             {'Effect': 'Deny', 'Action': 's3:GetObject', 'Resource': 'arn:aws:s3:::form*/denied'},
+             {'Effect': 'Allow', 'Action': 's3:PutObject', 'Resource': 'arn:aws:s3:::former/*'}]
+    ann.must('PUT', '/former', json.dumps({'Statement': [{'Principal': 'bob', **rule} for rule in rules]}).encode(), policy='')
+    for label in 'former2', 'other':
+        c.daos('cont', 'clone', '--src', 'daos://tank/former', '--dst', f'daos://tank/{label}', check=True)
+        assert [bob.send('GET', f'/{label}/{key}').status for key in ('open', 'denied', 'excepted')] == [200, 403, 403]
+        assert bob.send('PUT', f'/{label}/new', b'').status == 403
+
+
+@pytest.mark.known_defect('renamed-bucket-loses-a-pattern')
+def test_a_deny_with_a_leading_wildcard_applies_to_a_renamed_bucket(c, ann):
+    ann.make_bucket('app-prod')
+    ann.must('PUT', '/app-prod/key', b'kept')
+    set_policy(ann, 'app-prod', {'Effect': 'Deny', 'Action': 's3:DeleteObject', 'Resource': 'arn:aws:s3:::*-prod/*'})
+    assert ann.send('DELETE', '/app-prod/key').status == 403
+    c.daos('cont', 'clone', '--src', 'daos://tank/app-prod', '--dst', 'daos://tank/app-copy', check=True)
+    expect_right(ann.send('DELETE', '/app-copy/key').status == 403, 'the Deny has no effect')
 
 
 # ---- several gateways ----
