@@ -157,7 +157,7 @@ struct engine {
 	struct engine_watch *watch;   /**< of xstream 1 */
 	struct engine_stall          stall;
 	_Atomic bool                 is_set_up;
-	bool                 cut_off; /**< a ULT of xstream 1 asks whether we are a member */
+	bool cut_off; /**< a ULT of xstream 1 asks whether we are a member, until the service has answered */
 };
 
 /* engine_device.c */

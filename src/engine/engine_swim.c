@@ -2,12 +2,13 @@
 /**
  * Watching the other engines: SWIM runs on the monitoring xstream, whose context carries nothing else.
  *
- * What it finds goes to daos_server as an event: it decides who is a member. A report that no second
- * host confirms is repeated for as long as the rank seems dead. An engine that has lost
- * sight of more than half of the group is likely the one that is cut off: it accuses nobody, but asks
- * its server now and then whether it is a member still. One that the system has excluded is told so
- * in the answer; it ends itself, to be started and joined anew by its server, since the others have
- * gone on without it. A dead rank that self_heal keeps in the system is reported again when it answers.
+ * What it finds goes to daos_server as an event: it decides who is a member. A report that no second host confirms is repeated
+ * for as long as the rank seems dead. An engine that has lost sight of more than half of the group is likely the one that is
+ * cut off: it accuses nobody, but asks its server now and then whether it is a member still. One that the system has excluded
+ * is told so in the answer; it ends itself, to be started and joined anew by its server, since the others have gone on without
+ * it. An engine whose report got no answer asks in the same way: it may be on the side of a split that the service has
+ * excluded, and the other side then ignores its pings for ever. A dead rank that self_heal keeps in the system is reported
+ * again when it answers.
  */
 #define D_LOGFAC LOG_FAC_SWIM
 #include <signal.h>
@@ -31,6 +32,22 @@ struct death {
 	uint64_t       incarnation;
 };
 
+/** Do we see half of the group, or are we cut off? On the monitoring xstream. */
+static bool
+majority_seen(struct engine *eng)
+{
+	d_rank_list_t *ranks;
+	uint32_t       alive = 0, nr;
+
+	if (crt_group_ranks(dss_crt(eng), &ranks) != 0)
+		return false;
+	nr = ranks->rl_nr;
+	for (uint32_t i = 0; i < nr; i++)
+		alive += crt_swim_status(dss_crt(eng), ranks->rl_ranks[i]) != SWIM_DEAD; /* self, too */
+	d_rank_list_free(ranks);
+	return alive * 2 >= nr;
+}
+
 /** @rank CRT_NO_RANK: only ask whether we are a member. */
 MAY_YIELD static int
 rank_report(struct engine *eng, d_rank_t rank, uint64_t incarnation, bool is_alive)
@@ -41,6 +58,8 @@ rank_report(struct engine *eng, d_rank_t rank, uint64_t incarnation, bool is_ali
 
 	if (rank != CRT_NO_RANK)
 		snprintf(msg, sizeof(msg), "SWIM marked rank %u as %s", rank, is_alive ? "alive" : "dead");
+	else if (majority_seen(eng))
+		snprintf(msg, sizeof(msg), "it asks whether it is still a member");
 	req.id = is_alive ? "swim_rank_alive" : "swim_rank_dead";
 	req.rank = rank;
 	req.msg = msg;
@@ -58,35 +77,47 @@ rank_report(struct engine *eng, d_rank_t rank, uint64_t incarnation, bool is_ali
 	return rc;
 }
 
-/** Do we see half of the group, or are we cut off? On the monitoring xstream. */
 static bool
-majority_seen(struct engine *eng)
+is_answer(int rc)
 {
-	d_rank_list_t *ranks;
-	uint32_t       alive = 0, nr;
-
-	if (crt_group_ranks(dss_crt(eng), &ranks) != 0)
-		return false;
-	nr = ranks->rl_nr;
-	for (uint32_t i = 0; i < nr; i++)
-		alive += crt_swim_status(dss_crt(eng), ranks->rl_ranks[i]) != SWIM_DEAD; /* self, too */
-	d_rank_list_free(ranks);
-	return alive * 2 >= nr;
+	return rc == 0 || rc == -DER_AGAIN || rc == -DER_EXCLUDED;
 }
 
 MAY_YIELD static void
 cut_off_ult(void *arg)
 {
 	struct engine *eng = arg;
+	int            rc = -DER_UNREACH;
 
-	for (uint32_t i = 0; !majority_seen(eng); i++) {
+	for (uint32_t i = 0; !is_answer(rc) || !majority_seen(eng); i++) {
 		if (atomic_load(&eng->state) != ENGINE_RUNNING)
 			break;
-		if (i % CUT_OFF_ASK_PERIODS == 0 && rank_report(eng, CRT_NO_RANK, 0, false) == -DER_EXCLUDED)
+		if (i % CUT_OFF_ASK_PERIODS == 0 && (rc = rank_report(eng, CRT_NO_RANK, 0, false)) == -DER_EXCLUDED)
 			break;
 		ult_sleep_ns(NSEC_PER_SEC);
 	}
 	eng->cut_off = false;
+}
+
+static void
+cut_off_begin(struct engine *eng)
+{
+	if (!eng->cut_off && ult_create(NULL, ULT_POOL_GENERIC, cut_off_ult, eng, 0, NULL) == 0)
+		eng->cut_off = true;
+}
+
+/**
+ * Returns whether the report needs no repetition. While the service does not answer, one ULT asks for all reports, because each
+ * request occupies a thread of the server.
+ */
+MAY_YIELD static bool
+death_report(const struct death *d)
+{
+	int rc = rank_report(d->eng, d->rank, d->incarnation, false);
+
+	if (!is_answer(rc) && atomic_load(&d->eng->state) == ENGINE_RUNNING)
+		cut_off_begin(d->eng);
+	return rc == 0 || rc == -DER_EXCLUDED;
 }
 
 /** A rank that has left the group does not count as dead either, so that ends the wait too. */
@@ -113,8 +144,7 @@ death_ult(void *arg)
 	for (uint32_t i = 0; atomic_load(&d.eng->state) == ENGINE_RUNNING; i++) {
 		if (i > 0 && crt_swim_status(dss_crt(d.eng), d.rank) != SWIM_DEAD)
 			break;
-		if (i % REPEAT_PERIODS == 0 && (i == 0 || majority_seen(d.eng)) &&
-		    rank_report(d.eng, d.rank, d.incarnation, false) != -DER_AGAIN)
+		if (i % REPEAT_PERIODS == 0 && (i == 0 || (!d.eng->cut_off && majority_seen(d.eng))) && death_report(&d))
 			break;
 		ult_sleep_ns(NSEC_PER_SEC);
 	}
@@ -142,8 +172,7 @@ on_status(struct crt *crt, d_rank_t rank, enum swim_status status, uint64_t inca
 	if (eng->drpc_dir[0] == '\0')
 		return;
 	if (cut_off) {
-		if (!eng->cut_off && ult_create(NULL, ULT_POOL_GENERIC, cut_off_ult, eng, 0, NULL) == 0)
-			eng->cut_off = true;
+		cut_off_begin(eng);
 		return;
 	}
 	d = malloc(sizeof(*d));

@@ -258,3 +258,27 @@ def test_an_unsigned_transfer_gives_way_to_a_detour():
         write_all()
         with excluding(c, 0), dropping(CLIENTS, f'ip saddr {c.address_of(host)} {FABRIC}'):
             write_all()
+
+
+def test_the_excluded_half_returns_after_a_split():
+    """Each half sees half of the ranks, so neither takes itself for cut off. Only one reaches the management service."""
+    def have_reported(hosts, ranks):
+        return all(f'SWIM marked rank {rank} as dead' in c.console(f'server{host}') for host in hosts for rank in ranks)
+
+    def excluded():
+        consoles = ''.join(c.console(f'server{host}') for host in HOSTS)
+        return tuple(sorted(map(int, re.findall(r'rank (\d) does not answer rank \d, and is excluded', consoles))))
+
+    def members():
+        return [member['state'] for member in c.dmg('-j', 'system', 'query', check=True).json['response']['members']]
+    with System(hosts=len(HOSTS)) as c:
+        c.up()
+        halves, joins = ((0, 1), (2, 3)), sum(c.join_nr())
+        with contextlib.ExitStack() as faults:
+            for own, other in halves, halves[::-1]:
+                for host in own:
+                    faults.enter_context(dropping(host, 'ip saddr { %s }' % ', '.join(map(c.address_of, other))))
+            wait_until('a half is excluded', lambda: excluded() in halves, 120)
+            kept = set(HOSTS) - set(excluded())
+            wait_until('its reports have failed', lambda: have_reported(excluded(), kept), 120)
+        wait_until('both have joined again', lambda: sum(c.join_nr()) == joins + 2 and members() == ['Joined'] * 4, 90)
