@@ -23,8 +23,9 @@
 #include "engine/engine_internal.h"
 #include "platform/platform_time.h"
 
-#define CUT_OFF_ASK_PERIODS 8 /* of a second: how often to ask whether we are a member */
-#define REPEAT_PERIODS      4 /* of a second: the pause before an unconfirmed report is repeated */
+#define CUT_OFF_ASK_PERIODS 8  /* of a second: how often to ask whether we are a member */
+#define SPARING_PERIODS_MAX 45 /* of a second: the longest pause between those questions */
+#define REPEAT_PERIODS      4  /* of a second: the pause before an unconfirmed report is repeated */
 
 struct death {
 	struct engine *eng;
@@ -83,17 +84,35 @@ is_answer(int rc)
 	return rc == 0 || rc == -DER_AGAIN || rc == -DER_EXCLUDED;
 }
 
+/**
+ * An unanswered question occupies the server's only thread for upcalls. An engine that sees a majority may be serving clients
+ * during an outage of the service, so it leaves that thread free most of the time.
+ */
+static uint32_t
+periods_between_asks(struct engine *eng, uint64_t asked_ns)
+{
+	uint64_t periods = majority_seen(eng) ? 4 * (plat_now_ns() - asked_ns) / NSEC_PER_SEC : 0;
+
+	return (uint32_t)MIN_OF(MAX_OF(periods, (uint64_t)CUT_OFF_ASK_PERIODS), (uint64_t)SPARING_PERIODS_MAX);
+}
+
 MAY_YIELD static void
 cut_off_ult(void *arg)
 {
 	struct engine *eng = arg;
 	int            rc = -DER_UNREACH;
 
-	for (uint32_t i = 0; !is_answer(rc) || !majority_seen(eng); i++) {
+	for (uint32_t i = 0, next = 0; !is_answer(rc) || !majority_seen(eng); i++) {
 		if (atomic_load(&eng->state) != ENGINE_RUNNING)
 			break;
-		if (i % CUT_OFF_ASK_PERIODS == 0 && (rc = rank_report(eng, CRT_NO_RANK, 0, false)) == -DER_EXCLUDED)
-			break;
+		if (i == next) {
+			uint64_t asked_ns = plat_now_ns();
+
+			rc = rank_report(eng, CRT_NO_RANK, 0, false);
+			if (rc == -DER_EXCLUDED)
+				break;
+			next = i + periods_between_asks(eng, asked_ns);
+		}
 		ult_sleep_ns(NSEC_PER_SEC);
 	}
 	eng->cut_off = false;
@@ -106,10 +125,7 @@ cut_off_begin(struct engine *eng)
 		eng->cut_off = true;
 }
 
-/**
- * Returns whether the report needs no repetition. While the service does not answer, one ULT asks for all reports, because each
- * request occupies a thread of the server.
- */
+/** Returns whether the report has ended. An unanswered one is not repeated, because it is stale once a split has healed. */
 MAY_YIELD static bool
 death_report(const struct death *d)
 {
@@ -117,7 +133,7 @@ death_report(const struct death *d)
 
 	if (!is_answer(rc) && atomic_load(&d->eng->state) == ENGINE_RUNNING)
 		cut_off_begin(d->eng);
-	return rc == 0 || rc == -DER_EXCLUDED;
+	return rc != -DER_AGAIN;
 }
 
 /** A rank that has left the group does not count as dead either, so that ends the wait too. */
@@ -144,7 +160,7 @@ death_ult(void *arg)
 	for (uint32_t i = 0; atomic_load(&d.eng->state) == ENGINE_RUNNING; i++) {
 		if (i > 0 && crt_swim_status(dss_crt(d.eng), d.rank) != SWIM_DEAD)
 			break;
-		if (i % REPEAT_PERIODS == 0 && (i == 0 || (!d.eng->cut_off && majority_seen(d.eng))) && death_report(&d))
+		if (i % REPEAT_PERIODS == 0 && (i == 0 || majority_seen(d.eng)) && death_report(&d))
 			break;
 		ult_sleep_ns(NSEC_PER_SEC);
 	}

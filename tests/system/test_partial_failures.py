@@ -273,6 +273,7 @@ def test_the_excluded_half_returns_after_a_split():
         return [member['state'] for member in c.dmg('-j', 'system', 'query', check=True).json['response']['members']]
     with System(hosts=len(HOSTS)) as c:
         c.up()
+        wait_until('three hosts have the database', lambda: len(c.dmg('-j', 'system', 'leader-query').json['response']['replicas']) == 3)
         halves, joins = ((0, 1), (2, 3)), sum(c.join_nr())
         with contextlib.ExitStack() as faults:
             for own, other in halves, halves[::-1]:
@@ -281,4 +282,4 @@ def test_the_excluded_half_returns_after_a_split():
             wait_until('a half is excluded', lambda: excluded() in halves, 120)
             kept = set(HOSTS) - set(excluded())
             wait_until('its reports have failed', lambda: have_reported(excluded(), kept), 120)
-        wait_until('both have joined again', lambda: sum(c.join_nr()) == joins + 2 and members() == ['Joined'] * 4, 90)
+        wait_until('both have joined again', lambda: sum(c.join_nr()) == joins + 2 and members() == ['Joined'] * 4, 150)
