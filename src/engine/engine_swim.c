@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Watching the other engines: SWIM runs on the monitoring xstream, whose context carries nothing else.
+ * Watches the other engines. SWIM runs on the monitoring xstream, whose context carries nothing else.
  *
- * What it finds goes to daos_server as an event: it decides who is a member. A report that no second host confirms is repeated
- * for as long as the rank seems dead. An engine that has lost sight of more than half of the group is likely the one that is
- * cut off: it accuses nobody, but asks its server now and then whether it is a member still. One that the system has excluded
- * is told so in the answer; it ends itself, to be started and joined anew by its server, since the others have gone on without
- * it. An engine whose report got no answer asks in the same way: it may be on the side of a split that the service has
- * excluded, and the other side then ignores its pings for ever. A dead rank that self_heal keeps in the system is reported
- * again when it answers.
+ * An engine reports each death to daos_server, and the management service decides who is a member. A report that no second host
+ * confirms is repeated while the rank seems dead. A dead rank that self_heal keeps in the system is reported again when it
+ * responds.
+ *
+ * An engine that has lost sight of more than half of the group is probably cut off itself, and reports no death. It asks the
+ * service periodically whether it is still a member. So does an engine whose report got no reply, because it may be on the
+ * excluded side of a split, whose pings the members ignore. An excluded engine exits, and its server restarts it so that it
+ * joins again.
  */
 #define D_LOGFAC LOG_FAC_SWIM
 #include <signal.h>

@@ -468,7 +468,7 @@ check_losses(struct writing *w, uint64_t *examined)
 	return w->args->salvages ? 0 : salvage_check_source(w->args->poh, w->args->coh, w->epoch, examined, w->why, BACKUP_WHY);
 }
 
-/** A user or a second backup to the same bucket can destroy a snapshot. What was read from it since may be wrong. */
+/** A user or a second backup to the same bucket can destroy a snapshot. Later reads of it may return wrong data. */
 static int
 check_snapshots(struct writing *w, int rc)
 {

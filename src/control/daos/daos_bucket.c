@@ -44,7 +44,7 @@ struct bucket {
 
 /* ---- one request ---- */
 
-/** What is sent, and what comes back. */
+/** One HTTP request and its response. */
 struct transfer {
 	const char *data; /**< NULL: the request is a GET */
 	size_t      bytes, at;
