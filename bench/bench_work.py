@@ -71,6 +71,8 @@ def selected_rows() -> set[str]:
 
 def count_row(system: CountedSystem, case: Case, verb: str) -> list[Work]:
     system.execute(case.command(verb, 0), LINGER_S[verb])  # creates the object, and warms the allocators
+    if verb == 'update':
+        system.lockstep.run_for(CONNECT_S)  # the first write of a kind can make a target call a service
     batches = [system.count(case.command(verb, batch), LINGER_S[verb]) for batch in range(1, BATCH_NR + 1)]
     if verb == 'update':
         system.lockstep.run_for(SETTLE_S)

@@ -48,13 +48,19 @@ file_of(struct bio_ctx *ctx, const struct bio_dev *dev)
 	return NULL;
 }
 
+/** An abandoned request may look its slot up when another disk has it, and can keep the files of other slots open. */
+static bool
+may_register(const struct bio_ctx *ctx, const struct bio_dev *dev)
+{
+	return ctx->reg.files_on && dev->fd >= 0 && dev->time_limit_s == 0;
+}
+
 void
 bio_reg_file_get(struct bio_ctx *ctx, struct bio_dev *dev)
 {
 	struct bio_reg_file *f = file_of(ctx, dev);
 
-	/* An abandoned request may look its slot up when another disk has it, and can keep the files of other slots open. */
-	if (!ctx->reg.files_on || dev->fd < 0 || dev->time_limit_s > 0)
+	if (!may_register(ctx, dev))
 		return;
 	if (f == NULL) {
 		f = file_of(ctx, NULL);
@@ -83,7 +89,7 @@ bio_reg_file_put(struct bio_ctx *ctx, struct bio_dev *dev)
 int
 bio_reg_file_find(struct bio_ctx *ctx, const struct bio_dev *dev)
 {
-	struct bio_reg_file *f = ctx->reg.files_on ? file_of(ctx, dev) : NULL;
+	struct bio_reg_file *f = may_register(ctx, dev) ? file_of(ctx, dev) : NULL;
 
 	return f == NULL ? -1 : f - ctx->reg.files;
 }

@@ -3,8 +3,11 @@
  * The checksums of a batch of the log. A CRC locates one flipped bit, but worse damage can look like one. A second, independent
  * hash therefore decides whether a correction is right.
  */
-#define XXH_INLINE_ALL
+#ifdef HAVE_XXH3_DISPATCH
+#include <xxh_x86dispatch.h> /* uses the widest vectors of the processor, with the same results */
+#else
 #include <xxhash.h>
+#endif
 #include "base/crc32c.h"
 #include "umem/umem_log.h"
 
