@@ -234,6 +234,9 @@ for count, promise in (('scan', 'a target of 100 engines does at most twice the 
 for options in '--seeds 1..4', '--ec 2 --seeds 1..2':
     code, out = sim('--progressive', '--work', 'files,leases', '--clients', '2', '--seconds', '60', *options.split(), '--jobs', jobs)
     say(code == 0, f'files of the progressive layout survive faults, {options}: {last(out)}', out[-3000:])
+code, out = sim('--copied', '--faults', 'storm', '--rf', '1', '--nodes', '4', '--work', 'map,bank,array,past,files', '--seconds', '60',
+                '--seeds', '1..2', '--jobs', jobs)
+say(code == 0, f'objects with more shards than the pool has targets survive faults: {last(out)}', out[-3000:])
 code, out = sim('--handles', '--seeds', '1..3')
 say(code == 0, 'evicted handles stop working everywhere, and open ones need no service', out[-3000:])
 code, out = sim('--crowd', '1000')

@@ -25,6 +25,7 @@ static const char usage[] =
 	"  --rf N             engines that may be lost: objects are stored N + 1 times (by the seed: 0 to 2)\n"
 	"  --progressive      file systems are upgraded to the progressive layout\n"
 	"  --splits           mounts split the directories of their shared file system; needs 8 targets in all\n"
+	"  --copied           classes with X are chosen for three times as many targets, as in a copy from a wider pool\n"
 	"  --seal             containers have checksums, and bits of values flip in engines and on their way\n"
 	"  --ec K             erasure code in place of copies: K data cells, 2 or 4, and N of parity\n"
 	"  --cache KIB        memory of a target for metadata; absent pages are guarded (by the seed: 64, or enough)\n"
@@ -152,30 +153,53 @@ enum {
 	OPT_PROGRESSIVE,
 	OPT_IO500,
 	OPT_CLOCKS,
-	OPT_SPLITS
+	OPT_SPLITS,
+	OPT_COPIED
 };
 
-static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},           {"cache", 1, NULL, OPT_CACHE},
-					     {"seal", 0, NULL, OPT_SEAL},       {"progressive", 0, NULL, OPT_PROGRESSIVE},
-					     {"splits", 0, NULL, OPT_SPLITS},   {"seed", 1, NULL, OPT_SEED},
-					     {"seeds", 1, NULL, OPT_SEEDS},     {"fresh", 1, NULL, OPT_FRESH},
-					     {"nodes", 1, NULL, OPT_NODES},     {"clients", 1, NULL, OPT_CLIENTS},
-					     {"targets", 1, NULL, OPT_TARGETS}, {"hours", 1, NULL, OPT_HOURS},
-					     {"seconds", 1, NULL, OPT_SECONDS}, {"faults", 1, NULL, OPT_FAULTS},
-					     {"only", 1, NULL, OPT_ONLY},       {"work", 1, NULL, OPT_WORK},
-					     {"replay", 1, NULL, OPT_REPLAY},   {"trace", 1, NULL, OPT_TRACE},
-					     {"jobs", 1, NULL, OPT_JOBS},       {"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
-					     {"json", 0, NULL, OPT_JSON},       {"no-shrink", 0, NULL, OPT_NO_SHRINK},
-					     {"hashes", 1, NULL, OPT_HASHES},   {"bug", 1, NULL, OPT_BUG},
-					     {"verbose", 0, NULL, OPT_VERBOSE}, {"failures", 1, NULL, OPT_FAILURES},
-					     {"list", 0, NULL, OPT_LIST},       {"help", 0, NULL, OPT_HELP},
-					     {"scale", 1, NULL, OPT_SCALE},     {"io500", 1, NULL, OPT_IO500},
-					     {"rf", 1, NULL, OPT_RF},           {"crowd", 1, NULL, OPT_CROWD},
-					     {"handles", 0, NULL, OPT_HANDLES}, {"limits", 0, NULL, OPT_LIMITS},
-					     {"clocks", 0, NULL, OPT_CLOCKS},   {"helpers", 1, NULL, OPT_HELPERS},
-					     {"cores", 0, NULL, OPT_CORES},     {"disasters", 0, NULL, OPT_DISASTERS},
-					     {"hosts", 1, NULL, OPT_HOSTS},     {"count", 1, NULL, OPT_COUNT},
-					     {"story", 1, NULL, OPT_STORY},     {NULL, 0, NULL, 0}};
+static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
+					     {"cache", 1, NULL, OPT_CACHE},
+					     {"seal", 0, NULL, OPT_SEAL},
+					     {"progressive", 0, NULL, OPT_PROGRESSIVE},
+					     {"copied", 0, NULL, OPT_COPIED},
+					     {"splits", 0, NULL, OPT_SPLITS},
+					     {"seed", 1, NULL, OPT_SEED},
+					     {"seeds", 1, NULL, OPT_SEEDS},
+					     {"fresh", 1, NULL, OPT_FRESH},
+					     {"nodes", 1, NULL, OPT_NODES},
+					     {"clients", 1, NULL, OPT_CLIENTS},
+					     {"targets", 1, NULL, OPT_TARGETS},
+					     {"hours", 1, NULL, OPT_HOURS},
+					     {"seconds", 1, NULL, OPT_SECONDS},
+					     {"faults", 1, NULL, OPT_FAULTS},
+					     {"only", 1, NULL, OPT_ONLY},
+					     {"work", 1, NULL, OPT_WORK},
+					     {"replay", 1, NULL, OPT_REPLAY},
+					     {"trace", 1, NULL, OPT_TRACE},
+					     {"jobs", 1, NULL, OPT_JOBS},
+					     {"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
+					     {"json", 0, NULL, OPT_JSON},
+					     {"no-shrink", 0, NULL, OPT_NO_SHRINK},
+					     {"hashes", 1, NULL, OPT_HASHES},
+					     {"bug", 1, NULL, OPT_BUG},
+					     {"verbose", 0, NULL, OPT_VERBOSE},
+					     {"failures", 1, NULL, OPT_FAILURES},
+					     {"list", 0, NULL, OPT_LIST},
+					     {"help", 0, NULL, OPT_HELP},
+					     {"scale", 1, NULL, OPT_SCALE},
+					     {"io500", 1, NULL, OPT_IO500},
+					     {"rf", 1, NULL, OPT_RF},
+					     {"crowd", 1, NULL, OPT_CROWD},
+					     {"handles", 0, NULL, OPT_HANDLES},
+					     {"limits", 0, NULL, OPT_LIMITS},
+					     {"clocks", 0, NULL, OPT_CLOCKS},
+					     {"helpers", 1, NULL, OPT_HELPERS},
+					     {"cores", 0, NULL, OPT_CORES},
+					     {"disasters", 0, NULL, OPT_DISASTERS},
+					     {"hosts", 1, NULL, OPT_HOSTS},
+					     {"count", 1, NULL, OPT_COUNT},
+					     {"story", 1, NULL, OPT_STORY},
+					     {NULL, 0, NULL, 0}};
 
 static int
 replay_parse(struct cli *cli, const char *line)
@@ -341,6 +365,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 		return replay_parse(cli, arg);
 	case OPT_TRACE:
 		cli->trace_path = arg;
+		return 0;
+	case OPT_COPIED:
+		o->copied = true;
 		return 0;
 	case OPT_SPLITS:
 		o->splits = o->progressive = true;
@@ -553,6 +580,8 @@ cli_opts_print(FILE *out, const struct sim_opts *o)
 		all.engine_nr, o->client_nr, o->tgt_nr, all.redun_fac, o->run_ns / 1e9);
 	if (o->progressive)
 		fprintf(out, o->splits ? " --splits" : " --progressive");
+	if (o->copied)
+		fprintf(out, " --copied");
 	if (o->seal)
 		fprintf(out, " --seal");
 	if ((o->fault_mask & ((1u << SIM_F_NR) - 1)) == 0) {

@@ -167,6 +167,8 @@ __wrap_pl_dims(const struct pool_map *map, bool at_first, uint32_t *ret_node_nr,
 {
 	counts[psim_node_self()][DIMENSIONS]++;
 	__real_pl_dims(map, at_first, ret_node_nr, ret_tgt_nr);
+	if (sim.opts.copied)
+		*ret_tgt_nr *= 3;
 }
 
 struct pl_first_draw

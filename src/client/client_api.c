@@ -441,6 +441,18 @@ daos_obj_generate_oid(daos_handle_t coh, daos_obj_id_t *oid, enum daos_otype_t t
 }
 
 int
+daos_cont_pool_shape(daos_handle_t coh, char text[DAOS_POOL_SHAPE_BYTES])
+{
+	struct client  *cl = client_current();
+	struct pl_shape shape;
+	int             rc = cl == NULL ? -DER_UNINIT : dc_obj_first_shape(cl, coh, &shape);
+
+	if (rc == 0)
+		pl_shape_text(&shape, text);
+	return rc;
+}
+
+int
 daos_obj_open(daos_handle_t coh, daos_obj_id_t oid, unsigned int mode, daos_handle_t *oh,
 	      daos_event_t *ev)
 {

@@ -242,6 +242,9 @@ open_take(struct dc_cont *cont, const struct cont_open_out *out, daos_handle_t *
 	cont->dc_capas = out->capas;
 	cont->dc_snap = out->snapshot;
 	cont->dc_last_rollback = out->last_rollback;
+	if (out->shape.iov_len > 0 && !pl_shape_parse(out->shape.iov_buf, out->shape.iov_len, &cont->dc_shape))
+		D_ERROR("the container's attribute " DAOS_POOL_SHAPE_ATTR " is invalid, so programs may not find the objects whose "
+			"IDs they compute; correct or delete it");
 	rc = cont_seal_opened(cont, prop, out);
 	if (rc == 0)
 		rc = dc_calendar_learn(cont->dc_pool, &out->calendar);

@@ -7,6 +7,7 @@
 
 #include <daos_cont.h>
 #include "base/handle.h"
+#include "placement/pl_shape.h"
 #include "pool/pool_client.h"
 
 /** The properties that objects need, read when the container was opened. */
@@ -34,6 +35,7 @@ struct dc_cont {
 	uint64_t        dc_flags;  /**< DAOS_COO_* */
 	uint64_t        dc_capas;  /**< SEC_CONT_CAPA_*; security/sec_capas.h */
 	struct dc_cont_props dc_props;
+	struct pl_shape      dc_shape;  /**< from DAOS_POOL_SHAPE_ATTR */
 	struct sealer       *dc_sealer; /**< a reference; NULL: its values are plain */
 	daos_epoch_t         dc_snap;   /**< 0, or what all reads through this handle see: it changes nothing */
 	bool                 dc_shared; /**< another process opened it: closing ends only this handle */

@@ -13,6 +13,7 @@
 #define CONT_SEALED_MAGIC 0xda05c0417a000002ULL /**< a release that seals nothing refuses it */
 #define CONT_PROP_NR      (sizeof(struct dc_cont_props) / sizeof(uint64_t))
 #define CAPAS_HAS_LEADS   (1ULL << 63) /**< The pool's calendar is needed. Earlier releases ignore this bit. */
+#define CAPAS_HAS_SHAPE   (1ULL << 62) /**< They ignore this one too, and the shape. */
 
 /** All numbers little endian; the properties are those of struct dc_cont_props, in its order. */
 struct cont_desc {
@@ -21,8 +22,12 @@ struct cont_desc {
 	uuid_t           pool_hdl, cont, hdl;
 	uint64_t         props[CONT_PROP_NR];
 	struct seal_conf seal; /**< only with CONT_SEALED_MAGIC. The key is wrapped: each process needs the owner's secret */
+
+	/** Only with CAPAS_HAS_SHAPE. The padding before it belongs to a sealed description. */
+	_Alignas(uint64_t) char shape[DAOS_POOL_SHAPE_BYTES];
 };
-#define CONT_DESC_PLAIN_BYTES offsetof(struct cont_desc, seal)
+#define CONT_DESC_PLAIN_BYTES  offsetof(struct cont_desc, seal)
+#define CONT_DESC_SEALED_BYTES offsetof(struct cont_desc, shape)
 _Static_assert(sizeof(struct dc_cont_props) % sizeof(uint64_t) == 0, "numbers only");
 
 int
@@ -36,11 +41,16 @@ dc_cont_share(struct client *cl, daos_handle_t coh, d_iov_t *glob)
 		return -DER_NO_HDL;
 	memset(&desc, 0, sizeof(desc));
 	desc.magic = htole64(cont->dc_sealer != NULL ? CONT_SEALED_MAGIC : CONT_DESC_MAGIC);
-	bytes = cont->dc_sealer != NULL ? sizeof(desc) : CONT_DESC_PLAIN_BYTES;
+	bytes = cont->dc_sealer != NULL ? CONT_DESC_SEALED_BYTES : CONT_DESC_PLAIN_BYTES;
 	if (cont->dc_sealer != NULL)
 		desc.seal = *sealer_conf(cont->dc_sealer);
 	desc.flags = htole64(cont->dc_flags);
 	desc.capas = htole64(cont->dc_capas | (cont->dc_pool->dp_has_leads ? CAPAS_HAS_LEADS : 0));
+	if (cont->dc_shape.node_nr != 0) {
+		desc.capas |= htole64(CAPAS_HAS_SHAPE);
+		pl_shape_text(&cont->dc_shape, desc.shape);
+		bytes = sizeof(desc);
+	}
 	desc.snap = htole64(cont->dc_snap);
 	uuid_copy(desc.pool_hdl, cont->dc_pool->dp_hdl);
 	uuid_copy(desc.cont, cont->dc_uuid);
@@ -56,7 +66,7 @@ static void
 cont_take(struct dc_cont *cont, struct cont_desc *desc)
 {
 	cont->dc_shared = true;
-	cont->dc_capas = le64toh(desc->capas) & ~CAPAS_HAS_LEADS;
+	cont->dc_capas = le64toh(desc->capas) & ~(CAPAS_HAS_LEADS | CAPAS_HAS_SHAPE);
 	if ((le64toh(desc->capas) & CAPAS_HAS_LEADS) != 0)
 		cont->dc_pool->dp_has_leads = true;
 	cont->dc_snap = le64toh(desc->snap);
@@ -65,6 +75,14 @@ cont_take(struct dc_cont *cont, struct cont_desc *desc)
 	for (uint32_t i = 0; i < CONT_PROP_NR; i++)
 		desc->props[i] = le64toh(desc->props[i]);
 	memcpy(&cont->dc_props, desc->props, sizeof(desc->props));
+}
+
+static bool
+shape_take(struct dc_cont *cont, const struct cont_desc *desc, size_t bytes)
+{
+	if ((le64toh(desc->capas) & CAPAS_HAS_SHAPE) == 0)
+		return true;
+	return bytes >= sizeof(*desc) && pl_shape_parse(desc->shape, strnlen(desc->shape, sizeof(desc->shape)), &cont->dc_shape);
 }
 
 int
@@ -79,12 +97,12 @@ dc_cont_shared_open(struct client *cl, daos_handle_t poh, const d_iov_t *glob, d
 		return -DER_INVAL;
 	memcpy(&desc, glob->iov_buf, MIN_OF(glob->iov_len, sizeof(desc)));
 	sealed = le64toh(desc.magic) == CONT_SEALED_MAGIC;
-	if (sealed ? glob->iov_len < sizeof(desc) : le64toh(desc.magic) != CONT_DESC_MAGIC)
+	if (sealed ? glob->iov_len < CONT_DESC_SEALED_BYTES : le64toh(desc.magic) != CONT_DESC_MAGIC)
 		return -DER_INVAL;
 	rc = cont_make(cl, poh, le64toh(desc.flags), &cont);
 	if (rc != 0)
 		return rc;
-	if (uuid_compare(desc.pool_hdl, cont->dc_pool->dp_hdl) != 0) {
+	if (uuid_compare(desc.pool_hdl, cont->dc_pool->dp_hdl) != 0 || !shape_take(cont, &desc, glob->iov_len)) {
 		rc = -DER_INVAL;
 	} else {
 		cont_take(cont, &desc);

@@ -117,7 +117,7 @@ CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 	F(bool, knows_copies) F(bool, knows_sessions)
 #define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props) \
 	F(uint32_t, seal_version) F(iov, seal) F(uint64_t, snapshot) /* not 0: all reads use it (cont_copy.h) */ \
-	F(uint64_t, last_rollback) F(iov, calendar)
+	F(uint64_t, last_rollback) F(iov, calendar) F(iov, shape) /* DAOS_POOL_SHAPE_ATTR */
 CRT_RPC_DECLARE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 
 #define CONT_CLOSE_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F)

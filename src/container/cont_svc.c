@@ -13,6 +13,7 @@
  * then, goes on with that one, though its label may be another's.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
+#include <daos/object.h>
 #include <daos_errno.h>
 #include "base/crc32c.h"
 #include "base/errno_map.h"
@@ -442,6 +443,28 @@ open_find(struct pool_op *op, struct pool_hdl *hdl, struct opening *o, daos_prop
 	return pool_props_get(op->tx, &path, true, NULL, 0, ret_prop);
 }
 
+/** A service of an earlier release has accepted any value. One that is too long is cut, and the client then reports it. */
+MAY_YIELD static int
+reply_shape(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, d_iov_t *ret_iov)
+{
+	struct rdb_path path = pool_path_uuid_kvs(CONT_KVS_CONT, cont, CONT_SUB_ATTRS);
+	d_iov_t         key, value = {0};
+	size_t          bytes;
+	void           *copy;
+	int             rc;
+
+	d_iov_set(&key, DAOS_POOL_SHAPE_ATTR, strlen(DAOS_POOL_SHAPE_ATTR));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	if (rc != 0 || value.iov_len == 0)
+		return rc == -DER_NONEXIST ? 0 : rc;
+	bytes = MIN_OF(value.iov_len, (size_t)DAOS_POOL_SHAPE_BYTES);
+	copy = crt_req_alloc(rpc, bytes);
+	if (copy == NULL)
+		return -DER_NOMEM;
+	d_iov_set(ret_iov, memcpy(copy, value.iov_buf, bytes), bytes);
+	return 0;
+}
+
 /** A copy of an open that was carried out finds the handle, or it was closed by now. */
 MAY_YIELD static int
 open_tx(struct pool_op *op, struct opening *o)
@@ -470,7 +493,7 @@ open_tx(struct pool_op *op, struct opening *o)
 	if (rc == 0)
 		rc = cont_last_rollback(op->tx, o->cont, op->rpc, &out->last_rollback);
 	if (rc == 0)
-		rc = cont_calendar_reply(op->svc, op->rpc, &out->calendar);
+		rc = cont_calendar_reply(op->svc, op->rpc, &out->calendar) ?: reply_shape(op->tx, o->cont, op->rpc, &out->shape);
 	daos_prop_free(prop);
 	return rc != 0 ? rc : cont_info_fill(op->tx, op->rpc, o->cont, &out->info);
 }

@@ -7,6 +7,7 @@
 #include "container/cont_internal.h"
 #include "container/cont_svc_creation.h"
 #include "container/cont_unfinished.h"
+#include "placement/pl_shape.h"
 
 #define DATA_CAPAS  (SEC_CONT_CAPA_READ_DATA | SEC_CONT_CAPA_WRITE_DATA) /**< the only ones that targets check */
 #define RECALLS_MAX 64                                                   /**< at a time */
@@ -242,6 +243,15 @@ writer_may_change(const struct cont_hdl_df *hdl, const struct pool_attr *attr, c
 	return !sets || ((hdl->flags & DAOS_COO_EX) && marks_rollback(&attr->value));
 }
 
+static bool
+is_invalid_shape(const struct pool_attr *attr)
+{
+	struct pl_shape shape;
+
+	return attr->name != NULL && strcmp(attr->name, DAOS_POOL_SHAPE_ATTR) == 0 &&
+	       !pl_shape_parse(attr->value.iov_buf, attr->value.iov_len, &shape);
+}
+
 MAY_YIELD int
 cont_attrs_check_reserved(struct rdb_tx *tx, const struct cont_hdl_df *hdl, const struct pool_attrs *attrs, bool sets)
 {
@@ -253,6 +263,8 @@ cont_attrs_check_reserved(struct rdb_tx *tx, const struct cont_hdl_df *hdl, cons
 		d_iov_t            key, stored = {0};
 		int                rc;
 
+		if (sets && is_invalid_shape(&attrs->v[i]))
+			return -DER_INVAL;
 		if (name == NULL || (strcmp(name, CONT_ATTR_UNFINISHED) != 0 && strcmp(name, CONT_ATTR_COPY) != 0))
 			continue;
 		d_iov_set(&key, (void *)name, strlen(name));

@@ -9,7 +9,8 @@
  * when the free ones are rare is the list walked instead.
  *
  * Invariants, checked by pl_layout_check_invariants():
- *  1. No target holds two shards of one object, unless a group finds no free target on a node that it does not use yet.
+ *  1. No target holds two shards of one object, unless a group finds no free target on a node that it does not use yet. That is
+ *     common for an object that was copied from a wider pool.
  *  2. The members of a group are on different nodes.
  *  3. The ranks are used in rounds. No rank gets a second shard in a round before all ranks with a free target have got one.
  *  4. Targets that are NEW hold no shard. The states of the other targets do not affect the first draw. Afterwards the shards whose
@@ -590,7 +591,7 @@ pl_class_dims(daos_oclass_id_t cid, const struct pool_map *map, uint32_t *ret_gr
 		cls.grp_size = MIN_OF(cls.grp_size, node_nr);
 	if (cls.grp_nr == MAX_NUM_GROUPS)
 		cls.grp_nr = MAX_OF(tgt_nr / cls.grp_size, 1u);
-	if (cls.grp_size > node_nr || (uint64_t)cls.grp_nr * cls.grp_size > tgt_nr)
+	if (cls.grp_size > node_nr || (uint64_t)cls.grp_nr * cls.grp_size > (uint64_t)tgt_nr * PL_SHARDS_PER_TARGET_MAX)
 		return -DER_NOSPACE;
 	*ret_grp_nr   = cls.grp_nr;
 	*ret_grp_size = cls.grp_size;

@@ -12,7 +12,7 @@ fuzz_targets = {
   'replica_set': [files('../../src/control/server/sysdb/server_replica_set.c', '../../src/control/server/sysdb/server_file.c'), [ctl_common_dep]],
   'system_db': [files('../../src/control/server/sysdb/ms_codec.c'), [ctl_common_dep]],
   'cli_words': [[], [ctl_common_dep]],
-  'typed_values': [[], [base_dep]],
+  'typed_values': [files('../../src/placement/pl_shape.c'), [base_dep]],
   'pool_calendar': [[], [base_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],
   'backup_records': [files('../../src/control/daos/daos_link.c', '../../src/control/daos/daos_record.c'), [ctl_common_dep]],

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Fuzz target: sizes, periods and lists. The first byte chooses the dialect, and the rest is the text. */
+/** Fuzz target: sizes, periods, lists and shapes of pools. The first byte chooses the dialect, and the rest is the text. */
 #include <stdlib.h>
 #include <string.h>
 #include "base/text_parse.h"
 #include "fuzz_replay.h"
+#include "placement/pl_shape.h"
 
 void
 fuzz_start(void)
@@ -47,6 +48,15 @@ read_lists(const char *text)
 	free(numbers);
 }
 
+static void
+read_shape(const uint8_t *text, size_t len)
+{
+	struct pl_shape shape;
+
+	if (pl_shape_parse(text, len, &shape) && (shape.node_nr == 0 || shape.node_nr > shape.tgt_nr))
+		abort();
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -55,6 +65,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (text != NULL) {
 		read_amounts(text, data[0]);
 		read_lists(text);
+		read_shape(data + 1, size - 1);
 	}
 	free(text);
 	return 0;

@@ -125,6 +125,20 @@ use_objects(const char *class, const char *seed)
 		MUST(daos_obj_close(objects[i], NULL));
 }
 
+/** Reads go through a shared handle, as in the processes of a parallel job. */
+static void
+print_through_shared_handle(const char *oclass)
+{
+	daos_handle_t opened = coh;
+	d_iov_t       global = {.iov_buf = buf, .iov_buf_len = sizeof(buf)};
+
+	MUST(daos_cont_local2global(opened, &global));
+	MUST(daos_cont_global2local(poh, global, &coh));
+	use_objects(oclass, NULL);
+	MUST(daos_cont_close(coh, NULL));
+	coh = opened;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -133,7 +147,10 @@ main(int argc, char **argv)
 	MUST(daos_init());
 	MUST(daos_pool_connect(argv[2], NULL, DAOS_PC_RW, &poh, NULL, NULL));
 	MUST(daos_cont_open(poh, argv[3], strcmp(argv[1], "print") == 0 ? DAOS_COO_RO : DAOS_COO_RW, &coh, NULL, NULL));
-	use_objects(argv[4], argv[5]);
+	if (argv[5] == NULL)
+		print_through_shared_handle(argv[4]);
+	else
+		use_objects(argv[4], argv[5]);
 	MUST(daos_cont_close(coh, NULL));
 	MUST(daos_pool_disconnect(poh, NULL));
 	MUST(daos_fini());

@@ -7,12 +7,12 @@
 
 #include "base/errno_map.h"
 #include "base/prop_table.h"
-#include "control/daos/daos_attr.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_salvage.h"
+#include "control/daos/daos_settings.h"
 #include "control/daos/daos_table.h"
 #include "control/daos/daos_times.h"
 #include "control/daos/daos_unfinished.h"
@@ -57,29 +57,13 @@ create(struct end *src, struct end *dst, uuid_t ret_uuid)
 }
 
 static int
-copy_attr(daos_handle_t from, daos_handle_t to, const char *name)
-{
-	size_t bytes;
-	char  *value;
-	int    rc = attr_get_value(&attr_ops_of_cont, from, name, &value, &bytes);
-
-	if (rc != 0)
-		return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
-	rc = daos_cont_set_attr(to, 1, &name, (const void *const *)&value, &bytes, NULL);
-	free(value);
-	return rc;
-}
-
-static int
 copy_attrs(daos_handle_t from, daos_handle_t to)
 {
-	size_t bytes = 0;
-	char  *names = NULL;
-	int    rc = attr_list_names(&attr_ops_of_cont, from, &names, &bytes);
+	json_t  *settings = json_object();
+	uint64_t layout;
+	int      rc = settings_read(from, settings, &layout) ?: settings_set_attrs(to, settings, SETTINGS_ALL_ATTRS);
 
-	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
-		rc = copy_attr(from, to, names + at);
-	free(names);
+	json_decref(settings);
 	return rc;
 }
 

@@ -355,7 +355,7 @@ serve_follower(struct cli *cli, struct receiver *r)
 static void
 report_failure(struct receiver *r, int rc)
 {
-	const char *hint = rc == -DER_INVAL ? "; " POOL_MAY_BE_SMALL : "";
+	const char *hint = rc == -DER_INVAL || rc == -DER_NOSPACE ? "; " POOL_MAY_BE_SMALL : "";
 	char        text[512];
 
 	if (r->refusal != NULL)

@@ -186,7 +186,7 @@ restore_one_backup(struct restoring *r, const json_t *desc)
 	rc = import_end(&r->importer, rc);
 	if (rc == -DER_PROTO)
 		snprintf(r->why, BACKUP_WHY, "backup %u is damaged: its data has an invalid record", (uint32_t)r->nr);
-	else if (rc == -DER_INVAL)
+	else if (rc == -DER_INVAL || rc == -DER_NOSPACE)
 		snprintf(r->why, BACKUP_WHY, "an object cannot be written (%s); " POOL_MAY_BE_SMALL, d_errstr(rc));
 	return rc;
 }

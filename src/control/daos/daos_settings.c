@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_settings.h"
 
+#include <daos/object.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +47,14 @@ props_read(daos_handle_t coh, json_t **ret_text, uint64_t *ret_layout)
 }
 
 static int
+attr_append(json_t *attrs, const char *name, const void *value, size_t bytes)
+{
+	json_t *attr = json_pack("[o, o]", to_base64(name, strlen(name)), to_base64(value, bytes));
+
+	return json_array_append_new(attrs, attr) == 0 ? 0 : -DER_NOMEM;
+}
+
+static int
 attr_read(daos_handle_t coh, const char *name, json_t *attrs)
 {
 	size_t bytes;
@@ -54,8 +63,7 @@ attr_read(daos_handle_t coh, const char *name, json_t *attrs)
 
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
-	if (json_array_append_new(attrs, json_pack("[o, o]", to_base64(name, strlen(name)), to_base64(value, bytes))) != 0)
-		rc = -DER_NOMEM;
+	rc = attr_append(attrs, name, value, bytes);
 	free(value);
 	return rc;
 }
@@ -75,10 +83,26 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 	int    rc = attr_list_names(&attr_ops_of_cont, coh, &names, &bytes);
 
 	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
-		if (!is_state_of_copy(names + at))
+		if (!is_state_of_copy(names + at) && strcmp(names + at, DAOS_POOL_SHAPE_ATTR) != 0)
 			rc = attr_read(coh, names + at, attrs);
 	free(names);
 	return rc;
+}
+
+/**
+ * A container without this attribute gets the shape of its pool, unless its type stores all IDs. The attribute comes last, so that
+ * the lists of a source and its copy are equal.
+ */
+static int
+shape_read(daos_handle_t coh, uint64_t layout, json_t *attrs)
+{
+	char   text[DAOS_POOL_SHAPE_BYTES];
+	size_t nr = json_array_size(attrs);
+	int    rc = attr_read(coh, DAOS_POOL_SHAPE_ATTR, attrs);
+
+	if (rc != 0 || json_array_size(attrs) > nr || layout == DAOS_PROP_CO_LAYOUT_POSIX || layout == DAOS_PROP_CO_LAYOUT_PYTHON)
+		return rc;
+	return daos_cont_pool_shape(coh, text) ?: attr_append(attrs, DAOS_POOL_SHAPE_ATTR, text, strlen(text));
 }
 
 int
@@ -88,7 +112,7 @@ settings_read(daos_handle_t coh, json_t *settings, uint64_t *ret_layout)
 	int     rc = props_read(coh, &props, ret_layout);
 
 	if (rc == 0)
-		rc = attrs_read(coh, attrs);
+		rc = attrs_read(coh, attrs) ?: shape_read(coh, *ret_layout, attrs);
 	json_object_set_new(settings, "properties", props);
 	json_object_set_new(settings, "attributes", attrs);
 	return rc;
@@ -135,6 +159,20 @@ attr_exists(daos_handle_t coh, const char *name)
 	return daos_cont_get_attr(coh, 1, &name, NULL, &bytes, NULL) != -DER_NONEXIST;
 }
 
+/** A copy in a pool of the same shape gets no attribute that its source lacks. */
+static bool
+is_needed(daos_handle_t coh, const char *name, const void *value, size_t bytes, enum settings_attrs which)
+{
+	char own[DAOS_POOL_SHAPE_BYTES];
+
+	if (is_state_of_copy(name))
+		return false;
+	if (strcmp(name, DAOS_POOL_SHAPE_ATTR) == 0 && daos_cont_pool_shape(coh, own) == 0 && strlen(own) == bytes &&
+	    memcmp(own, value, bytes) == 0 && !attr_exists(coh, name))
+		return false;
+	return which == SETTINGS_ALL_ATTRS || !attr_exists(coh, name);
+}
+
 int
 settings_set_attrs(daos_handle_t coh, const json_t *settings, enum settings_attrs which)
 {
@@ -151,7 +189,7 @@ settings_set_attrs(daos_handle_t coh, const json_t *settings, enum settings_attr
 			name[name_bytes] = '\0';
 		if (name == NULL || value == NULL)
 			rc = -DER_IO;
-		else if (!is_state_of_copy(name) && (which == SETTINGS_ALL_ATTRS || !attr_exists(coh, name)))
+		else if (is_needed(coh, name, value, bytes, which))
 			rc = daos_cont_set_attr(coh, 1, (char const *const *)&name, (void const *const *)&value, &bytes, NULL);
 		free(name);
 		free(value);
@@ -167,7 +205,7 @@ attr_delete_surplus(daos_handle_t coh, const json_t *attr, const json_t *wanted)
 {
 	size_t bytes = 0;
 	char  *name;
-	int    rc;
+	int    rc = 0;
 
 	for (size_t i = 0; i < json_array_size(wanted); i++)
 		if (json_equal(json_array_get(json_array_get(wanted, i), 0), json_array_get(attr, 0)))
@@ -176,7 +214,8 @@ attr_delete_surplus(daos_handle_t coh, const json_t *attr, const json_t *wanted)
 	if (name == NULL)
 		return -DER_NOMEM;
 	name[bytes] = '\0';
-	rc = daos_cont_del_attr(coh, 1, (char const *const *)&name, NULL);
+	if (strcmp(name, DAOS_POOL_SHAPE_ATTR) != 0) /* a follower of an earlier release sends none */
+		rc = daos_cont_del_attr(coh, 1, (char const *const *)&name, NULL);
 	free(name);
 	return rc;
 }

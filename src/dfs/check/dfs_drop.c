@@ -25,6 +25,7 @@
 #include "client/client_reader.h"
 #include "dfs/dfs_feature.h"
 #include "object/client/obj_client.h"
+#include "placement/pl_class.h"
 
 #define MARK_AKEY "DFS_REWRITE"
 
@@ -394,12 +395,12 @@ static int
 rewrite_open(struct rewrite *r, daos_handle_t coh)
 {
 	daos_obj_id_t shelter = {.hi = DFS_OID_HI_SHELTER};
-	int           rc = daos_obj_generate_oid(coh, &shelter, DAOS_OT_AKEY_LEXICAL, daos_obj_id2class(r->oid), 0, 0);
+	int           rc;
 
+	pl_oid_set(&shelter, DAOS_OT_AKEY_LEXICAL, daos_obj_id2class(r->oid)); /* in a copy, the class may be wider than the pool */
 	r->shelter_oid = shelter;
 	r->reader = (struct obj_reader){.put = value_put, .arg = r};
-	if (rc == 0)
-		rc = daos_obj_open(coh, shelter, DAOS_OO_RW, &r->shelter, NULL);
+	rc = daos_obj_open(coh, shelter, DAOS_OO_RW, &r->shelter, NULL);
 	if (rc == 0)
 		rc = daos_obj_open(coh, r->oid, DAOS_OO_RW, &r->object, NULL);
 	if (rc == 0)

@@ -284,6 +284,7 @@ dc_obj_close_task(tse_task_t *task)
 struct class_room {
 	uint32_t rf, node_nr, tgt_nr;
 	uint32_t rank_tgt_nr;
+	bool     is_copy; /**< of a container from a pool of another shape */
 };
 
 static int
@@ -298,6 +299,12 @@ class_room_of(struct client *cl, daos_handle_t coh, bool at_first, struct class_
 	ret_room->rf = (uint32_t)cont->dc_props.redun_fac;
 	ret_room->rank_tgt_nr = pool_map_domain(map, 0)->tgt_nr;
 	pl_dims(map, at_first, &ret_room->node_nr, &ret_room->tgt_nr);
+	ret_room->is_copy = cont->dc_shape.node_nr != 0;
+	if (at_first && ret_room->is_copy) {
+		ret_room->node_nr = cont->dc_shape.node_nr;
+		ret_room->tgt_nr = cont->dc_shape.tgt_nr;
+		ret_room->rank_tgt_nr = cont->dc_shape.rank_tgt_nr;
+	}
 	pool_map_decref(map);
 	dc_cont_put(cont);
 	return 0;
@@ -360,6 +367,16 @@ dc_obj_fit_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid)
 	return rc != 0 ? rc : pl_class_fit(*cid, room.rf, room.node_nr, room.tgt_nr, cid);
 }
 
+int
+dc_obj_first_shape(struct client *cl, daos_handle_t coh, struct pl_shape *ret_shape)
+{
+	struct class_room room = {0};
+	int               rc = class_room_of(cl, coh, true, &room);
+
+	*ret_shape = (struct pl_shape){.node_nr = room.node_nr, .tgt_nr = room.tgt_nr, .rank_tgt_nr = room.rank_tgt_nr};
+	return rc;
+}
+
 uint32_t
 dc_obj_target_nr(struct client *cl, daos_handle_t coh)
 {
@@ -409,6 +426,8 @@ dc_obj_generate_oid(struct client *cl, daos_handle_t coh, daos_obj_id_t *oid, en
 	rc = class_room_of(cl, coh, !sized, &room);
 	if (rc != 0)
 		return rc;
+	if (sized && room.is_copy) /* the class may have fitted the source */
+		room.tgt_nr *= PL_SHARDS_PER_TARGET_MAX;
 	class_room_widen(cl, coh, nodes_needed(&room, cid, hints), &room);
 	if (cid == OC_UNKNOWN)
 		rc = pl_class_choose(room.rf, room.node_nr, room.tgt_nr, type, hints_of(&room, hints), &cid);

@@ -9,6 +9,7 @@
 
 #include <daos_task.h>
 #include "base/util.h"
+#include "placement/pl_shape.h"
 
 struct client;
 struct dc_module;
@@ -128,6 +129,8 @@ int dc_obj_get_oclass(struct client *cl, daos_handle_t coh, enum daos_otype_t ty
 		      daos_oclass_id_t *ret_cid) MUST_CHECK;
 /** The same for a class that was asked for: one like SX gets its number of groups. Errors: as daos_obj_generate_oid() */
 int dc_obj_fit_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid) MUST_CHECK;
+/** The shape by which computed IDs get their classes. Errors: NO_HDL */
+int dc_obj_first_shape(struct client *cl, daos_handle_t coh, struct pl_shape *ret_shape) MUST_CHECK;
 /** The number of targets over which a new object can be spread. It is 0 for a handle that is not valid. */
 uint32_t dc_obj_target_nr(struct client *cl, daos_handle_t coh);
 /**

@@ -186,6 +186,12 @@ dc_pool_map_get(struct dc_pool *pool)
 }
 
 int
+dc_obj_first_shape(struct client *cl, daos_handle_t coh, struct pl_shape *ret_shape)
+{
+	return -DER_NOSYS;
+}
+
+int
 dc_obj_generate_oid(struct client *cl, daos_handle_t coh, daos_obj_id_t *oid,
 		    enum daos_otype_t type, daos_oclass_id_t cid, daos_oclass_hints_t hints,
 		    uint32_t args)

@@ -478,7 +478,7 @@ test_open_refuses(void **state)
 	(void)state;
 	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_EC_16P2G1), DAOS_OO_RO, &oh), -DER_NOSPACE);
 	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_UNKNOWN), DAOS_OO_RW, &oh), -DER_INVAL);
-	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_S32), DAOS_OO_RW, &oh), -DER_NOSPACE);
+	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OBJ_CLASS_DEF(OR_RP_1, 60000)), DAOS_OO_RW, &oh), -DER_NOSPACE);
 	assert_int_equal(oc_open(bad, oc_oid(1, 0, OC_S1), DAOS_OO_RW, &oh), -DER_NO_HDL);
 	assert_int_equal(oh.cookie, 0);
 }

@@ -343,13 +343,34 @@ test_new_targets_wait(void **state)
 }
 
 static void
+test_more_shards_than_targets(void **state)
+{
+	struct pool_map  *map = map_make(3, 2);
+	struct pl_layout *lo;
+	uint32_t          shard_nrs[6] = {0};
+
+	(void)state;
+	assert_int_equal(pl_obj_layout(map, oid_make(1, OBJ_CLASS_DEF(OR_RP_2, 600)), &lo), 0);
+	assert_int_equal(lo->shard_nr, 1200);
+	for (uint32_t i = 0; i < lo->shard_nr; i++) {
+		assert_int_not_equal(lo->shards[i].rank, lo->shards[i ^ 1].rank);
+		shard_nrs[lo->shards[i].tgt_id]++;
+	}
+	for (uint32_t id = 0; id < ARRAY_NR(shard_nrs); id++)
+		assert_in_range(shard_nrs[id], 160, 240);
+	free(lo);
+	pool_map_decref(map);
+}
+
+static void
 test_too_large(void **state)
 {
 	struct pool_map  *map = map_make(2, 2);
 	struct pl_layout *lo  = NULL;
 
 	(void)state;
-	assert_int_equal(pl_obj_layout(map, oid_make(1, OC_S6), &lo), -DER_NOSPACE);
+	assert_int_equal(pl_obj_layout(map, oid_make(1, OBJ_CLASS_DEF(OR_RP_1, 4 * PL_SHARDS_PER_TARGET_MAX + 1)), &lo),
+			 -DER_NOSPACE);
 	assert_int_equal(pl_obj_layout(map, oid_make(1, OC_RP_3G1), &lo), -DER_NOSPACE);
 	assert_int_equal(pl_obj_layout(map, oid_make(1, OC_UNKNOWN), &lo), -DER_INVAL);
 	assert_null(lo);
@@ -487,6 +508,7 @@ main(void)
 		cmocka_unit_test(test_new_targets_wait),
 		cmocka_unit_test(test_a_rank_that_joins_changes_nothing),
 		cmocka_unit_test(test_too_large),
+		cmocka_unit_test(test_more_shards_than_targets),
 		cmocka_unit_test(test_dkey_hash),
 		cmocka_unit_test(test_golden_layouts),
 		cmocka_unit_test(test_golden_groups),
