@@ -40,7 +40,7 @@ daos_obj_layout_free(struct daos_obj_layout *layout);
 
 /** A container with this attribute computes object IDs as if its pool had that shape. It applies to handles that are opened later. */
 #define DAOS_POOL_SHAPE_ATTR  "daos.internal.pool_shape"
-#define DAOS_POOL_SHAPE_BYTES 36
+#define DAOS_POOL_SHAPE_BYTES 48
 
 /**
  * Gives the shape by which daos_obj_generate_oid() chooses classes in this container, as a value for DAOS_POOL_SHAPE_ATTR. A program

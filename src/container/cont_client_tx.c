@@ -113,6 +113,7 @@ dc_cont_at_snap(struct client *cl, daos_handle_t coh, daos_epoch_t epoch, daos_h
 		cont->dc_checks_files = of->dc_checks_files;
 		cont->dc_capas = of->dc_capas;
 		cont->dc_props = of->dc_props;
+		cont->dc_shape = of->dc_shape;
 		cont->dc_refusal_watch = of->dc_refusal_watch;
 		cont->dc_sealer = sealer_get(of->dc_sealer);
 		uuid_copy(cont->dc_uuid, of->dc_uuid);

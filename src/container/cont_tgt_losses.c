@@ -54,7 +54,7 @@ group_was_lost(struct cont_tgt *tgt, const struct accepted_loss *loss, daos_unit
 		rc = -DER_NOMEM;
 	free(whole);
 	*ret_was_lost = group != NULL && pl_group_state(group, 0) == PL_GROUP_LOST && pl_group_leader(group, 0) == NULL;
-	return rc == -DER_NOSPACE ? 0 : rc; /* An object that did not fit the pool then was created later. */
+	return rc == -DER_NOSPACE ? 0 : rc; /* An object that had no layout then was created later. */
 }
 
 int

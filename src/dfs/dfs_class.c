@@ -106,6 +106,19 @@ named_class(const dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_
 	return cid == OC_UNKNOWN ? dfs->attr.da_oclass_id : cid;
 }
 
+/** A copy from a wider pool can have a default class with more groups than fit here. Its new objects get as many as fit. */
+static daos_oclass_id_t
+default_class(const dfs_t *dfs, const dfs_obj_t *parent, mode_t type)
+{
+	daos_oclass_id_t cid = named_class(dfs, parent, type, OC_UNKNOWN);
+	struct pl_class  cls;
+
+	if (cid == OC_UNKNOWN || pl_class_find(cid, &cls) != 0 || cls.all_domains || cls.grp_nr == 1 ||
+	    cls.grp_nr == MAX_NUM_GROUPS || cls.grp_nr * cls.grp_size <= dc_obj_target_nr(client_current(), dfs->coh))
+		return cid;
+	return OBJ_CLASS_DEF((uint32_t)cls.redun, MAX_NUM_GROUPS);
+}
+
 int
 dfs_oid_class(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t cid,
 	      daos_obj_id_t *oid)
@@ -115,7 +128,8 @@ dfs_oid_class(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t
 	daos_oclass_hints_t hint = file ? dfs->file_hint : dfs->dir_hint;
 	int                 rc = 0;
 
-	cid = named_class(dfs, parent, type, cid);
+	if (cid == OC_UNKNOWN)
+		cid = default_class(dfs, parent, type);
 	if (cid == OC_UNKNOWN)
 		rc = dc_obj_get_oclass(client_current(), dfs->coh, otype, hint, &cid);
 	else /* the ID is stored, so a class like SX may use ranks that came later */

@@ -366,7 +366,7 @@ dfs_loss_layout(const struct accepted_loss *loss, daos_obj_id_t oid, struct pl_l
 	struct pl_layout *layout;
 	int               rc = pl_obj_layout(loss->map, oid, &layout);
 
-	if (rc != 0) /* An object that did not fit the pool then was created later. */
+	if (rc != 0) /* An object that had no layout then was created later. */
 		return rc == -DER_NOSPACE ? 0 : daos_der2errno(rc);
 	if (client_layout_damage(layout) == DAOS_DAMAGE_LOST)
 		*ret_layout = layout;

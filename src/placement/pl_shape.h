@@ -10,12 +10,15 @@
 
 /** All zeros: none. */
 struct pl_shape {
-	uint32_t node_nr;
-	uint32_t tgt_nr;
-	uint32_t rank_tgt_nr; /**< the targets of one rank */
+	uint32_t node_nr;      /**< when the pool was created */
+	uint32_t tgt_nr;       /**< likewise */
+	uint32_t rank_tgt_nr;  /**< the targets of one rank */
+	uint32_t grown_tgt_nr; /**< with later extensions. A class that names its number of groups may use them all. */
 };
 
-/** "4/8/2", in the order of the members. */
+/** "4/8/2/8", in the order of the members. */
 void pl_shape_text(const struct pl_shape *shape, char text[DAOS_POOL_SHAPE_BYTES]);
 /** Accepts only what pl_shape_text() writes for a possible pool. @text need not be terminated. */
 bool pl_shape_parse(const void *text, size_t len, struct pl_shape *ret_shape) MUST_CHECK;
+/** Does @shape give each ID that @other gives, for the same arguments? */
+bool pl_shape_covers(const struct pl_shape *shape, const struct pl_shape *other);

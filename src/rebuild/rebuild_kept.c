@@ -80,7 +80,7 @@ group_had_loss(const struct ds_pool *pool, daos_unit_oid_t oid, bool *ret_had)
 		rc = pl_obj_layout(loss->map, oid.id_pub, &lo);
 		if (rc == 0 && uoid_grp(oid.id_shard) < lo->grp_nr)
 			*ret_had = pl_group_state(lo, uoid_grp(oid.id_shard)) == PL_GROUP_LOST;
-		if (rc == -DER_NOSPACE) /* An object that did not fit the pool then was created later. */
+		if (rc == -DER_NOSPACE) /* An object that had no layout then was created later. */
 			rc = 0;
 		free(lo);
 	}

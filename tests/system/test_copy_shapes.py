@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Backups, clones and followers copy a container into a pool of another width."""
-import json, random
+import random
 import pytest
 import cluster
 from cluster import wait_until
@@ -93,7 +93,36 @@ def test_a_program_computes_the_same_ids_in_a_copy(copy, source, pool, oclasses)
     c.run(client_program(c), 'change', pool, label, 'RP_2GX', 2, check=True)
     copy(c, pool, label, source, f'{label}-back')
     assert values(c, source, f'{label}-back', 'RP_2GX') == values(c, pool, label, 'RP_2GX') != values(c, source, label, 'RP_2GX')
-    assert SHAPE in json.dumps(attributes(c, pool, label)) and SHAPE not in json.dumps(attributes(c, source, f'{label}-back'))
+
+
+def test_a_program_finds_the_objects_that_it_has_made_after_an_extension():
+    c = system()
+    c.pool('grown', '200MB', '--ranks=0,1', '--properties=rd_fac:1')
+    c.dmg('pool', 'extend', 'grown', '--ranks=2,3', '--wait', check=True)
+    c.daos('cont', 'create', 'grown', 'later', check=True)
+    c.run(client_program(c), 'change', 'grown', 'later', 'RP_2G4', 1, check=True)
+    clone(c, 'grown', 'later', 'narrow', 'later')
+    assert values(c, 'narrow', 'later', 'RP_2G4') == values(c, 'grown', 'later', 'RP_2G4')
+
+
+def test_a_copy_takes_new_files_although_its_default_class_is_too_wide():
+    c = system()
+    c.cont('wide', 'classed', '--oclass=RP_2G4')
+    clone(c, 'wide', 'classed', 'narrow', 'classed')
+    m = c.mount('narrow', 'classed', name='classed')
+    fill(m)
+    cluster.store(m)
+    same(contents(c, 'narrow', 'classed'), everything(m))
+    c.umount(m)
+    c.daos('cont', 'query', 'narrow', 'classed', check=True)
+
+
+def test_a_copy_in_the_same_pool_gets_no_attribute():
+    c = system()
+    c.daos('cont', 'create', 'wide', 'plain', check=True)
+    for pool, expected in ('wide', []), ('narrow', [SHAPE]):
+        clone(c, 'wide', 'plain', pool, 'plain-copy')
+        assert attributes(c, pool, 'plain-copy') == expected
 
 
 def test_a_user_can_give_a_copy_the_shape_of_its_source():
@@ -103,9 +132,9 @@ def test_a_user_can_give_a_copy_the_shape_of_its_source():
     clone(c, 'wide', 'keys', 'narrow', 'keys')
     c.daos('cont', 'del-attr', 'narrow', 'keys', SHAPE, check=True)
     assert values(c, 'narrow', 'keys', 'RP_2GX') != values(c, 'wide', 'keys', 'RP_2GX')
-    for wrong in '4', '4/8/', '4/8/2/1', '0/8/2', '9/8/2', '4/8/02', '-4/8/2', '4/4294967304/2':
+    for wrong in '4', '4/8/2/', '4/8/2/8/1', '4/8/2/7', '0/8/2/8', '9/8/2/8', '4/8/02/8', '-4/8/2/8', '4/4294967304/2/8':
         assert 'DER_INVAL' in c.daos('cont', 'set-attr', 'narrow', 'keys', f'{SHAPE}:{wrong}').err, wrong
-    c.daos('cont', 'set-attr', 'narrow', 'keys', f'{SHAPE}:4/8/2', check=True)
+    c.daos('cont', 'set-attr', 'narrow', 'keys', f'{SHAPE}:4/8/2/8', check=True)
     assert values(c, 'narrow', 'keys', 'RP_2GX') == values(c, 'wide', 'keys', 'RP_2GX')
 
 

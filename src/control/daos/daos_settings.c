@@ -11,6 +11,7 @@
 #include "control/daos/daos_attr.h"
 #include "control/daos/daos_copy_acl.h"
 #include "control/daos/daos_like.h"
+#include "placement/pl_shape.h"
 
 static json_t *
 to_base64(const void *data, size_t bytes)
@@ -89,19 +90,14 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 	return rc;
 }
 
-/**
- * A container without this attribute gets the shape of its pool, unless its type stores all IDs. The attribute comes last, so that
- * the lists of a source and its copy are equal.
- */
+/** The attribute is made for a container that lacks it too, unless its type stores all IDs. */
 static int
 shape_read(daos_handle_t coh, uint64_t layout, json_t *attrs)
 {
-	char   text[DAOS_POOL_SHAPE_BYTES];
-	size_t nr = json_array_size(attrs);
-	int    rc = attr_read(coh, DAOS_POOL_SHAPE_ATTR, attrs);
+	char text[DAOS_POOL_SHAPE_BYTES];
 
-	if (rc != 0 || json_array_size(attrs) > nr || layout == DAOS_PROP_CO_LAYOUT_POSIX || layout == DAOS_PROP_CO_LAYOUT_PYTHON)
-		return rc;
+	if (layout == DAOS_PROP_CO_LAYOUT_POSIX || layout == DAOS_PROP_CO_LAYOUT_PYTHON)
+		return attr_read(coh, DAOS_POOL_SHAPE_ATTR, attrs);
 	return daos_cont_pool_shape(coh, text) ?: attr_append(attrs, DAOS_POOL_SHAPE_ATTR, text, strlen(text));
 }
 
@@ -159,16 +155,22 @@ attr_exists(daos_handle_t coh, const char *name)
 	return daos_cont_get_attr(coh, 1, &name, NULL, &bytes, NULL) != -DER_NONEXIST;
 }
 
-/** A copy in a pool of the same shape gets no attribute that its source lacks. */
+/** A copy in a pool of the same shape gets no attribute that its source lacks. An invalid shape had no effect on the source. */
+static bool
+needs_shape(daos_handle_t coh, const void *value, size_t bytes)
+{
+	char            text[DAOS_POOL_SHAPE_BYTES];
+	struct pl_shape own, wanted;
+
+	if (!pl_shape_parse(value, bytes, &wanted))
+		return false;
+	return daos_cont_pool_shape(coh, text) != 0 || !pl_shape_parse(text, strlen(text), &own) || !pl_shape_covers(&own, &wanted);
+}
+
 static bool
 is_needed(daos_handle_t coh, const char *name, const void *value, size_t bytes, enum settings_attrs which)
 {
-	char own[DAOS_POOL_SHAPE_BYTES];
-
-	if (is_state_of_copy(name))
-		return false;
-	if (strcmp(name, DAOS_POOL_SHAPE_ATTR) == 0 && daos_cont_pool_shape(coh, own) == 0 && strlen(own) == bytes &&
-	    memcmp(own, value, bytes) == 0 && !attr_exists(coh, name))
+	if (is_state_of_copy(name) || (strcmp(name, DAOS_POOL_SHAPE_ATTR) == 0 && !needs_shape(coh, value, bytes)))
 		return false;
 	return which == SETTINGS_ALL_ATTRS || !attr_exists(coh, name);
 }

@@ -183,10 +183,21 @@ cost_add(struct cost *cost, const daos_key_t *dkey, const daos_iod_t *iod, size_
 		cost->bytes[DAOS_MEDIA_SCM] += bytes + bytes / 4; /* the heap rounds sizes up */
 }
 
+static uint32_t
+replicas_on(const struct pl_layout *layout, uint32_t tgt_id)
+{
+	uint32_t nr = 0;
+
+	for (uint32_t i = 0; i < layout->shard_nr; i++)
+		nr += layout->shards[i].keeps && layout->shards[i].tgt_id == tgt_id;
+	return nr;
+}
+
 /** Of several groups, one may get twice its share. NOSPACE */
 static int
-target_check_space(const struct cost *cost, daos_handle_t poh, const struct pl_shard *shard, uint32_t grp_nr)
+target_check_space(const struct cost *cost, daos_handle_t poh, const struct pl_layout *layout, const struct pl_shard *shard)
 {
+	uint32_t           replica_nr = replicas_on(layout, shard->tgt_id);
 	uint64_t           need[DAOS_MEDIA_MAX];
 	daos_target_info_t info;
 	int                rc = daos_pool_query_target(poh, shard->tgt_idx, shard->rank, &info, NULL);
@@ -194,7 +205,7 @@ target_check_space(const struct cost *cost, daos_handle_t poh, const struct pl_s
 	if (rc != 0)
 		return rc;
 	for (unsigned m = 0; m < DAOS_MEDIA_MAX; m++)
-		need[m] = MIN_OF(cost->bytes[m], 2 * cost->bytes[m] / grp_nr);
+		need[m] = MIN_OF(cost->bytes[m], 2 * cost->bytes[m] * replica_nr / layout->grp_nr);
 	if (info.ta_space.s_total[DAOS_MEDIA_NVME] == 0) {
 		need[DAOS_MEDIA_SCM] += need[DAOS_MEDIA_NVME];
 		need[DAOS_MEDIA_NVME] = 0;
@@ -224,7 +235,7 @@ space_check(const struct rewrite *r, const dfs_t *dfs)
 		return rc;
 	for (uint32_t i = 0; rc == 0 && i < layout->shard_nr; i++)
 		if (layout->shards[i].keeps)
-			rc = target_check_space(&r->cost, dfs->poh, &layout->shards[i], layout->grp_nr);
+			rc = target_check_space(&r->cost, dfs->poh, layout, &layout->shards[i]);
 	free(layout);
 	return rc;
 }

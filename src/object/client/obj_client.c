@@ -284,7 +284,7 @@ dc_obj_close_task(tse_task_t *task)
 struct class_room {
 	uint32_t rf, node_nr, tgt_nr;
 	uint32_t rank_tgt_nr;
-	bool     is_copy; /**< of a container from a pool of another shape */
+	uint32_t source_tgt_nr; /**< of the pool from which the container was copied, or 0 */
 };
 
 static int
@@ -299,8 +299,8 @@ class_room_of(struct client *cl, daos_handle_t coh, bool at_first, struct class_
 	ret_room->rf = (uint32_t)cont->dc_props.redun_fac;
 	ret_room->rank_tgt_nr = pool_map_domain(map, 0)->tgt_nr;
 	pl_dims(map, at_first, &ret_room->node_nr, &ret_room->tgt_nr);
-	ret_room->is_copy = cont->dc_shape.node_nr != 0;
-	if (at_first && ret_room->is_copy) {
+	ret_room->source_tgt_nr = cont->dc_shape.grown_tgt_nr;
+	if (at_first && cont->dc_shape.node_nr != 0) {
 		ret_room->node_nr = cont->dc_shape.node_nr;
 		ret_room->tgt_nr = cont->dc_shape.tgt_nr;
 		ret_room->rank_tgt_nr = cont->dc_shape.rank_tgt_nr;
@@ -374,6 +374,7 @@ dc_obj_first_shape(struct client *cl, daos_handle_t coh, struct pl_shape *ret_sh
 	int               rc = class_room_of(cl, coh, true, &room);
 
 	*ret_shape = (struct pl_shape){.node_nr = room.node_nr, .tgt_nr = room.tgt_nr, .rank_tgt_nr = room.rank_tgt_nr};
+	ret_shape->grown_tgt_nr = MAX_OF(MAX_OF(room.tgt_nr, room.source_tgt_nr), dc_obj_target_nr(cl, coh));
 	return rc;
 }
 
@@ -426,8 +427,8 @@ dc_obj_generate_oid(struct client *cl, daos_handle_t coh, daos_obj_id_t *oid, en
 	rc = class_room_of(cl, coh, !sized, &room);
 	if (rc != 0)
 		return rc;
-	if (sized && room.is_copy) /* the class may have fitted the source */
-		room.tgt_nr *= PL_SHARDS_PER_TARGET_MAX;
+	if (sized)
+		room.tgt_nr = MAX_OF(room.tgt_nr, room.source_tgt_nr);
 	class_room_widen(cl, coh, nodes_needed(&room, cid, hints), &room);
 	if (cid == OC_UNKNOWN)
 		rc = pl_class_choose(room.rf, room.node_nr, room.tgt_nr, type, hints_of(&room, hints), &cid);
