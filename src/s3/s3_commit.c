@@ -280,7 +280,10 @@ discard_older_null(struct commit *m)
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
 	m->has_used_versions = true;
-	rc = test_permission(m, &m->at.older) ?: rely_on_settings(m);
+	if (!s3_version_is_mark(&m->at.older)) /* a delete marker has no tags to test */
+		rc = test_permission(m, &m->at.older);
+	if (rc == 0)
+		rc = rely_on_settings(m);
 	return rc != 0 ? rc : discard_version(m, m->at.versions, &m->at.older);
 }
 

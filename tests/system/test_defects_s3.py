@@ -208,6 +208,21 @@ def test_a_condition_on_tags_holds_for_the_object_that_is_deleted(ann, bob):
     assert deleter.result() == {204, 403}
 
 
+def test_a_condition_on_tags_is_not_tested_on_an_old_delete_marker(ann, bob):
+    def set_versioning(status):
+        ann.must('PUT', '/marked', f'<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>'.encode(), versioning='')
+    ann.make_bucket('marked', versions=True)
+    set_versioning('Suspended')
+    ann.must('PUT', '/marked/key', b'')
+    ann.must('DELETE', '/marked/key')
+    set_versioning('Enabled')
+    ann.must('PUT', '/marked/key', b'', {'x-amz-tagging': 'state=draft'})
+    set_versioning('Suspended')
+    set_policy(ann, 'marked', {'Effect': 'Allow', 'Action': 's3:DeleteObject',
+                               'Condition': {'StringEquals': {'s3:ExistingObjectTag/state': 'draft'}}})
+    assert bob.send('DELETE', '/marked/key').status == 204
+
+
 def test_a_deny_applies_to_a_bucket_that_was_restored_under_another_label(c, ann):
     ann.make_bucket('archive')
     ann.must('PUT', '/archive/key', b'kept')
