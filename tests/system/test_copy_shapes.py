@@ -35,7 +35,7 @@ def clone(c, source, label, pool, copy):
     c.daos('cont', 'clone', '--src', f'daos://{source}/{label}', '--dst', f'daos://{pool}/{copy}', check=True)
 
 
-def follow(c, source, label, pool, copy):
+def follow(c, source, label, pool, copy, meanwhile=lambda: None):
     name = f'follower-{copy}'
     follower = c.start(name, 'daos', 'cont', 'backup', source, label, '--follow', '--to', f'daos://{pool}/{copy}', '--interval', 1)
 
@@ -43,6 +43,7 @@ def follow(c, source, label, pool, copy):
         assert follower.poll() is None, c.console(name)
         return (c.daos('-j', 'cont', 'list-snaps', pool, copy).json['response'] or []) != []
     wait_until('the first transfer has ended', has_arrived)
+    meanwhile()
     c.stop(name)
     c.daos('cont', 'promote', pool, copy, check=True)
 
@@ -136,6 +137,17 @@ def test_a_user_can_give_a_copy_the_shape_of_its_source():
         assert 'DER_INVAL' in c.daos('cont', 'set-attr', 'narrow', 'keys', f'{SHAPE}:{wrong}').err, wrong
     c.daos('cont', 'set-attr', 'narrow', 'keys', f'{SHAPE}:4/8/2/8', check=True)
     assert values(c, 'narrow', 'keys', 'RP_2GX') == values(c, 'wide', 'keys', 'RP_2GX')
+
+
+def test_a_running_follower_passes_a_new_shape_on():
+    def set_shape():
+        c.daos('cont', 'set-attr', 'wide', 'mended', f'{SHAPE}:3/6/2/8', check=True)
+        c.run(client_program(c), 'change', 'wide', 'mended', 'RP_2GX', 1, check=True)
+        expected = values(c, 'wide', 'mended', 'RP_2GX')
+        wait_until('the copy has the values', lambda: values(c, 'narrow', 'mended', 'RP_2GX') == expected)
+    c = system()
+    c.daos('cont', 'create', 'wide', 'mended', check=True)
+    follow(c, 'wide', 'mended', 'narrow', 'mended', set_shape)
 
 
 def test_a_restore_names_too_few_hosts_as_a_cause():

@@ -90,15 +90,53 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 	return rc;
 }
 
+/** Errors: NONEXIST there is no valid attribute */
+static int
+stored_shape(daos_handle_t coh, struct pl_shape *ret_shape)
+{
+	size_t bytes;
+	char  *value;
+	int    rc = attr_get_value(&attr_ops_of_cont, coh, DAOS_POOL_SHAPE_ATTR, &value, &bytes);
+
+	if (rc != 0)
+		return rc;
+	rc = pl_shape_parse(value, bytes, ret_shape) ? 0 : -DER_NONEXIST;
+	free(value);
+	return rc;
+}
+
+/** The shape that a new handle would have. A follower keeps its handle, and somebody may have set the attribute since. */
+static int
+present_shape(daos_handle_t coh, struct pl_shape *ret_shape)
+{
+	char            text[DAOS_POOL_SHAPE_BYTES];
+	struct pl_shape opened = {0};
+	int             rc = daos_cont_pool_shape(coh, text);
+
+	if (rc == 0 && !pl_shape_parse(text, strlen(text), &opened))
+		rc = -DER_INVAL;
+	*ret_shape = opened;
+	if (rc == 0)
+		rc = stored_shape(coh, ret_shape);
+	ret_shape->grown_tgt_nr = MAX_OF(ret_shape->grown_tgt_nr, opened.grown_tgt_nr);
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
 /** The attribute is made for a container that lacks it too, unless its type stores all IDs. */
 static int
 shape_read(daos_handle_t coh, uint64_t layout, json_t *attrs)
 {
-	char text[DAOS_POOL_SHAPE_BYTES];
+	char            text[DAOS_POOL_SHAPE_BYTES];
+	struct pl_shape shape;
+	int             rc;
 
 	if (layout == DAOS_PROP_CO_LAYOUT_POSIX || layout == DAOS_PROP_CO_LAYOUT_PYTHON)
 		return attr_read(coh, DAOS_POOL_SHAPE_ATTR, attrs);
-	return daos_cont_pool_shape(coh, text) ?: attr_append(attrs, DAOS_POOL_SHAPE_ATTR, text, strlen(text));
+	rc = present_shape(coh, &shape);
+	if (rc != 0)
+		return rc;
+	pl_shape_text(&shape, text);
+	return attr_append(attrs, DAOS_POOL_SHAPE_ATTR, text, strlen(text));
 }
 
 int
@@ -159,12 +197,9 @@ attr_exists(daos_handle_t coh, const char *name)
 static bool
 needs_shape(daos_handle_t coh, const void *value, size_t bytes)
 {
-	char            text[DAOS_POOL_SHAPE_BYTES];
 	struct pl_shape own, wanted;
 
-	if (!pl_shape_parse(value, bytes, &wanted))
-		return false;
-	return daos_cont_pool_shape(coh, text) != 0 || !pl_shape_parse(text, strlen(text), &own) || !pl_shape_covers(&own, &wanted);
+	return pl_shape_parse(value, bytes, &wanted) && (present_shape(coh, &own) != 0 || !pl_shape_covers(&own, &wanted));
 }
 
 static bool
