@@ -86,8 +86,8 @@ is_answer(int rc)
 }
 
 /**
- * An unanswered question occupies the server's only thread for upcalls. An engine that sees a majority may be serving clients
- * during an outage of the service, so it leaves that thread free most of the time.
+ * An unanswered question delays the host's other events. An engine that sees a majority may be serving clients
+ * during an outage of the service, so it asks less often.
  */
 static uint32_t
 periods_between_asks(struct engine *eng, uint64_t asked_ns)

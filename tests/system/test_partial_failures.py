@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """I/O continues while a host has failed in part (docs/internals/partial-failures.md)."""
-import concurrent.futures, contextlib, mmap, os, re, signal, time
+import concurrent.futures, contextlib, mmap, os, re, signal, socket, struct, time
 import pytest
 import cluster
 from cluster import wait_until
@@ -283,3 +283,26 @@ def test_the_excluded_half_returns_after_a_split():
             kept = set(HOSTS) - set(excluded())
             wait_until('its reports have failed', lambda: have_reported(excluded(), kept), 120)
         wait_until('both have joined again', lambda: sum(c.join_nr()) == joins + 2 and members() == ['Joined'] * 4, 150)
+
+
+def test_a_server_serves_its_engine_while_a_report_waits_for_the_management_service(monkeypatch):
+    """A frozen server accepts connections, so the report waits for its reply. Each connection to a pool needs such an upcall."""
+    def log():
+        return (c.dir / 'engine1.log').read_text()
+    ask_for_credentials = bytes.fromhex('0804 109203')  # module 4, method 402
+    monkeypatch.setenv('CLUSTER_LOG', 'WARN')
+    with cluster.Cluster(engines=3, targets=1, disk='256MiB') as c, socket.socket(socket.AF_UNIX) as upcalls:
+        c.up()
+        os.kill(c.procs['server0'].pid, signal.SIGSTOP)
+        try:
+            c.lose(2)
+            wait_until('the engine has seen the death', lambda: ') is dead' in log())
+            upcalls.settimeout(PAUSE_LIMIT_S)
+            upcalls.connect(str(c.dir / 'socket1/daos_server.sock'))
+            upcalls.sendall(struct.pack('<I', len(ask_for_credentials)) + ask_for_credentials)
+            assert len(upcalls.recv(65536)) > 16
+            assert 'could not be reported' not in log()
+        finally:
+            os.kill(c.procs['server0'].pid, signal.SIGCONT)
+        wait_until('the report has ended', lambda: 'SWIM marked rank' in c.console('server1'))
+        wait_until('the death is recorded', lambda: 'and is excluded' in c.console('server0'))

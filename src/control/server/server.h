@@ -6,7 +6,7 @@
  * (server_http.c, server_methods.c), answers its engines' questions over dRPC (server_upcall.c), and on one
  * host of the system keeps the system database: members and pools (server_db.c, server_ms*.c).
  *
- * Threads: one per engine (starts it, waits for its end, joins it), one for dRPC, one per HTTP connection.
+ * Threads: one per engine (starts it, waits for its end, joins it), one for dRPC, one for reports, one per HTTP connection.
  * All state below is under `lock`; nobody holds it over a call to an engine or another host.
  */
 #pragma once
@@ -122,6 +122,7 @@ struct server {
 	struct drpc_listener   *listener;
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */
 	struct plat_thread     *drpc_thread;
+	struct server_reports   *reports;
 	struct MHD_Daemon      *http, *metrics; /**< NULL: none */
 	struct ctl_admission    *http_admission, *metrics_admission;
 	_Atomic uint32_t         claim_nr; /**< of pool services on other hosts, whose replies are not sent yet */

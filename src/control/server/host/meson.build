@@ -16,5 +16,6 @@ server_sources += files(
   'server_prom.c',
   'server_storage.c',
   'server_storage_cmd.c',
+  'server_reports.c',
   'server_upcall.c',
 )

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * What engines ask, over <socket_dir>/daos_server.sock: they are ready, who serves a pool, whether a
- * credential is genuine. One thread; questions for the MS on another host go out from it.
+ * credential is genuine. One thread; questions about pools go to the management service from it. server_reports.c takes the events.
  */
 #include <daos_errno.h>
 #include <poll.h>
@@ -11,19 +11,16 @@
 #include <unistd.h>
 
 #include "control/pki/ctl_cred.h"
+#include "control/server/host/server_reports.h"
 #include "control/server/keys/server_keys.h"
 #include "control/server/server.h"
 #include "control/server/pools/server_arbiter.h"
 #include "control/server/sysdb/server_db.h"
-#include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
-#include "control/server/pools/server_pool_call.h"
 #include "control/server/pools/server_pool_service.h"
 #include "control/server/setup/server_tls.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
-
-#define PATIENCE_MS 3000 /* with an election, while other engines' questions wait */
 
 static void
 reply_status(struct drpc_request *req, int status)
@@ -201,87 +198,10 @@ on_engine_creds(struct server *srv, struct drpc_request *req)
 	ctl_cred_reply(req, geteuid(), getegid(), &maker);
 }
 
-/** Of the engine here that has @rank. 0: there is none. */
-static uint64_t
-own_incarnation(struct server *srv, uint32_t rank)
-{
-	uint64_t incarnation = 0;
-
-	pthread_mutex_lock(&srv->lock);
-	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
-		if (srv->engines[i].rank == rank && srv->engines[i].state == ENGINE_JOINED)
-			incarnation = srv->engines[i].incarnation;
-	pthread_mutex_unlock(&srv->lock);
-	return incarnation;
-}
-
-/** Tell the management service that a rank is dead, or alive again. */
-static int
-report_rank(struct server *srv, const char *method, const Mgmt__ClusterEventReq *msg)
-{
-	struct answer a = {0};
-	json_t       *ask =
-		json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter, "incarnation",
-			  (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)own_incarnation(srv, msg->reporter));
-	int rc = ask != NULL ? server_ms_try(srv, method, ask, PATIENCE_MS, &a) : -DER_NOMEM;
-
-	json_decref(ask);
-	json_decref(a.response);
-	return rc;
-}
-
-/** Tell the management service who has a pool's service. */
-static int
-report_replicas(struct server *srv, const Mgmt__ClusterEventReq *msg)
-{
-	struct answer a = {0};
-	json_t *ask = json_pack("{s:s, s:o}", "uuid", msg->pool_uuid, "svc_reps", pool_ranks_json(msg->svc_reps, msg->n_svc_reps));
-	int           rc = ask != NULL ? server_ms_call(srv, "pool/replicas", ask, &a) : -DER_NOMEM;
-
-	json_decref(ask);
-	json_decref(a.response);
-	return rc;
-}
-
-/** What needs no decision. */
-static void
-pass_on(struct server *srv, const Mgmt__ClusterEventReq *msg)
-{
-	struct server_event event = {.id = msg->id,
-				     .severity = msg->severity,
-				     .state_change = msg->state_change,
-				     .of_rank = msg->rank != NO_RANK,
-				     .rank = msg->rank,
-				     .incarnation = msg->incarnation,
-				     .pool = msg->pool_uuid,
-				     .hwid = msg->hwid,
-				     .at_ns = msg->timestamp_ns};
-
-	server_event(srv, &event, "%s", msg->msg);
-}
-
 static void
 on_event(struct server *srv, struct drpc_request *req)
 {
-	Mgmt__ClusterEventReq *msg = mgmt__cluster_event_req__unpack(NULL, req->body_bytes, req->body);
-	int                    rc = 0;
-
-	if (msg == NULL) {
-		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
-		return;
-	}
-	if (strcmp(msg->id, "pool_replicas_updated") == 0) {
-		rc = report_replicas(srv, msg); /* often nothing new */
-	} else if (strcmp(msg->id, "swim_rank_dead") == 0) {
-		rc = report_rank(srv, "system/dead", msg);
-		server_say("rank %u: %s", msg->reporter, msg->msg); /* an event of the system is the first report alone */
-	} else if (strcmp(msg->id, "swim_rank_alive") == 0) {
-		rc = report_rank(srv, "system/alive", msg);
-	} else {
-		pass_on(srv, msg);
-	}
-	mgmt__cluster_event_req__free_unpacked(msg, NULL);
-	reply_status(req, rc);
+	server_reports_submit(srv->reports, req);
 }
 
 static const struct {
@@ -318,10 +238,16 @@ static void
 upcall_thread(void *arg)
 {
 	struct server *srv = arg;
-	struct pollfd  fds[2] = {{.fd = drpc_listener_fd(srv->listener), .events = POLLIN}, {.fd = srv->wake_fd, .events = POLLIN}};
+	struct pollfd  fds[] = {{.fd = drpc_listener_fd(srv->listener), .events = POLLIN},
+				{.fd = server_reports_fd(srv->reports), .events = POLLIN},
+				{.fd = srv->wake_fd, .events = POLLIN}};
 
-	while (!(fds[1].revents & POLLIN)) {
-		if (poll(fds, 2, -1) > 0 && (fds[0].revents & POLLIN))
+	while (!(fds[2].revents & POLLIN)) {
+		if (poll(fds, ARRAY_NR(fds), -1) <= 0)
+			continue;
+		if (fds[1].revents & POLLIN)
+			server_reports_reply(srv->reports);
+		if (fds[0].revents & POLLIN)
 			drpc_progress(srv->listener, 0);
 	}
 }
@@ -343,7 +269,7 @@ server_upcalls_start(struct server *srv)
 	srv->wake_fd = eventfd(0, EFD_CLOEXEC);
 	if (srv->wake_fd < 0)
 		return -DER_NOMEM;
-	return plat_thread_create("drpc", upcall_thread, srv, &srv->drpc_thread);
+	return server_reports_start(srv, &srv->reports) ?: plat_thread_create("drpc", upcall_thread, srv, &srv->drpc_thread);
 }
 
 void
@@ -354,6 +280,8 @@ server_upcalls_stop(struct server *srv)
 		plat_thread_join(srv->drpc_thread);
 		srv->drpc_thread = NULL;
 	}
+	server_reports_stop(srv->reports);
+	srv->reports = NULL;
 	drpc_listener_close(srv->listener);
 	srv->listener = NULL;
 }
