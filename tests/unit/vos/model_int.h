@@ -50,6 +50,7 @@ struct model {
 	bool	 device_gone;	       /**< found by the last call */
 	bool	 alloc_hit;
 	int64_t	 unsure_tx; /**< happened, or not: the power will tell. -1: none */
+	uint64_t hidden_max; /**< the last epoch of such a change that no read has shown. It may be a punch of what was punched. */
 	int	 meet_obj, meet_dkey; /**< where the transaction being made was last; -1: none is */
 	struct model_read reads[MODEL_READ_MAX];
 	uint32_t	  read_nr;

@@ -383,6 +383,8 @@ unsure_settle(struct model *m)
 			   !model_version_agrees(m, &m->ref.items[i], m->ref.txs[tx].epoch);
 	if (happened)
 		ref_tx_set(&m->ref, tx, REF_DONE);
+	else
+		m->hidden_max = MAX_OF(m->hidden_max, m->ref.txs[tx].epoch);
 }
 
 static void
@@ -433,6 +435,8 @@ do_discard(struct model *m)
 	uint32_t        i;
 	int	        rc;
 
+	if (lo <= m->hidden_max) /* Otherwise the end of an earlier punch could show whether the hidden one has happened. */
+		hi = MAX_OF(hi, m->hidden_max);
 	for (i = 0; i < m->ref.prep_nr; i++)
 		busy |= lo <= m->ref.txs[m->ref.preps[i]].epoch && m->ref.txs[m->ref.preps[i]].epoch <= hi &&
 			(obj < 0 || changes_obj(m, m->ref.preps[i], obj));

@@ -55,11 +55,10 @@ static int
 report_rank(struct server *srv, const char *method, const struct report *report)
 {
 	const Mgmt__ClusterEventReq *msg = report->msg;
-	struct answer a = {0};
-	json_t       *ask =
-		json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter, "incarnation",
-			  (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)report->by_incarnation);
-	int rc = ask != NULL ? server_ms_try(srv, method, ask, PATIENCE_MS, &a) : -DER_NOMEM;
+	struct answer                a = {0};
+	json_t *ask = json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter,
+				"incarnation", (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)report->by_incarnation);
+	int     rc = ask != NULL ? server_ms_try(srv, method, ask, PATIENCE_MS, &a) : -DER_NOMEM;
 
 	json_decref(ask);
 	json_decref(a.response);
@@ -72,7 +71,7 @@ report_replicas(struct server *srv, const Mgmt__ClusterEventReq *msg)
 {
 	struct answer a = {0};
 	json_t *ask = json_pack("{s:s, s:o}", "uuid", msg->pool_uuid, "svc_reps", pool_ranks_json(msg->svc_reps, msg->n_svc_reps));
-	int           rc = ask != NULL ? server_ms_call(srv, "pool/replicas", ask, &a) : -DER_NOMEM;
+	int     rc = ask != NULL ? server_ms_call(srv, "pool/replicas", ask, &a) : -DER_NOMEM;
 
 	json_decref(ask);
 	json_decref(a.response);
