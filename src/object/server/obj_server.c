@@ -630,11 +630,41 @@ obj_call_end(struct obj_call *call, int rc)
 	}
 }
 
+#define NEWEST_TRY_NR 3u
+
+/**
+ * A look at the newest state begins again after each prepared write that it meets, and keeps the memory of each try. Steady writers
+ * would never let a long list end. So the look soon changes to the state at one epoch, which later writes do not concern.
+ * That epoch is above all stored ones, like that of a new write. dtx_view_begin() would restart the target's transactions.
+ */
+static MAY_YIELD int
+look_until_decided(struct obj_call *call, int (*look)(struct obj_call *call, const void *in), uint32_t *ret_version)
+{
+	int rc = OBJ_CALL_REPEAT;
+
+	for (uint32_t try_nr = 0; rc == OBJ_CALL_REPEAT; try_nr++) {
+		*ret_version = call->hdl->sch_pool->spc_pool->sp_map_version;
+		if (UNLIKELY(try_nr == NEWEST_TRY_NR) && call->epoch == DAOS_EPOCH_MAX && !call->copies)
+			call->epoch = hlc_get(dss_hlc(dss_engine()));
+		rc = UNLIKELY(call->assumes_unsplit) ? obj_split_check(call, call->epoch) : 0;
+		if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_pool->sp_losses != NULL))
+			rc = obj_loss_check(call);
+		if (rc == 0)
+			rc = look(call, call->in);
+		if (rc == -DER_INPROGRESS && call->follows)
+			return rc;
+		rc = obj_call_await(call, rc);
+	}
+	return rc;
+}
+
 MAY_YIELD int
 obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const void *in))
 {
-	uint32_t version;
-	int      rc;
+	daos_epoch_t asked = call->epoch;
+	uint32_t     version;
+	bool         is_gone;
+	int          rc;
 
 	call_check(call);
 	D_ASSERT(call->access == OBJ_READS);
@@ -642,21 +672,17 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 		return -DER_AGAIN;
 	if (call->joint && !call->copies)
 		dtx_rewind_watch_clock(call->hdl->sch_pool, crt_req_hlc(call->rpc));
-	do {
-		version = call->hdl->sch_pool->spc_pool->sp_map_version;
-		rc = UNLIKELY(call->assumes_unsplit) ? obj_split_check(call, call->epoch) : 0;
-		if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_pool->sp_losses != NULL))
-			rc = obj_loss_check(call);
-		if (rc == 0)
-			rc = look(call, call->in);
-		if (rc == -DER_INPROGRESS && call->follows)
-			return call->in->flags & OBJ_RF_OWN ? -DER_AGAIN : -DER_NOTLEADER; /* it hears of the end in a moment */
-		rc = obj_call_await(call, rc);
-	} while (rc == OBJ_CALL_REPEAT);
+	rc = look_until_decided(call, look, &version);
+	if (rc == -DER_INPROGRESS && call->follows)
+		return call->in->flags & OBJ_RF_OWN ? -DER_AGAIN : -DER_NOTLEADER; /* it hears of the end in a moment */
 	/* Aggregation may have passed while it waited, and a snapshot or a moment may have gone. */
-	if ((call->copies ? rc == 0 && (call->in->flags & OBJ_RF_KEPT) : call->epoch != DAOS_EPOCH_MAX) &&
-	    !vos_cont_epoch_kept(obj_call_vos(call), call->epoch))
+	is_gone = (call->copies ? rc == 0 && (call->in->flags & OBJ_RF_KEPT) : call->epoch != DAOS_EPOCH_MAX) &&
+		  !vos_cont_epoch_kept(obj_call_vos(call), call->epoch);
+	if (UNLIKELY(call->epoch != asked) && (is_gone || rc == -DER_EP_OLD))
+		return -DER_AGAIN;
+	if (is_gone)
 		return -DER_EP_OLD;
+	call->epoch = asked;
 	/* Asked afterwards: what was seen was the newest state at some moment since the request came. */
 	if ((rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST) && call->joint && !call->copies) {
 		int lease_rc = dtx_lease(call->hdl->sch_pool, call->in->oid, version);
@@ -743,7 +769,8 @@ obj_call_vos(const struct obj_call *call)
 
 static const struct crt_proto_rpc obj_srv_rpcs[OBJ_OPC_NR] = {
 #define OBJ_SRV_RPC(id, name, fmt, hdlr) [OBJ_OPC_##id] = {.format = &fmt, .handler = hdlr},
-    OBJ_RPCS(OBJ_SRV_RPC)
+#define NEWEST_TRY_NR                    3u /**< tries of a look at the newest state */
+	OBJ_RPCS(OBJ_SRV_RPC)
 #undef OBJ_SRV_RPC
 };
 static const struct crt_proto obj_srv_proto = {.name    = "obj",

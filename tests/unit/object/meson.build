@@ -38,6 +38,8 @@ if is_variable('testcluster_dep')
     dependencies: [testcluster_dep, object_calls_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   test('object/full_metadata', executable('full_metadata_test', 'full_metadata_test.c', include_directories: inc,
     dependencies: [testcluster_dep, object_calls_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
+  test('object/busy_list', executable('busy_list_test', 'busy_list_test.c', include_directories: inc,
+    dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   test('object/cond_race', executable('cond_race_test', 'cond_race_test.c', include_directories: inc,
     dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   test('object/tx', executable('tx_test', 'tx_test.c', include_directories: inc, dependencies: [testcluster_dep]), suite: 'object',
