@@ -38,13 +38,13 @@ daos_obj_layout_get(daos_handle_t coh, daos_obj_id_t oid, struct daos_obj_layout
 int
 daos_obj_layout_free(struct daos_obj_layout *layout);
 
-/** A container with this attribute computes object IDs as if its pool had that shape. It applies to handles that are opened later. */
+/** A container with this attribute computes object IDs as if its pool had that shape. Only later opens see it. */
 #define DAOS_POOL_SHAPE_ATTR  "daos.internal.pool_shape"
 #define DAOS_POOL_SHAPE_BYTES 48
 
 /**
- * Gives the shape by which daos_obj_generate_oid() chooses classes in this container, as a value for DAOS_POOL_SHAPE_ATTR. A program
- * that copies a container with its object IDs sets that attribute on the copy. This call sends no request.
+ * Gives the shape by which daos_obj_generate_oid() chooses classes in this container, as a value for DAOS_POOL_SHAPE_ATTR.
+ * A program that copies a container with its object IDs sets that attribute on the copy. This call sends no request.
  * Errors: NO_HDL
  */
 int daos_cont_pool_shape(daos_handle_t coh, char text[DAOS_POOL_SHAPE_BYTES]);

@@ -42,7 +42,7 @@ struct pl_layout {
 };
 /** An object that was copied from a wider pool has several shards on a target. This bounds the work of computing its layout. */
 #define PL_SHARDS_PER_TARGET_MAX 256u
-/** Taken by the caller, free(). INVAL unknown class | NOSPACE fewer nodes than a group needs, or too many shards for each target. */
+/** Taken by the caller, free(). INVAL unknown class | NOSPACE fewer nodes than a group needs, or too many shards. */
 int pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **ret_layout) MUST_CHECK;
 /** Where shard @i is being copied to, on a target that has no copy of its group yet; NULL: it stays, or is no copy. */
 const struct pl_shard *pl_shard_next(const struct pl_layout *lo, uint32_t i);

@@ -632,6 +632,19 @@ obj_call_end(struct obj_call *call, int rc)
 
 #define NEWEST_TRY_NR 3u
 
+/** A fetch may have filled its client's buffer before it learns that aggregation has passed. It needs only a short gap. */
+static bool
+may_fix_epoch(const struct obj_call *call)
+{
+	return call->epoch == DAOS_EPOCH_MAX && !call->copies && CRT_OPC_IDX(call->rpc->cr_opc) != OBJ_OPC_FETCH;
+}
+
+daos_epoch_t
+obj_call_stamp(const struct obj_call *call, daos_epoch_t newest)
+{
+	return call->has_fixed_epoch ? MIN_OF(newest, call->epoch) : newest;
+}
+
 /**
  * A look at the newest state begins again after each prepared write that it meets, and keeps the memory of each try. Steady writers
  * would never let a long list end. So the look soon changes to the state at one epoch, which later writes do not concern.
@@ -644,8 +657,10 @@ look_until_decided(struct obj_call *call, int (*look)(struct obj_call *call, con
 
 	for (uint32_t try_nr = 0; rc == OBJ_CALL_REPEAT; try_nr++) {
 		*ret_version = call->hdl->sch_pool->spc_pool->sp_map_version;
-		if (UNLIKELY(try_nr == NEWEST_TRY_NR) && call->epoch == DAOS_EPOCH_MAX && !call->copies)
+		if (UNLIKELY(try_nr == NEWEST_TRY_NR) && may_fix_epoch(call)) {
 			call->epoch = hlc_get(dss_hlc(dss_engine()));
+			call->has_fixed_epoch = true;
+		}
 		rc = UNLIKELY(call->assumes_unsplit) ? obj_split_check(call, call->epoch) : 0;
 		if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_pool->sp_losses != NULL))
 			rc = obj_loss_check(call);
@@ -661,10 +676,9 @@ look_until_decided(struct obj_call *call, int (*look)(struct obj_call *call, con
 MAY_YIELD int
 obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const void *in))
 {
-	daos_epoch_t asked = call->epoch;
-	uint32_t     version;
-	bool         is_gone;
-	int          rc;
+	uint32_t version;
+	bool     is_gone;
+	int      rc;
 
 	call_check(call);
 	D_ASSERT(call->access == OBJ_READS);
@@ -678,11 +692,14 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 	/* Aggregation may have passed while it waited, and a snapshot or a moment may have gone. */
 	is_gone = (call->copies ? rc == 0 && (call->in->flags & OBJ_RF_KEPT) : call->epoch != DAOS_EPOCH_MAX) &&
 		  !vos_cont_epoch_kept(obj_call_vos(call), call->epoch);
-	if (UNLIKELY(call->epoch != asked) && (is_gone || rc == -DER_EP_OLD))
-		return -DER_AGAIN;
+	if (UNLIKELY(call->has_fixed_epoch)) {
+		call->epoch = DAOS_EPOCH_MAX;
+		call->has_fixed_epoch = false;
+		if (is_gone || rc == -DER_EP_OLD)
+			return -DER_AGAIN;
+	}
 	if (is_gone)
 		return -DER_EP_OLD;
-	call->epoch = asked;
 	/* Asked afterwards: what was seen was the newest state at some moment since the request came. */
 	if ((rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST) && call->joint && !call->copies) {
 		int lease_rc = dtx_lease(call->hdl->sch_pool, call->in->oid, version);
@@ -769,7 +786,6 @@ obj_call_vos(const struct obj_call *call)
 
 static const struct crt_proto_rpc obj_srv_rpcs[OBJ_OPC_NR] = {
 #define OBJ_SRV_RPC(id, name, fmt, hdlr) [OBJ_OPC_##id] = {.format = &fmt, .handler = hdlr},
-#define NEWEST_TRY_NR                    3u /**< tries of a look at the newest state */
 	OBJ_RPCS(OBJ_SRV_RPC)
 #undef OBJ_SRV_RPC
 };

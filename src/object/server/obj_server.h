@@ -62,6 +62,7 @@ struct obj_call {
 	bool                   cells;    /**< a change that touches cells of an erasure code, and goes to all members */
 	bool                   is_other_full;   /**< The last try found no space on another target. */
 	bool                   assumes_unsplit; /**< its client knows of no split map of the object */
+	bool                   has_fixed_epoch; /**< a look at the newest state that obj_call_look() has given an epoch */
 	struct obj_ec          ec;       /**< of an update or a transaction */
 	struct obj_ec_update  *ec_update; /**< of ec_write.c */
 	const void            *member_in; /**< what members of the group get, if not the request as it is */
@@ -143,6 +144,8 @@ void obj_call_answer(struct obj_call *call, int rc);
 MAY_YIELD void obj_call_end(struct obj_call *call, int rc);
 /** Look at the state, again as long as changes that the answer depends on are under way. */
 MAY_YIELD int obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const void *in)) MUST_CHECK;
+/** The epoch of the last change, as a look may report it. VOS also counts changes above the look's epoch, which the reply lacks. */
+daos_epoch_t     obj_call_stamp(const struct obj_call *call, daos_epoch_t newest);
 struct vos_cont *obj_call_vos(const struct obj_call *call);
 /** Of a request of a client that has succeeded (obj_server_limit.c). */
 uint64_t obj_call_user_bytes(const struct obj_call *call);

@@ -382,7 +382,7 @@ query_newest(struct obj_call *call, const struct obj_query_in *in)
 	int                   rc;
 
 	rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, 0, call->epoch, NULL, NULL, NULL, NULL, &max_write);
-	out->max_epoch = max_write;
+	out->max_epoch = obj_call_stamp(call, max_write);
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
@@ -438,7 +438,7 @@ do_query(struct obj_call *call, const void *vin)
 	else
 		rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, in->query, call->epoch, &dkey, &akey, &recx, &cell,
 				       &max_write);
-	out->max_epoch = max_write;
+	out->max_epoch = obj_call_stamp(call, max_write);
 	if (rc != 0)
 		return rc;
 	if (in->query & DAOS_GET_DKEY)

@@ -36,7 +36,7 @@ look_at_end(struct obj_call *call, const void *in)
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	rc = vos_obj_query_key(obj_call_vos(call), query->hdr.oid, DAOS_GET_MAX | DAOS_GET_DKEY | DAOS_GET_RECX, call->epoch, &dkey,
 			       &akey, &recx, &cell_bytes, &newest);
-	query->found = (struct obj_array_end){.is_known = 1, .newest = newest};
+	query->found = (struct obj_array_end){.is_known = 1, .newest = obj_call_stamp(call, newest)};
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc;
 	rc = vos_array_used(obj_call_vos(call), query->hdr.oid, call->epoch, &query->akey, OBJ_USED_LOOK_NR, &used);
@@ -147,7 +147,7 @@ list_rows(struct obj_call *call, const void *vin)
 	out->sizes = rows.sizes;
 	out->data = rows.data;
 	out->anchor = rows.anchor;
-	out->newest = newest;
+	out->newest = obj_call_stamp(call, newest);
 	call->bytes = rows.data.iov_len;
 	if (in->ref_at != OBJ_SURVEY_NO_REF && rows.data.iov_len > 0)
 		obj_read_lease_count_dkeys(call, rows.kds.nr);

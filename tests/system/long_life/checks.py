@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The checks: during a fault, after each round, and at the end. Their limits only end a hang."""
-import collections, re
+import collections, pathlib, re
 from . import books
 from .clients import new_reader
 from .faults import Effect
@@ -10,6 +10,7 @@ from .programs import CONTEST, JOBS
 
 RECOVERY_LIMIT_S = 400  # A server may wait for five minutes before it restarts an engine that has crashed repeatedly.
 FAILOVER_LIMIT_S = 90
+ENGINE_KIB_MAX = 2 << 20  # An engine of this system needs about a quarter of that.
 SPACE_LIMIT_S, QUOTA_LIMIT_S = 240, 30
 # What an emptied container may keep on each target, in each tier: trees do not shrink to nothing.
 SLACK_BYTES = {'scm': 256 << 10, 'nvme': 16 << 10}
@@ -154,6 +155,13 @@ def progress(life):
 
 # ---- all space returns ----
 
+def bounded_memory(life):
+    for host in life.system.members:
+        status = pathlib.Path(f'/proc/{life.system.engine_pid(host)}/status').read_text()
+        peak_kib = int(re.search(r'^VmHWM:\s+(\d+)', status, re.M)[1])
+        life.report.expect(peak_kib <= ENGINE_KIB_MAX, f'the engine of host {host} has used {peak_kib >> 10} MiB of memory')
+
+
 def destroy_snapshots(life, prefix=''):
     for snapshot in life.system.daos('-j', 'cont', 'list-snaps', 'tank', 'home', check=True).json['response']:
         if (snapshot.get('name') or '').startswith(prefix):
@@ -208,5 +216,5 @@ def clean_logs(life):
         life.report.expect(not lines, f'{log.name} reports a crash: {lines[:3]}')
 
 
-AFTER_EACH_ROUND = recovered, settle_doubts, progress, present_files, results_of_jobs, equal_replicas
+AFTER_EACH_ROUND = recovered, settle_doubts, progress, present_files, results_of_jobs, equal_replicas, bounded_memory
 AT_THE_END = {check.__name__: check for check in (all_files, equal_replicas, without_each_host, space_returns)}

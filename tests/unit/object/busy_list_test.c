@@ -76,7 +76,9 @@ write_start(struct writer *writer, bool waits)
 	writer->sgl = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &writer->key};
 	if (!waits)
 		assert_int_equal(daos_event_init(&writer->event, eq, NULL), 0);
-	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &writer->key, 1, &writer->iod, &writer->sgl, waits ? NULL : &writer->event), 0);
+	assert_int_equal(
+		daos_obj_update(oh, DAOS_TX_NONE, 0, &writer->key, 1, &writer->iod, &writer->sgl, waits ? NULL : &writer->event),
+		0);
 }
 
 /** Afterwards the names below KEPT_NR exist. All others are punched, and a snapshot keeps their records. */
@@ -108,11 +110,12 @@ list_start(struct list *list, bool is_pipeline)
 	assert_int_equal(daos_event_init(&list->event, eq, NULL), 0);
 	daos_pipeline_init(&pipeline);
 	if (is_pipeline)
-		assert_int_equal(daos_pipeline_run(coh, oh, &pipeline, DAOS_TX_NONE, 0, NULL, &list->iod_nr, NULL, &list->anchor, &list->nr,
-						   list->kds, &list->sgl, NULL, NULL, NULL, NULL, &list->event),
+		assert_int_equal(daos_pipeline_run(coh, oh, &pipeline, DAOS_TX_NONE, 0, NULL, &list->iod_nr, NULL, &list->anchor,
+						   &list->nr, list->kds, &list->sgl, NULL, NULL, NULL, NULL, &list->event),
 				 0);
 	else
-		assert_int_equal(daos_obj_list_dkey(oh, DAOS_TX_NONE, &list->nr, list->kds, &list->sgl, &list->anchor, &list->event), 0);
+		assert_int_equal(
+			daos_obj_list_dkey(oh, DAOS_TX_NONE, &list->nr, list->kds, &list->sgl, &list->anchor, &list->event), 0);
 }
 
 static void
