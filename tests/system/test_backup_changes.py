@@ -151,6 +151,33 @@ def test_the_cost_does_not_grow_with_the_files():
     assert all(0 < many[measure] < 1.25 * few[measure] for measure in few), (few, many)
 
 
+def test_a_restore_does_not_remove_the_data_of_temporary_files():
+    def requests_of_restore(number):
+        before = request_nr(c)
+        c.daos('cont', 'restore', 'tank', f'churn-{number}', '--from', c.dir / 'churn.backups', '-n', number, check=True)
+        return request_nr(c) - before
+    c, file_nr = one_engine(), 100
+    c.cont('tank', 'churn', '--properties', 'history:1h')
+    m = c.mount('tank', 'churn', '--disable-caching', name='churn')
+    (m / 'emptied').touch()
+    backup(c, 'churn')
+    for _ in range(file_nr):
+        with open(m / 'temporary', 'wb', buffering=0) as file:
+            os.pwrite(file.fileno(), b'x', 8 * MIB)
+            os.fsync(file.fileno())
+        (m / 'temporary').unlink()
+    (m / 'emptied').write_bytes(b'x')
+    os.truncate(m / 'emptied', 0)
+    wanted = everything(m)
+    c.umount(m)
+    c.wait_closed('tank', 'churn')
+    backup(c, 'churn')
+    added = -requests_of_restore(1) + requests_of_restore(2)
+    print(f'{file_nr} temporary files add {added} requests')
+    assert added < 1.5 * file_nr  # The punches of their objects would add three for each.
+    same(contents(c, 'churn-2'), wanted)
+
+
 def test_one_byte_of_a_large_file():
     c, block = one_engine(), os.urandom(MIB)
     c.cont('tank', 'large')

@@ -246,32 +246,51 @@ stop_at_first_key(void *arg, daos_key_t *key, const daos_key_desc_t *kd)
 	return 1;
 }
 
-/** Adds @step to the number of objects if the object has a key in the snapshot that @th reads. */
+/** Adds @step to the number of objects, and sets *@has_keys, if the object has a key in the snapshot that @th reads. */
 static int
-count_object(struct job *job, daos_handle_t th, int step)
+count_object(struct job *job, daos_handle_t th, int step, bool *has_keys)
 {
 	int rc = obj_each_key(job->reader.oh, th, NULL, stop_at_first_key, NULL);
 
-	if (rc == 1)
+	if (rc == 1) {
 		job->ex->added_nr += step;
+		*has_keys = true;
+	}
 	return MIN_OF(rc, 0);
+}
+
+/** Its records always have one byte. In another array, a punch also frees the size of the records, even if it has none left. */
+static bool
+is_part_of_file(daos_obj_id_t oid)
+{
+	daos_obj_id_t tail;
+
+	return daos_obj_id2type(oid) == DAOS_OT_ARRAY_BYTE || dfs_oid2tail(oid, &tail) == 0;
+}
+
+/** A file that has come and gone between the two states gets no punch. Each one would cost a restore a durable write. */
+static int
+emit_object_changes(struct job *job)
+{
+	struct exporter *ex = job->ex;
+	bool             has_keys = !ex->counts_objects;
+	int              rc = 0;
+
+	if (ex->counts_objects)
+		rc = count_object(job, ex->th, 1, &has_keys) ?: count_object(job, ex->base_th, -1, &has_keys);
+	if (rc == 0 && job->kind != JOB_OBJECT_KEPT && (has_keys || !is_part_of_file(job->oid)))
+		rc = emit_record(job, (struct record_head){.type = RECORD_PUNCH_OBJECT}, NULL, NULL, NULL);
+	return rc == 0 && ex->dfs != NULL ? emit_write_time(job) : rc;
 }
 
 static int
 emit_object(struct job *job)
 {
-	struct exporter   *ex = job->ex;
 	struct record_head head = {.type = RECORD_OBJECT, .idx = job->oid.hi, .nr = job->oid.lo};
 	int                rc = emit_record(job, head, NULL, NULL, NULL);
 
-	if (ex->args->delta != NULL) {
-		if (rc == 0 && job->kind != JOB_OBJECT_KEPT)
-			rc = emit_record(job, (struct record_head){.type = RECORD_PUNCH_OBJECT}, NULL, NULL, NULL);
-		if (rc == 0 && ex->dfs != NULL)
-			rc = emit_write_time(job);
-		if (rc == 0 && ex->counts_objects)
-			rc = count_object(job, ex->th, 1) ?: count_object(job, ex->base_th, -1);
-	}
+	if (rc == 0 && job->ex->args->delta != NULL)
+		rc = emit_object_changes(job);
 	return rc == 0 && job->kind == JOB_OBJECT_WHOLE ? obj_read_all(&job->reader) : rc;
 }
 
