@@ -127,7 +127,7 @@ def test_objects_that_are_brought_back_get_their_whole_time_again(site, way):
     b, c = site.bucket('folder/k'), site.c
     site.put(b, 'empty', b'')
     site.must('POST', f'/{b}/unfinished', uploads='')
-    set_rules(site, b, EXPIRE, ABORT)
+    set_rules(site, b, ABORT, EXPIRE)  # EXPIRE removes 'zz' too, which ends the wait for the pass
     c.daos('cont', 'create-snap', 'tank', b, '--snap', 'good', check=True)
     if way == 'restore':
         c.daos('cont', 'backup', 'tank', b, '--to', c.dir / b, check=True)
@@ -158,7 +158,8 @@ def test_a_deletion_that_fails_is_logged_and_tried_again(site):
         g.apply_rules(ageing())
         wait_for_pass(site, b)
         assert site.keys_of(b) == ['k']
-        assert f'bucket {b}: lifecycle rule 1 is applied only in part: Input/output error' in site.c.console(g.name)
+        line = f'bucket {b}: lifecycle rule 1 is applied only in part: Input/output error'
+        wait_until('the rule has ended', lambda: line in site.c.console(g.name))
         (g.dir / 'fail.k').unlink()
         wait_until('the object has expired', lambda: not site.keys_of(b))
 
