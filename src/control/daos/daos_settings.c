@@ -90,7 +90,7 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 	return rc;
 }
 
-/** Errors: NONEXIST there is no valid attribute */
+/** Returns -DER_NONEXIST if the attribute is missing or invalid. */
 static int
 stored_shape(daos_handle_t coh, struct pl_shape *ret_shape)
 {
