@@ -58,6 +58,7 @@ struct na_msg {
 	uint32_t  len;  /**< bytes of data that count */
 	uint32_t  late_bytes; /**< sent: so many more are at @late, and stay there until na_msg_send() returns */
 	const void *late;
+	bool        has_next; /**< sent: another message to this peer follows at once, so the provider may wait for it */
 	uint64_t  cookie; /**< the sender's, for its send_failed callback */
 	na_addr_t peer;   /**< received: whom to answer, NA_ADDR_NONE: the message has to say */
 	uint64_t    user;   /**< received, where na_ep_is_guarded(): whose client sent it, as na_user_of() says; 0: an engine did */

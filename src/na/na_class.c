@@ -12,7 +12,7 @@
 static const struct na_class *const na_classes[] = {&na_self_class};
 #define ADVICE "libdaos_embed has no network: call daos_embed_open() first, or link with libdaos to reach servers"
 #else
-static const struct na_class *const na_classes[] = {&na_self_class, &na_ofi_class};
+static const struct na_class *const na_classes[] = {&na_self_class, &na_tcp_class, &na_ofi_class};
 #define ADVICE "use ofi+tcp, ofi+verbs;ofi_rxm, ofi+shm or another libfabric provider as ofi+<name>"
 #endif
 

@@ -64,7 +64,9 @@ struct na_ep {
 	const struct na_class *cls;
 	struct na_local       *local; /**< links; NULL: none. Set by na_ep_open() */
 	struct na_ep          *inner; /**< NULL: none */
+	bool                   uses_tcp; /**< It is a struct net_ep whose peers are reached through the kernel's TCP. */
 };
 
 extern const struct na_class na_self_class;
+extern const struct na_class na_tcp_class;
 extern const struct na_class na_ofi_class;

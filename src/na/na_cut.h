@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Recovery of TCP connections after the network was cut. na_ofi_cut.c has the theory. */
+/** Recovery of TCP connections after the network was cut. na_net_cut.c has the theory. */
 #pragma once
 
 #include "na/na.h"

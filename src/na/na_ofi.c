@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Provider "ofi+<libfabric provider>": reliable datagram endpoints of libfabric.
+ * Provider "ofi+<libfabric provider>": reliable datagram endpoints of libfabric. "ofi+tcp" does not come here, but to tcp/.
  *
  * Each endpoint has a domain of its own, with its completion queue and address table: endpoints of
  * different xstreams then share no lock and no progress, and the domain may be opened for one
@@ -9,9 +9,9 @@
  *
  * Messages are plain sends and receives with CART's header: no tag matching. What the provider does
  * not take now (FI_EAGAIN: no connection yet, queues full) waits in a queue per peer, so one peer
- * cannot hold up others, and is retried by progress. libfabric does not say when a connection is
- * refused: rxm tries again for ever. So a peer that takes nothing for 20 ms is asked by a TCP
- * connection whether anybody listens, and is unreachable when that is refused, or after 5 s.
+ * cannot hold up others, and is retried by progress. libfabric does not say when a connection is refused, but tries again for
+ * ever. So a peer is unreachable after it has taken nothing for 5 s. With the provider net, a TCP connection asks after 20 ms whether
+ * anybody listens.
  *
  * Invariants, checked by ofi_ep_check_invariants():
  *  1. A message has exactly one owner: the pool, a posted receive, a send in flight, a peer's queue, or the user.
@@ -22,15 +22,12 @@
  */
 #define D_LOGFAC LOG_FAC_NA
 #include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
 #include <rdma/fi_errno.h>
-#include "base/address.h"
 #include "base/log.h"
 #include "na/na_ofi.h"
 
@@ -84,66 +81,6 @@ ofi_match(const char *provider)
 	return strncmp(provider, OFI_PREFIX, strlen(OFI_PREFIX)) == 0;
 }
 
-/** Of a family we use, and good without an interface beside it. */
-static bool
-is_usable(const struct sockaddr *addr)
-{
-	if (addr == NULL)
-		return false;
-	return addr->sa_family == AF_INET ||
-	       (addr->sa_family == AF_INET6 && !IN6_IS_ADDR_LINKLOCAL(&((const struct sockaddr_in6 *)addr)->sin6_addr));
-}
-
-/** Is @a the better one? What is no loopback is; then the wanted family, else IPv4; then the one that lasts. */
-static bool
-is_better(const struct ifaddrs *a, const struct ifaddrs *b, int family)
-{
-	int loop = (int)(b->ifa_flags & IFF_LOOPBACK) - (int)(a->ifa_flags & IFF_LOOPBACK);
-
-	if (loop != 0)
-		return loop > 0;
-	if (a->ifa_addr->sa_family == b->ifa_addr->sa_family)
-		return d_address_life(a->ifa_addr) > d_address_life(b->ifa_addr);
-	family = family == 0 ? AF_INET : family;
-	return a->ifa_addr->sa_family == family && b->ifa_addr->sa_family != family;
-}
-
-/** An address of the interface; without a name of the first that is up, loopback last. */
-static int
-interface_ip(const char *name, int family, struct sockaddr_storage *ret_ip)
-{
-	struct ifaddrs *list, *pick = NULL;
-
-	if (name != NULL && ofi_ip_from_text(name, ret_ip))
-		return 0;
-	if (getifaddrs(&list) != 0)
-		return -DER_NOMEM;
-	for (struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-		if (is_usable(i->ifa_addr) && (name != NULL ? strcmp(i->ifa_name, name) == 0 : (i->ifa_flags & IFF_UP) != 0) &&
-		    (pick == NULL || is_better(i, pick, family)))
-			pick = i;
-	}
-	memset(ret_ip, 0, sizeof(*ret_ip));
-	if (pick != NULL)
-		memcpy(ret_ip, pick->ifa_addr, ofi_sockaddr_bytes(pick->ifa_addr->sa_family));
-	freeifaddrs(list);
-	return pick != NULL ? 0 : -DER_NONEXIST;
-}
-
-/** Where our endpoints listen. */
-static int
-own_ip(const char *iface, const char *peer, struct sockaddr_storage *ret_ip)
-{
-	int family = peer != NULL ? ofi_uri_family(peer) : 0;
-	int rc = interface_ip(iface, family, ret_ip);
-
-	if (family != 0 && (rc == -DER_NONEXIST || ret_ip->ss_family != family) && ofi_source_ip(peer, ret_ip))
-		return 0;
-	if (rc == -DER_NONEXIST)
-		D_ERROR("interface '%s' does not exist or has no address; see `ip addr`\n", iface == NULL ? "(any)" : iface);
-	return rc;
-}
-
 static struct fi_info *
 hints_make(const struct ofi_na *n, const char *prov, const char *domain)
 {
@@ -156,10 +93,8 @@ hints_make(const struct ofi_na *n, const char *prov, const char *domain)
 	h->ep_attr->type              = FI_EP_RDM;
 	h->domain_attr->mr_mode =
 	    FI_MR_VIRT_ADDR | FI_MR_ALLOCATED | FI_MR_PROV_KEY | FI_MR_ENDPOINT;
-	if (n->revoke != OFI_REVOKE_CLOSE) /* our keys carry the method */
+	if (!n->na.has_rdma) /* our keys carry a mark */
 		h->domain_attr->mr_mode &= ~FI_MR_PROV_KEY;
-	if (n->revoke == OFI_REVOKE_DISCONNECT) /* no thread of the provider may start a transfer unseen */
-		h->domain_attr->data_progress = FI_PROGRESS_MANUAL;
 	if (strcmp(prov, "sockets") == 0) /* its thread would use the memory of an endpoint while fi_close() frees it */
 		h->domain_attr->data_progress = FI_PROGRESS_MANUAL;
 	h->domain_attr->threading     = FI_THREAD_DOMAIN;
@@ -180,15 +115,13 @@ static const char *const ip_providers[] = {"tcp", "verbs", "sockets", "net"};
 /** Providers that move the bytes of a transfer in software, and do not stop when its memory is deregistered. */
 static const char *const software_providers[] = {"tcp", "net", "sockets", "shm", "udp"};
 
-static enum ofi_revoke
-revoke_method(const char *prov)
+static bool
+has_rdma(const char *prov)
 {
-	if (strcmp(prov, "tcp;ofi_rxm") == 0 && ofi_lib.av_remove_disconnects)
-		return OFI_REVOKE_DISCONNECT;
 	for (size_t i = 0; i < ARRAY_NR(software_providers); i++)
 		if (strncmp(prov, software_providers[i], strlen(software_providers[i])) == 0)
-			return OFI_REVOKE_COPY;
-	return OFI_REVOKE_CLOSE;
+			return false;
+	return true;
 }
 
 /** A provider's name in libfabric, its name in URIs, and how its addresses are written. */
@@ -197,9 +130,7 @@ provider_set(struct ofi_na *n, const char *provider)
 {
 	const char *prov = provider + strlen(OFI_PREFIX);
 
-	if (strcmp(prov, "tcp") == 0)
-		prov = "tcp;ofi_rxm";
-	else if (strcmp(prov, "verbs") == 0)
+	if (strcmp(prov, "verbs") == 0)
 		prov = "verbs;ofi_rxm";
 	n->form = OFI_URI_HEX;
 	for (size_t i = 0; i < ARRAY_NR(ip_providers); i++)
@@ -207,9 +138,8 @@ provider_set(struct ofi_na *n, const char *provider)
 			n->form = OFI_URI_IP;
 	if (strcmp(prov, "shm") == 0)
 		n->form = OFI_URI_STRING;
-	n->probe = strcmp(prov, "tcp;ofi_rxm") == 0 || strcmp(prov, "net") == 0;
-	n->revoke = revoke_method(prov);
-	n->na.has_rdma = n->revoke == OFI_REVOKE_CLOSE;
+	n->probe = strcmp(prov, "net") == 0;
+	n->na.has_rdma = has_rdma(prov);
 	n->paced = strcmp(prov, "sockets") == 0;
 	snprintf(n->na.provider, sizeof(n->na.provider), OFI_PREFIX "%s", prov);
 	return prov;
@@ -231,7 +161,7 @@ info_find(struct ofi_na *n, struct fi_info *hints)
 	bool ip = n->form == OFI_URI_IP;
 
 	if (ip)
-		getnameinfo((struct sockaddr *)&n->ip, ofi_sockaddr_bytes(n->ip.ss_family), node,
+		getnameinfo((struct sockaddr *)&n->ip, na_ip_bytes(n->ip.ss_family), node,
 			    sizeof(node), NULL, 0, NI_NUMERICHOST);
 	ofi_lib.freeinfo(n->info);
 	n->info = NULL;
@@ -307,7 +237,6 @@ ofi_close(struct na *na)
 static int
 ofi_open(const struct na_attr *attr, struct na **ret_na)
 {
-	const char    *iface = attr->interface;
 	struct ofi_na *n;
 	const char    *prov;
 	int            rc = ofi_lib_load();
@@ -317,12 +246,10 @@ ofi_open(const struct na_attr *attr, struct na **ret_na)
 	n = calloc(1, sizeof(*n));
 	if (n == NULL)
 		return -DER_NOMEM;
-	if (iface != NULL && iface[0] == '\0')
-		iface = NULL;
 	n->na.cls = &na_ofi_class;
 	prov      = provider_set(n, attr->provider);
 	if (n->form == OFI_URI_IP)
-		rc = own_ip(iface, attr->peer, &n->ip);
+		rc = na_ip_find_own(attr->interface, attr->peer, &n->ip);
 	if (rc == 0)
 		rc = info_get(n, attr, prov);
 	if (rc == 0) {
@@ -357,10 +284,10 @@ ofi_source_info(struct ofi_na *n, int port, struct fi_info **ret_info)
 			return -DER_NOMEM;
 		}
 		*addr = n->ip;
-		ofi_port_set(addr, port);
+		na_ip_port_set(addr, port);
 		free(info->src_addr);
 		info->src_addr = addr;
-		info->src_addrlen = ofi_sockaddr_bytes(addr->ss_family);
+		info->src_addrlen = na_ip_bytes(addr->ss_family);
 	}
 	*ret_info = info;
 	return 0;
@@ -375,7 +302,7 @@ const struct na_class na_ofi_class = {
 	.ep_stop = ofi_ep_stop,
 	.ep_close = ofi_ep_close,
 	.ep_uri = ofi_ep_uri,
-	.ep_name = ofi_ep_name,
+	.ep_name = net_ep_name,
 	.ep_progress = ofi_ep_progress,
 	.ep_fd = ofi_ep_fd,
 	.ep_arm = ofi_ep_arm,
@@ -383,15 +310,15 @@ const struct na_class na_ofi_class = {
 	.ep_repoll_us = ofi_ep_repoll_us,
 	.addr_insert = ofi_addr_insert,
 	.addr_insert_name = ofi_addr_insert_name,
-	.addr_get = ofi_addr_hold,
-	.addr_put = ofi_addr_put,
-	.msg_get = ofi_msg_get,
-	.msg_put = ofi_msg_put,
+	.addr_get = net_addr_get,
+	.addr_put = net_addr_put,
+	.msg_get = net_msg_get,
+	.msg_put = net_msg_put,
 	.msg_send = ofi_msg_send,
 	.mr_create = ofi_mr_create,
 	.mr_destroy = ofi_mr_destroy,
 	.rma_start = ofi_rma_start,
-	.rma_abort = ofi_rma_abort,
+	.rma_abort = net_copy_abort,
 };
 
 #ifdef __SANITIZE_ADDRESS__

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Addresses: URIs, raw names, and the table from names to libfabric addresses. */
 #define D_LOGFAC LOG_FAC_NA
-#include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -16,56 +15,12 @@
 
 /* ---- URIs ---- */
 
-void
-ofi_port_set(struct sockaddr_storage *addr, int port)
-{
-	if (addr->ss_family == AF_INET6)
-		((struct sockaddr_in6 *)addr)->sin6_port = htons(port);
-	else
-		((struct sockaddr_in *)addr)->sin_port = htons(port);
-}
-
-static int
-port_of(const struct sockaddr_storage *addr)
-{
-	return ntohs(addr->ss_family == AF_INET6 ? ((const struct sockaddr_in6 *)addr)->sin6_port
-						 : ((const struct sockaddr_in *)addr)->sin_port);
-}
-
-/** Where inet_pton() and inet_ntop() have the address itself. */
-static void *
-bits_of(struct sockaddr_storage *addr)
-{
-	return addr->ss_family == AF_INET6 ? (void *)&((struct sockaddr_in6 *)addr)->sin6_addr
-					   : (void *)&((struct sockaddr_in *)addr)->sin_addr;
-}
-
-bool
-ofi_ip_from_text(const char *text, struct sockaddr_storage *ret_ip)
-{
-	memset(ret_ip, 0, sizeof(*ret_ip));
-	ret_ip->ss_family = strchr(text, ':') != NULL ? AF_INET6 : AF_INET;
-	return inet_pton(ret_ip->ss_family, text, bits_of(ret_ip)) == 1;
-}
-
-int
-ofi_ip_to_text(const struct sockaddr_storage *addr, char *buf, size_t buf_bytes)
-{
-	char ip[INET6_ADDRSTRLEN] = "";
-
-	inet_ntop(addr->ss_family, bits_of((struct sockaddr_storage *)addr), ip, sizeof(ip));
-	return snprintf(buf, buf_bytes, addr->ss_family == AF_INET6 ? "[%s]:%u" : "%s:%u", ip, port_of(addr));
-}
-
 static int
 ip_to_text(const char *name, size_t bytes, char *buf, size_t buf_bytes)
 {
-	struct sockaddr_storage addr = {0};
+	struct sockaddr_storage addr = na_ip_of_name(name, bytes);
 
-	if (bytes < sizeof(sa_family_t) || bytes > sizeof(addr))
-		return -1;
-	memcpy(&addr, name, bytes);
-	return bytes == ofi_sockaddr_bytes(addr.ss_family) ? ofi_ip_to_text(&addr, buf, buf_bytes) : -1;
+	return bytes == na_ip_bytes(addr.ss_family) ? na_ip_to_text(&addr, buf, buf_bytes) : -1;
 }
 
 static int
@@ -101,27 +56,11 @@ ofi_name_to_uri(const struct ofi_na *n, const char *name, size_t bytes, char *bu
 static int
 ip_from_text(const struct ofi_na *n, const char *text, char *name, size_t *ret_bytes)
 {
-	struct sockaddr_storage addr = {.ss_family = n->ip.ss_family};
-	const char             *colon = strrchr(text, ':');
-	bool                    bracketed = addr.ss_family == AF_INET6;
-	char                    ip[INET6_ADDRSTRLEN];
-	char                   *end;
-	long                    port;
-	size_t                  len;
+	struct sockaddr_storage addr;
 
-	if (colon == NULL || (bracketed && (text[0] != '[' || colon < text + 2 || colon[-1] != ']')))
+	if (!na_ip_parse(n->ip.ss_family, text, &addr))
 		return -DER_INVAL;
-	len = colon - text - 2 * bracketed;
-	if (len >= sizeof(ip))
-		return -DER_INVAL;
-	memcpy(ip, text + bracketed, len);
-	ip[len] = '\0';
-	port = strtol(colon + 1, &end, 10);
-	if (inet_pton(addr.ss_family, ip, bits_of(&addr)) != 1 || *end != '\0' || end == colon + 1 || port <= 0 ||
-	    port > UINT16_MAX)
-		return -DER_INVAL;
-	ofi_port_set(&addr, port);
-	*ret_bytes = ofi_sockaddr_bytes(addr.ss_family);
+	*ret_bytes = na_ip_bytes(addr.ss_family);
 	memcpy(name, &addr, *ret_bytes);
 	return 0;
 }
@@ -170,61 +109,9 @@ uri_to_name(const struct ofi_na *n, const char *uri, char *name, size_t *ret_byt
 static bool
 name_valid(const struct ofi_na *n, const char *name, size_t bytes)
 {
-	struct sockaddr_storage addr = {0};
-
 	if (n->form == OFI_URI_STRING)
 		return bytes >= 2 && memchr(name, '\0', bytes) == name + bytes - 1;
-	if (n->form != OFI_URI_IP)
-		return true;
-	if (bytes != ofi_sockaddr_bytes(n->ip.ss_family))
-		return false;
-	memcpy(&addr, name, bytes);
-	return addr.ss_family == n->ip.ss_family && port_of(&addr) != 0;
-}
-
-void
-ofi_addr_get(struct ofi_ep *e, struct ofi_addr *a)
-{
-	if (a->refs++ > 0)
-		return;
-	d_list_del(&a->idle);
-	e->idle_nr--;
-}
-
-void
-ofi_addr_hold(struct na_ep *ep, na_addr_t addr)
-{
-	ofi_addr_get(ofi_ep_of(ep), ofi_addr_of(addr));
-}
-
-void
-ofi_addr_put(struct na_ep *ep, na_addr_t addr)
-{
-	struct ofi_ep   *e = ofi_ep_of(ep);
-	struct ofi_addr *a = ofi_addr_of(addr);
-
-	D_ASSERT(a->refs > 0);
-	if (--a->refs > 0)
-		return;
-	d_list_add_tail(&a->idle, &e->idle);
-	e->idle_nr++;
-}
-
-void
-ofi_addr_disconnect(struct ofi_ep *e, struct ofi_addr *a)
-{
-	char uri[NA_URI_BYTES_MAX];
-	int  rc;
-
-	D_ASSERT(e->na->revoke == OFI_REVOKE_DISCONNECT);
-	if (ofi_name_to_uri(e->na, a->name, a->name_bytes, uri, sizeof(uri)) == 0)
-		D_INFO("%s has not finished a transfer in time: closing the connection\n", uri);
-	e->cq_state = OFI_CQ_UNKNOWN;
-	rc = fi_av_remove(e->av, &a->fi, 1, 0);
-	D_ASSERT(rc == 0);
-	rc = fi_av_insert(e->av, a->name, 1, &a->fi, 0, NULL);
-	D_ASSERT(rc == 1); /* the table reuses the entry that was just freed */
-	e->young_ns = plat_now_ns();
+	return n->form != OFI_URI_IP || na_ip_is_name(n->ip.ss_family, name, bytes);
 }
 
 /** Whether the peer may still use what libfabric has for its address: the mapped memory of shm, or the connection of rxm. */
@@ -240,74 +127,56 @@ addr_may_be_in_use(struct ofi_ep *e, struct ofi_addr *a)
 static void
 idle_trim(struct ofi_ep *e)
 {
-	while (e->idle_nr > (e->na->shm ? OFI_IDLE_SHM_NR : OFI_IDLE_ADDR_NR)) {
-		struct ofi_addr *a = d_list_first(&e->idle, struct ofi_addr, idle);
+	struct net_peer *peer;
+
+	while ((peer = net_peer_surplus(&e->net, e->na->shm ? OFI_IDLE_SHM_NR : NET_IDLE_PEER_NR)) != NULL) {
+		struct ofi_addr *a = CONTAINER_OF(peer, struct ofi_addr, peer);
 
 		D_ASSERT(d_list_empty(&a->link));
-		d_list_del(&a->idle);
 		if (addr_may_be_in_use(e, a)) {
-			d_list_add_tail(&a->idle, &e->idle);
+			d_list_del(&peer->idle);
+			d_list_add_tail(&peer->idle, &e->net.idle);
 			return;
 		}
-		e->idle_nr--;
-		e->cq_state = OFI_CQ_UNKNOWN;
 		if (fi_av_remove(e->av, &a->fi, 1, 0) != 0)
 			D_DEBUG("an address stays in libfabric's table\n");
-		d_hash_remove(&e->addrs, &a->node);
-		ofi_cut_free(a);
-		free(a);
+		net_peer_free(&e->net, peer);
 	}
 }
 
 static int
-addr_add(struct ofi_ep *e, const void *name, size_t bytes, struct ofi_addr **ret_addr)
+addr_add(struct ofi_ep *e, const void *name, size_t bytes, na_addr_t *ret_addr)
 {
 	struct ofi_addr *a = calloc(1, sizeof(*a));
-	int              rc;
 
 	if (a == NULL)
 		return -DER_NOMEM;
 	idle_trim(e);
-	a->refs = 1;
-	d_list_init(&a->idle);
-	memcpy(a->name, name, bytes);
-	a->name_bytes = bytes;
+	memcpy(a->peer.name, name, bytes); /* libfabric may read more than @bytes. */
+	if (fi_av_insert(e->av, a->peer.name, 1, &a->fi, 0, NULL) != 1) {
+		free(a);
+		return -DER_INVAL;
+	}
+	net_peer_add(&e->net, &a->peer, name, bytes);
 	d_list_init(&a->msgs);
 	d_list_init(&a->rmas);
 	d_list_init(&a->link);
 	if (e->na->shm)
 		ofi_shm_addr_init(a);
-	e->cq_state = OFI_CQ_UNKNOWN;
-	if (fi_av_insert(e->av, a->name, 1, &a->fi, 0, NULL) != 1) {
-		free(a);
-		return -DER_INVAL;
-	}
-	rc = d_hash_insert(&e->addrs, &a->node, a->name, bytes);
-	D_ASSERT(rc == 0); /* it was looked up before */
 	e->young_ns = plat_now_ns();
-	*ret_addr   = a;
+	*ret_addr = (uintptr_t)a;
 	return 0;
 }
 
 int
 ofi_addr_insert_name(struct na_ep *ep, const void *name, size_t bytes, na_addr_t *ret_addr)
 {
-	struct ofi_ep      *e    = ofi_ep_of(ep);
-	struct d_hash_node *node = d_hash_find(&e->addrs, name, bytes);
-	struct ofi_addr    *a;
-	int                 rc;
+	struct ofi_ep   *e = ofi_ep_of(ep);
+	struct net_peer *peer = net_peer_find(&e->net, name, bytes);
 
-	if (node != NULL) {
-		a = CONTAINER_OF(node, struct ofi_addr, node);
-		ofi_addr_get(e, a);
-	} else {
-		if (!name_valid(e->na, name, bytes))
-			return -DER_INVAL;
-		rc = addr_add(e, name, bytes, &a);
-		if (rc != 0)
-			return rc;
-	}
-	*ret_addr = (uintptr_t)a;
+	if (peer == NULL)
+		return name_valid(e->na, name, bytes) ? addr_add(e, name, bytes, ret_addr) : -DER_INVAL;
+	*ret_addr = (uintptr_t)peer;
 	return 0;
 }
 
@@ -321,35 +190,18 @@ ofi_addr_insert(struct na_ep *ep, const char *uri, na_addr_t *ret_addr)
 	return rc != 0 ? rc : ofi_addr_insert_name(ep, name, bytes, ret_addr);
 }
 
-static int
-addr_free(struct d_hash_node *node, void *arg)
-{
-	d_hash_remove(arg, node);
-	ofi_cut_free(CONTAINER_OF(node, struct ofi_addr, node));
-	free(CONTAINER_OF(node, struct ofi_addr, node));
-	return 0;
-}
-
-void
-ofi_addrs_free(struct ofi_ep *e)
-{
-	d_hash_foreach(&e->addrs, addr_free, &e->addrs);
-	d_hash_fini(&e->addrs);
-}
-
 bool
 ofi_addr_refuses(const struct ofi_addr *a)
 {
-	struct sockaddr_storage addr = {0};
+	struct sockaddr_storage addr = na_ip_of_name(a->peer.name, a->peer.name_bytes);
 	struct pollfd           p = {.events = POLLOUT};
 	socklen_t               len = sizeof(int);
 	int                     err;
 
-	memcpy(&addr, a->name, MIN_OF(a->name_bytes, sizeof(addr)));
 	p.fd = socket(addr.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (p.fd < 0)
 		return false;
-	err = connect(p.fd, (struct sockaddr *)&addr, ofi_sockaddr_bytes(addr.ss_family)) == 0 ? 0 : errno;
+	err = connect(p.fd, (struct sockaddr *)&addr, na_ip_bytes(addr.ss_family)) == 0 ? 0 : errno;
 	if (err == EINPROGRESS) {
 		err = 0;
 		if (poll(&p, 1, 1) == 1)

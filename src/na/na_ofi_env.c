@@ -36,7 +36,7 @@ static const struct env_var {
 	{"FI_OFI_RXM_USE_SRX=1"},
 	/* the send queue of a connection, which drivers round up to 64 entries; the default takes 128 KiB on Soft-RoCE */
 	{"FI_OFI_RXM_MSG_TX_SIZE=63", .alone = true, .rdma = true},
-	/* fi_av_remove() closes the peer's connection, which stops a stalled transfer */
+	/* fi_av_remove() closes the connection of a client that has gone */
 	{"FI_AV_REMOVE_CLEANUP=1"},
 	/* a region in the registration cache stays open to peers after it was closed */
 	{"FI_MR_CACHE_MAX_COUNT=0", .must = true},

@@ -9,15 +9,6 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "na/na_ofi.h"
-#include "platform/platform.h"
-
-static bool
-addr_name_eq(const struct d_hash_node *node, const void *key, size_t key_bytes)
-{
-	const struct ofi_addr *a = CONTAINER_OF(node, struct ofi_addr, node);
-
-	return a->name_bytes == key_bytes && memcmp(a->name, key, key_bytes) == 0;
-}
 
 static void
 fid_close(const struct ofi_ep *e, struct fid *fid)
@@ -68,14 +59,12 @@ open_failed(struct ofi_ep *e, int fi_rc)
 	char                    at[64] = "(local)";
 
 	if (e->na->form == OFI_URI_IP) {
-		ofi_port_set(&ip, e->attr.port);
-		ofi_ip_to_text(&ip, at, sizeof(at));
+		na_ip_port_set(&ip, e->net.attr.port);
+		na_ip_to_text(&ip, at, sizeof(at));
 	}
 	(void)d_descriptors_exhausted();
 	if (fi_rc == -FI_EADDRINUSE)
-		D_ERROR("%s is in use by another process (see `ss -ltnp sport = :%d`); end it, "
-			"or choose another port\n",
-			at, e->attr.port);
+		na_ip_report_in_use(&ip);
 	else if (strstr(e->na->na.provider, "verbs") != NULL)
 		D_ERROR("%s endpoint at %s cannot be opened: %s; RDMA needs `ulimit -l unlimited`, and a device with small queues, "
 			"such as Soft-RoCE, needs FI_UNIVERSE_SIZE=128\n",
@@ -87,21 +76,21 @@ open_failed(struct ofi_ep *e, int fi_rc)
 static int
 ep_setup(struct ofi_ep *e)
 {
-	int rc = ofi_source_info(e->na, e->attr.port, &e->info);
+	int rc = ofi_source_info(e->na, e->net.attr.port, &e->info);
 	int fi;
 
 	if (rc != 0)
 		return rc;
 	fi = ep_fids_open(e);
 	if (fi == 0) {
-		e->name_bytes = sizeof(e->name);
-		fi = fi_getname(&e->fid->fid, e->name, &e->name_bytes);
+		e->net.name_bytes = sizeof(e->net.name);
+		fi = fi_getname(&e->fid->fid, e->net.name, &e->net.name_bytes);
 	}
 	if (fi != 0) {
 		open_failed(e, fi);
 		return ofi_rc(fi);
 	}
-	if (e->name_bytes > sizeof(e->name))
+	if (e->net.name_bytes > sizeof(e->net.name))
 		return -DER_OVERFLOW;
 	return ofi_recvs_post(e, OFI_RECV_NR);
 }
@@ -114,26 +103,19 @@ ofi_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_ep)
 
 	if (e == NULL)
 		return -DER_NOMEM;
-	e->ep.cls   = &na_ofi_class;
-	e->na       = CONTAINER_OF(na, struct ofi_na, na);
-	e->attr     = *attr;
-	e->fd       = -1;
-	e->key_next = plat_random();
-	d_hash_init(&e->addrs, addr_name_eq);
-	ofi_mrs_init(e);
-	d_list_init(&e->completed);
-	d_list_init(&e->watched);
+	net_ep_init(&e->net, &na_ofi_class, attr);
+	e->na = CONTAINER_OF(na, struct ofi_na, na);
+	e->net.ep.uses_tcp = e->na->form == OFI_URI_IP && !na->has_rdma;
+	e->fd = -1;
 	d_list_init(&e->blocked);
-	d_list_init(&e->idle);
-	d_list_init(&e->pool);
 	if (e->na->shm)
 		ofi_shm_ep_opened();
 	rc = ep_setup(e);
 	if (rc != 0) {
-		ofi_ep_close(&e->ep);
+		ofi_ep_close(&e->net.ep);
 		return rc;
 	}
-	*ret_ep = &e->ep;
+	*ret_ep = &e->net.ep;
 	return 0;
 }
 
@@ -148,8 +130,7 @@ ofi_ep_stop(struct na_ep *ep)
 		fid_close(e, &e->fid->fid);
 	e->fid     = NULL;
 	e->stopped = true;
-	d_list_init(&e->completed); /* operations end without a callback, and their owners may free them */
-	d_list_init(&e->watched);
+	d_list_init(&e->net.copies); /* They end without a callback, and their owners may free them. */
 }
 
 void
@@ -158,7 +139,7 @@ ofi_ep_close(struct na_ep *ep)
 	struct ofi_ep *e = ofi_ep_of(ep);
 
 	ofi_ep_stop(ep);
-	ofi_mrs_fini(e);
+	net_regions_destroy(&e->net);
 	if (e->av != NULL)
 		fid_close(e, &e->av->fid);
 	if (e->cq != NULL)
@@ -169,8 +150,7 @@ ofi_ep_close(struct na_ep *ep)
 		ofi_shm_ep_closed();
 	if (e->info != NULL)
 		ofi_lib.freeinfo(e->info);
-	ofi_addrs_free(e);
-	ofi_msgs_free(e);
+	net_ep_fini(&e->net);
 	free(e);
 }
 
@@ -179,14 +159,5 @@ ofi_ep_uri(struct na_ep *ep, char *buf, size_t buf_bytes)
 {
 	struct ofi_ep *e = ofi_ep_of(ep);
 
-	return ofi_name_to_uri(e->na, e->name, e->name_bytes, buf, buf_bytes);
-}
-
-const void *
-ofi_ep_name(struct na_ep *ep, size_t *ret_bytes)
-{
-	struct ofi_ep *e = ofi_ep_of(ep);
-
-	*ret_bytes = e->name_bytes;
-	return e->name;
+	return ofi_name_to_uri(e->na, e->net.name, e->net.name_bytes, buf, buf_bytes);
 }

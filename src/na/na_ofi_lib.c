@@ -5,7 +5,6 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
 #include "base/log.h"
@@ -58,14 +57,6 @@ symbol_find(void *library, const char *name)
 	return symbol;
 }
 
-static bool
-cleanup_is_set(void)
-{
-	const char *value = getenv("FI_AV_REMOVE_CLEANUP");
-
-	return value != NULL && (strcmp(value, "1") == 0 || strcasecmp(value, "true") == 0 || strcasecmp(value, "yes") == 0);
-}
-
 /** Makes libfabric read its settings now, while ours are in the environment. */
 static void
 settings_apply(void)
@@ -99,20 +90,13 @@ library_open(void)
 static void
 load_once(void)
 {
-	/* Another user of libfabric, such as MPI, may have started it already, with the program's own environment. */
-	bool               first_user = dlopen(LIBRARY_NAME, RTLD_LAZY | RTLD_NOLOAD) == NULL;
-	bool               cleanup = cleanup_is_set();
 	struct ofi_signals signals;
 
 	ofi_signals_save(&signals);
 	ofi_env_enter();
-	if (first_user)
-		cleanup = cleanup_is_set();
 	library_open();
-	if (load_error[0] == '\0') {
+	if (load_error[0] == '\0')
 		settings_apply();
-		ofi_lib.av_remove_disconnects = cleanup && FI_VERSION_GE(ofi_lib.version(), FI_VERSION(1, 17));
-	}
 	ofi_env_leave();
 	ofi_signals_restore(&signals);
 }

@@ -22,8 +22,6 @@ struct ofi_lib {
 	typeof(fi_version)    *version;
 	typeof(fi_getparams)  *getparams;
 	typeof(fi_freeparams) *freeparams;
-	/** Whether fi_av_remove() closes the peer's connection under rxm. The process's first user of libfabric decides. */
-	bool av_remove_disconnects;
 };
 extern struct ofi_lib ofi_lib;
 

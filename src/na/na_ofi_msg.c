@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Messages over libfabric: buffers, receives, sends, and what waits for its peer. */
+/** Messages over libfabric: receives, sends, and what waits for its peer. */
 #define D_LOGFAC LOG_FAC_NA
-#include <stdlib.h>
-#include <string.h>
 #include <daos_errno.h>
 #include <rdma/fi_errno.h>
 #include "base/descriptors.h"
@@ -10,71 +8,22 @@
 #include "na/na_ofi.h"
 #include "platform/platform.h"
 
-/* ---- buffers ---- */
-
-static int
-slab_add(struct ofi_ep *e)
-{
-	struct ofi_msg *slab;
-	void          **slabs = realloc(e->slabs, (e->slab_nr + 1) * sizeof(*slabs));
-
-	if (slabs == NULL)
-		return -DER_NOMEM;
-	e->slabs = slabs;
-	slab     = aligned_alloc(64, OFI_SLAB_MSG_NR * sizeof(*slab));
-	if (slab == NULL)
-		return -DER_NOMEM;
-	slabs[e->slab_nr++] = slab;
-	for (int i = 0; i < OFI_SLAB_MSG_NR; i++) {
-		slab[i].msg = (struct na_msg){.data = slab[i].data};
-		d_list_add(&slab[i].msg.link, &e->pool);
-	}
-	return 0;
-}
-
-struct na_msg *
-ofi_msg_get(struct na_ep *ep)
-{
-	struct ofi_ep *e = ofi_ep_of(ep);
-	struct na_msg *m;
-
-	if (d_list_empty(&e->pool) && slab_add(e) != 0)
-		return NULL;
-	m = d_list_first(&e->pool, struct na_msg, link);
-	d_list_del(&m->link);
-	return m;
-}
-
-void
-ofi_msg_put(struct na_ep *ep, struct na_msg *m)
-{
-	d_list_add(&m->link, &ofi_ep_of(ep)->pool);
-}
-
-void
-ofi_msgs_free(struct ofi_ep *e)
-{
-	for (uint32_t i = 0; i < e->slab_nr; i++)
-		free(e->slabs[i]);
-	free(e->slabs);
-}
-
 /* ---- receives ---- */
 
 static int
 recv_post(struct ofi_ep *e)
 {
-	struct na_msg  *m = ofi_msg_get(&e->ep);
-	struct ofi_msg *om;
-	ssize_t         rc;
+	struct na_msg *m = net_msg_get(&e->net.ep);
+	struct ofi_op *op;
+	ssize_t        rc;
 
 	if (m == NULL)
 		return -DER_NOMEM;
-	om          = CONTAINER_OF(m, struct ofi_msg, msg);
-	om->op.kind = OFI_OP_RECV;
-	rc = fi_recv(ofi_enter(e), om->data, sizeof(om->data), NULL, FI_ADDR_UNSPEC, &om->op.ctx);
+	op = (struct ofi_op *)net_msg_of(m)->prov;
+	op->kind = OFI_OP_RECV;
+	rc = fi_recv(e->fid, m->data, NA_MSG_BYTES_MAX, NULL, FI_ADDR_UNSPEC, &op->ctx);
 	if (rc != 0)
-		ofi_msg_put(&e->ep, m);
+		net_msg_put(&e->net.ep, m);
 	return ofi_rc(rc);
 }
 
@@ -101,29 +50,29 @@ ofi_recvs_post(struct ofi_ep *e, uint32_t nr)
 static void
 msg_end(struct ofi_ep *e, struct ofi_addr *a, struct na_msg *m)
 {
-	ofi_msg_put(&e->ep, m);
-	ofi_addr_put(&e->ep, (uintptr_t)a);
+	net_msg_put(&e->net.ep, m);
+	net_addr_put(&e->net.ep, (uintptr_t)a);
 }
 
 static ssize_t
 msg_post(struct ofi_ep *e, struct ofi_addr *a, struct na_msg *m)
 {
-	struct ofi_msg *om = CONTAINER_OF(m, struct ofi_msg, msg);
-	ssize_t         rc;
+	struct ofi_msg_op *om = (struct ofi_msg_op *)net_msg_of(m)->prov;
+	ssize_t            rc;
 
 	if (e->na->shm && ofi_shm_gone(a))
 		return -FI_ENOTCONN;
 	if (e->na->paced && a->sent_bytes + m->len > OFI_PACED_BYTES)
 		return -FI_EAGAIN;
 	if (m->len <= e->info->tx_attr->inject_size && !e->na->paced) {
-		rc = fi_inject(ofi_enter(e), m->data, m->len, a->fi);
+		rc = fi_inject(e->fid, m->data, m->len, a->fi);
 		if (rc == 0)
 			msg_end(e, a, m);
 		return rc;
 	}
 	om->op.kind = OFI_OP_SEND;
 	om->to      = a;
-	rc = fi_send(ofi_enter(e), m->data, m->len, NULL, a->fi, &om->op.ctx);
+	rc = fi_send(e->fid, m->data, m->len, NULL, a->fi, &om->op.ctx);
 	if (rc == 0)
 		a->sent_bytes += m->len + OFI_PACED_EXTRA;
 	return rc;
@@ -153,49 +102,12 @@ ofi_msg_send(struct na_ep *ep, na_addr_t to, struct na_msg *m)
 	struct ofi_ep   *e = ofi_ep_of(ep);
 	struct ofi_addr *a = ofi_addr_of(to);
 
-	ofi_addr_get(e, a);
+	net_addr_get(ep, to);
 	a->sent_ns = plat_now_ns();
 	if (d_list_empty(&a->msgs) && !e->stopped && msg_post(e, a, m) == 0)
 		return;
 	d_list_add_tail(&m->link, &a->msgs); /* an error shows again on the retry */
 	ofi_addr_block(e, a);
-}
-
-void
-ofi_msg_failed(struct ofi_ep *e, struct ofi_addr *to, const struct na_msg *msg, int rc)
-{
-	struct ofi_control control;
-
-	if (ofi_control_parse(msg, &control))
-		ofi_copy_send_failed(e, &control, rc);
-	else
-		e->attr.send_failed(e->attr.arg, msg, (uintptr_t)to, rc);
-}
-
-struct ofi_control
-ofi_control_of(const struct ofi_ep *e, enum ofi_control_kind kind, struct na_rma *rma)
-{
-	struct ofi_control control = {.magic = OFI_CONTROL_MAGIC, .kind = kind, .id = ofi_rma_op_of(rma)->id, .key = rma->key};
-
-	control.name_bytes = e->name_bytes;
-	memcpy(control.name, e->name, e->name_bytes);
-	return control;
-}
-
-int
-ofi_control_send(struct ofi_ep *e, na_addr_t to, const struct ofi_control *control, const void *data, size_t data_bytes)
-{
-	struct na_msg *m = ofi_msg_get(&e->ep);
-
-	D_ASSERT(sizeof(*control) + data_bytes <= NA_MSG_BYTES_MAX);
-	if (m == NULL)
-		return -DER_NOMEM;
-	memcpy(m->data, control, sizeof(*control));
-	if (data_bytes > 0)
-		memcpy(m->data + sizeof(*control), data, data_bytes);
-	m->len = sizeof(*control) + data_bytes;
-	ofi_msg_send(&e->ep, to, m);
-	return 0;
 }
 
 /* ---- what waits ---- */
@@ -215,7 +127,7 @@ addr_fail(struct ofi_ep *e, struct ofi_addr *a, int rc)
 	d_list_del(&a->link);
 	while ((m = d_list_first(&msgs, struct na_msg, link)) != NULL) {
 		d_list_del(&m->link);
-		ofi_msg_failed(e, a, m, rc);
+		net_msg_failed(&e->net, (uintptr_t)a, m, rc);
 		msg_end(e, a, m);
 		nr++;
 	}
@@ -263,7 +175,7 @@ addr_dead(struct ofi_ep *e, struct ofi_addr *a)
 {
 	uint64_t now = plat_now_ns();
 
-	if (now - a->blocked_ns >= OFI_UNSENT_NS)
+	if (now - a->blocked_ns >= NET_UNSENT_NS)
 		return true;
 	if (!e->na->probe || now < a->probe_ns)
 		return false;

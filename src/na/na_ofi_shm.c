@@ -93,9 +93,9 @@ ofi_shm_ep_stopped(const struct ofi_ep *e)
 {
 	char path[NA_NAME_BYTES_MAX + 2];
 
-	if (strncmp(e->name, SHM_NAME_PREFIX, strlen(SHM_NAME_PREFIX)) != 0)
+	if (strncmp(e->net.name, SHM_NAME_PREFIX, strlen(SHM_NAME_PREFIX)) != 0)
 		return;
-	snprintf(path, sizeof(path), "/%s", e->name + strlen(SHM_NAME_PREFIX));
+	snprintf(path, sizeof(path), "/%s", e->net.name + strlen(SHM_NAME_PREFIX));
 	(void)shm_unlink(path); /* to the others it is gone */
 }
 
@@ -134,7 +134,7 @@ ofi_shm_addr_init(struct ofi_addr *a)
 {
 	int pid;
 
-	if (sscanf(a->name, SHM_NAME_PREFIX "%d:", &pid) == 1 && pid > 0)
+	if (sscanf(a->peer.name, SHM_NAME_PREFIX "%d:", &pid) == 1 && pid > 0)
 		a->pid = pid;
 }
 
@@ -147,7 +147,7 @@ ofi_shm_gone(struct ofi_addr *a)
 	if (a->pid == 0)
 		return false;
 	if (a->pid == getpid()) {
-		snprintf(path, sizeof(path), SHM_DIR "/%s", a->name + strlen(SHM_NAME_PREFIX));
+		snprintf(path, sizeof(path), SHM_DIR "/%s", a->peer.name + strlen(SHM_NAME_PREFIX));
 		return access(path, F_OK) != 0;
 	}
 	now = plat_now_ns();

@@ -6,6 +6,7 @@ fuzz_targets = {
   'na_handshake': [[], [na_dep]],
   'na_key_file': [[], [na_dep]],
   'na_link': [[], [na_dep]],
+  'na_tcp_stream': [[], [na_dep]],
   'device_input': [[], [engine_dep]],
   'disk_description': [[], [server_dep]],
   'drpc_decode': [[], [drpc_dep]],

@@ -110,6 +110,7 @@ piece_send(struct secure_ep *g, struct secure_channel *ch, enum secure_kind kind
 		return -DER_NOMEM;
 	memcpy(msg->data + bytes.bytes, piece, sizeof(*piece));
 	msg->len = bytes.bytes + sizeof(*piece);
+	msg->has_next = bytes.bytes > 0 && bytes.bytes < piece->bytes;
 	return secure_channel_put(g, ch, kind, msg, bytes);
 }
 

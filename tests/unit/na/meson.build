@@ -4,9 +4,11 @@ foreach name, provider : {'self': 'self', 'tcp': 'ofi+tcp;ofi_rxm', 'shm': 'ofi+
   test('na/' + name, na_test, args: [provider], suite: 'na', protocol: 'exitcode', timeout: 120,
     env: name == 'net' ? ['ASAN_OPTIONS=detect_leaks=0:detect_stack_use_after_return=0'] : [])
 endforeach
-# As in a program in which MPI has started libfabric first.
-test('na/tcp_in_messages', na_test, args: ['ofi+tcp;ofi_rxm'], env: ['FI_AV_REMOVE_CLEANUP=0'], suite: 'na', protocol: 'exitcode',
-  timeout: 120)
+foreach side, name : {'0': 'from_libfabric', '1': 'to_libfabric'}
+  test('na/tcp_' + name, na_test, args: ['ofi+tcp;ofi_rxm', 'libfabric', side], suite: 'na', protocol: 'exitcode', timeout: 120)
+endforeach
+test('na/tcp_connections', executable('na_tcp_test', 'na_tcp_test.c', include_directories: inc, dependencies: [na_dep, cmocka_dep]),
+  suite: 'na', protocol: 'exitcode', timeout: 120)
 test('na/ipv6', na_test, args: ['ofi+tcp;ofi_rxm', '::1'], suite: 'na', protocol: 'exitcode', timeout: 120)
 test('na/link', na_test, args: ['ofi+tcp;ofi_rxm', 'link'], suite: 'na', protocol: 'exitcode', timeout: 120)
 na_link_test = executable('na_link_test', 'na_link_test.c', include_directories: inc, dependencies: [na_dep, cmocka_dep])

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 #include <daos_errno.h>
 #include <rdma/fabric.h>
-#include "na/na.h"
+#include "na/na_class.h"
 #include "platform/platform.h"
 
 #define MSG_BYTES 12000u
@@ -40,14 +40,15 @@ failed_cb(void *arg, const struct na_msg *msg, na_addr_t to, int rc)
 
 static struct na_ep *ep;
 
+/** Uses libfabric's TCP, because it has the layer rxm as verbs does. */
 static struct na *
 open_ep(void)
 {
-	struct na_attr    attr = {.provider = "ofi+tcp", .interface = "lo"};
+	struct na_attr    attr = {.provider = "ofi+tcp;ofi_rxm", .interface = "lo"};
 	struct na_ep_attr ep_attr = {.recv = recv_cb, .send_failed = failed_cb, .arg = &ep};
 	struct na        *na;
 
-	if (na_open(&attr, &na) != 0 || na_ep_open(na, &ep_attr, &ep) != 0)
+	if (na_ofi_class.open(&attr, &na) != 0 || na_ep_open(na, &ep_attr, &ep) != 0)
 		exit(2);
 	return na;
 }

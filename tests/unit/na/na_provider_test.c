@@ -82,7 +82,6 @@ machine_has(const char *prov)
 	return rc == 0;
 }
 
-/** The code path is that of tcp; without the hardware it ends with the name and what to look at. */
 static void
 verbs_without_hardware(void **state)
 {
@@ -165,22 +164,24 @@ transfer(enum na_rma_kind kind, na_addr_t peer, const struct na_mr_remote *remot
 	assert_memory_equal(pair.local, pair.remote, sizeof(pair.local));
 }
 
-/** Providers for cards take a gibibyte or so at a time. */
+/** Side 0 writes and reads the memory of side 1. Both run libfabric's TCP, except for @own_side. */
 static void
-transfers_beyond_the_providers_limit(void **state)
+transfer_through_libfabric(int own_side)
 {
-	struct na_attr      attr = {.provider = "ofi+tcp", .interface = "lo"};
+	struct na_attr      attr = {.provider = "ofi+tcp;ofi_rxm", .interface = "lo"};
 	struct na_ep_attr   ep_attr = {.recv = nothing_received, .send_failed = not_sent};
 	char                uri[NA_URI_BYTES_MAX];
 	struct na_mr_remote remote;
 	struct na_mr       *mr;
-	struct na          *na;
+	struct na          *na, *own;
 	na_addr_t           peer;
 
-	assert_int_equal(na_open(&attr, &na), 0);
+	assert_int_equal(na_ofi_class.open(&attr, &na), 0);
+	assert_int_equal(na_open(&attr, &own), 0);
+	na->has_rdma = true; /* The bytes then do not travel in messages. */
 	CONTAINER_OF(na, struct ofi_na, na)->info->ep_attr->max_msg_size = 3000;
 	for (int i = 0; i < 2; i++)
-		assert_int_equal(na_ep_open(na, &ep_attr, &pair.ep[i]), 0);
+		assert_int_equal(na_ep_open(i == own_side ? own : na, &ep_attr, &pair.ep[i]), 0);
 	assert_int_equal(na_ep_uri(pair.ep[1], uri, sizeof(uri)), 0);
 	assert_int_equal(na_addr_insert(pair.ep[0], uri, &peer), 0);
 	assert_int_equal(na_mr_create(pair.ep[1], pair.remote, sizeof(pair.remote),
@@ -196,6 +197,21 @@ transfers_beyond_the_providers_limit(void **state)
 	for (int i = 0; i < 2; i++)
 		na_ep_close(pair.ep[i]);
 	na_close(na);
+	na_close(own);
+}
+
+/** Providers for cards take a gibibyte or so at a time. */
+static void
+transfers_beyond_the_providers_limit(void **state)
+{
+	transfer_through_libfabric(-1);
+}
+
+static void
+transfers_between_our_tcp_and_that_of_libfabric(void **state)
+{
+	transfer_through_libfabric(0);
+	transfer_through_libfabric(1);
 }
 
 /** Files of shm whose process is not available, as a PID: one is left over, one is somebody's in
@@ -238,6 +254,7 @@ main(void)
 		cmocka_unit_test(names_of_tcp),
 		cmocka_unit_test(shared_memory_of_others),
 		cmocka_unit_test(transfers_beyond_the_providers_limit),
+		cmocka_unit_test(transfers_between_our_tcp_and_that_of_libfabric),
 	};
 	int rc;
 

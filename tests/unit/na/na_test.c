@@ -14,13 +14,14 @@
 #include <cmocka.h>
 #include <daos_errno.h>
 #include "base/log.h"
-#include "na/na.h"
-#include "na/na_ofi_control.h"
+#include "na/na_class.h"
+#include "na/na_control.h"
 #include "platform/platform.h"
 
 static const char *provider = "self";
 static const char *interface = "lo";
 static bool        linked; /* messages and memory through a local link beside the provider */
+static int         libfabric_side = -1; /* This side runs TCP through libfabric, as earlier releases do. */
 
 #define LATE_HEAD_BYTES 100
 
@@ -36,7 +37,7 @@ struct side {
 };
 struct pair {
 	struct na_self_world *world;
-	struct na            *na;
+	struct na            *na, *libfabric;
 	struct side           s[2];
 };
 
@@ -93,7 +94,7 @@ side_open(struct pair *p, int i, int port)
 	struct na_ep_attr a = {port, on_recv, on_failed, on_linked, &p->s[i]};
 
 	memset(&p->s[i], 0, sizeof(p->s[i]));
-	assert_int_equal(na_ep_open(p->na, &a, &p->s[i].ep), 0);
+	assert_int_equal(na_ep_open(i == libfabric_side ? p->libfabric : p->na, &a, &p->s[i].ep), 0);
 }
 
 static void
@@ -153,6 +154,8 @@ pair_open(struct pair *p)
 	a.world     = p->world;
 	a.interface = strncmp(provider, "ofi+", 4) == 0 && strstr(provider, "shm") == NULL ? interface : NULL;
 	assert_int_equal(na_open(&a, &p->na), 0);
+	if (libfabric_side >= 0)
+		assert_int_equal(na_ofi_class.open(&a, &p->libfabric), 0);
 	side_open(p, 0, 0);
 	side_open(p, 1, 0);
 	assert_int_equal(na_ep_uri(p->s[1].ep, uri, sizeof(uri)), 0);
@@ -170,6 +173,7 @@ pair_close(struct pair *p)
 	na_ep_close(p->s[0].ep);
 	na_ep_close(p->s[1].ep);
 	na_close(p->na);
+	na_close(p->libfabric);
 	na_self_world_destroy(p->world);
 }
 
@@ -609,7 +613,7 @@ random_control_messages(void **state)
 	pair_open(&p);
 	assert_int_equal(na_mr_create(p.s[1].ep, memory + 100, 100, NA_MR_PEER_READS | NA_MR_PEER_WRITES, &mr, &r), 0);
 	for (uint32_t i = 0; i < 1000; i++) {
-		struct ofi_control control = {.magic = OFI_CONTROL_MAGIC, .kind = rand_r(&seed) % 10};
+		struct net_control control = {.magic = NET_CONTROL_MAGIC, .kind = rand_r(&seed) % 10};
 		struct na_msg     *m = na_msg_get(p.s[0].ep);
 		const void        *name = na_ep_name(p.s[0].ep, &name_bytes);
 
@@ -717,7 +721,9 @@ main(int argc, char **argv)
 	if (argc > 1)
 		provider = argv[1];
 	linked = argc > 2 && strcmp(argv[2], "link") == 0;
-	if (argc > 2 && !linked)
+	if (argc > 3 && strcmp(argv[2], "libfabric") == 0)
+		libfabric_side = strcmp(argv[3], "1") == 0;
+	else if (argc > 2 && !linked)
 		interface = argv[2]; /* or an address */
 	if (d_log_init() != 0 || d_log_setmasks("CRIT") != 0)
 		return 1;

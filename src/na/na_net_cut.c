@@ -3,9 +3,10 @@
  * TCP doubles its pause after each lost retransmission, up to two minutes. A connection therefore stays silent long after the
  * network has returned. So we probe the peer with a new connection every second, and reset the old one when a probe gets through.
  *
- * The old connection must stay open until then, and must end with a reset. The peer would not learn of an earlier close, and rxm
- * refuses a second connection of a process for as long as it has the first. libfabric offers neither a reset nor a socket's
- * descriptor, so this file finds the sockets among the descriptors of the process. To libfabric, a reset looks like the peer's.
+ * The old connection must stay open until then, and must end with a reset. The peer would not learn of an earlier close, and a
+ * peer that uses libfabric refuses a second connection of a process for as long as it has the first. libfabric offers neither a
+ * reset nor a socket's descriptor, so this file finds the sockets among the descriptors of the process. That also finds those of
+ * other endpoints. To a provider, a reset looks like the peer's.
  *
  * An engine has many descriptors and many peers. So each search is followed by a pause that grows with their number.
  *
@@ -24,7 +25,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "na/na_ofi.h"
+#include "na/na_ip.h"
+#include "na/na_net.h"
 #include "platform/platform.h"
 
 #define LOST_NR_MIN   3        /* retransmissions in a row, which take about 1.5 s */
@@ -44,14 +46,14 @@ struct cut_socket {
 	uint32_t sent_nr, resent_nr; /* segments, at the last sample */
 };
 
-struct ofi_sockets {
+struct net_sockets {
 	uint64_t          scan_ns;    /* of the next search */
 	bool              is_guarded; /* na_loss_guard() */
 	uint32_t          nr;
 	struct cut_socket v[SOCKET_NR];
 };
 
-struct ofi_cut {
+struct net_cut {
 	int               probe_fd; /* -1: none */
 	uint64_t          probe_ns; /* when that probe began */
 	uint32_t          socket_nr;
@@ -79,20 +81,11 @@ socket_hold(const struct cut_socket *sock)
 	return -1;
 }
 
-static struct sockaddr_storage
-sockaddr_of(const char *name, size_t bytes)
-{
-	struct sockaddr_storage addr = {0};
-
-	memcpy(&addr, name, MIN_OF(bytes, sizeof(addr)));
-	return addr;
-}
-
 /** Either side may have opened the connection. If the peer has, it leads from any port of its host to this endpoint's port. */
 static bool
-leads_to(int fd, const struct ofi_ep *e, const struct ofi_addr *a)
+leads_to(int fd, const struct net_ep *e, const struct net_peer *a)
 {
-	struct sockaddr_storage peer = sockaddr_of(a->name, a->name_bytes), self = sockaddr_of(e->name, e->name_bytes);
+	struct sockaddr_storage peer = na_ip_of_name(a->name, a->name_bytes), self = na_ip_of_name(e->name, e->name_bytes);
 	struct sockaddr_storage far = {0}, near = {0};
 	socklen_t               len = (socklen_t)a->name_bytes;
 
@@ -102,8 +95,8 @@ leads_to(int fd, const struct ofi_ep *e, const struct ofi_addr *a)
 	if (memcmp(&far, &peer, a->name_bytes) == 0)
 		return true;
 	len = sizeof(near);
-	ofi_port_set(&far, 0);
-	ofi_port_set(&peer, 0);
+	na_ip_port_set(&far, 0);
+	na_ip_port_set(&peer, 0);
 	return memcmp(&far, &peer, a->name_bytes) == 0 && getsockname(fd, (struct sockaddr *)&near, &len) == 0 &&
 	       memcmp(&near, &self, e->name_bytes) == 0;
 }
@@ -126,9 +119,9 @@ is_unacknowledged(const struct tcp_info *info)
 }
 
 static void
-socket_note(struct ofi_addr *a, struct cut_socket sock)
+socket_note(struct net_peer *a, struct cut_socket sock)
 {
-	struct ofi_cut *cut = a->cut != NULL ? a->cut : calloc(1, sizeof(*cut));
+	struct net_cut *cut = a->cut != NULL ? a->cut : calloc(1, sizeof(*cut));
 	uint32_t        nr = 0;
 	int             fd;
 
@@ -171,7 +164,7 @@ socket_unthrottle(const struct cut_socket *sock, const struct tcp_info *info)
 
 /** If there are too many sockets, those that are unacknowledged displace others. */
 static void
-socket_add(struct ofi_sockets *found, const struct ofi_sockets *known, struct cut_socket sock)
+socket_add(struct net_sockets *found, const struct net_sockets *known, struct cut_socket sock)
 {
 	struct tcp_info info;
 
@@ -190,15 +183,15 @@ socket_add(struct ofi_sockets *found, const struct ofi_sockets *known, struct cu
 }
 
 static void
-socket_guard(const struct ofi_addr *a, const struct cut_socket *sock)
+socket_guard(const struct net_peer *a, const struct cut_socket *sock)
 {
-	struct sockaddr_storage peer = sockaddr_of(a->name, a->name_bytes), far = {0};
+	struct sockaddr_storage peer = na_ip_of_name(a->name, a->name_bytes), far = {0};
 	int                     fd;
 
 	if (getpeername(sock->fd, (struct sockaddr *)&far, &(socklen_t){sizeof(far)}) != 0 || far.ss_family != peer.ss_family)
 		return;
-	ofi_port_set(&far, 0);
-	ofi_port_set(&peer, 0);
+	na_ip_port_set(&far, 0);
+	na_ip_port_set(&peer, 0);
 	if (memcmp(&far, &peer, a->name_bytes) != 0 || (fd = socket_hold(sock)) < 0)
 		return;
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){INT_MAX}, sizeof(int)); /* Only a reset ends it. */
@@ -210,12 +203,12 @@ socket_guard(const struct ofi_addr *a, const struct cut_socket *sock)
 
 /** Brings a->sockets up to date, unless a pause forbids that. */
 static void
-sockets_scan(struct ofi_ep *e, struct ofi_addr *a, uint64_t now_ns)
+sockets_scan(struct net_ep *e, struct net_peer *a, uint64_t now_ns)
 {
 	DIR               *dir;
 	struct dirent     *entry;
 	uint64_t           fd_nr = 0;
-	struct ofi_sockets known;
+	struct net_sockets known;
 
 	if (a->sockets == NULL)
 		a->sockets = calloc(1, sizeof(*a->sockets));
@@ -239,10 +232,10 @@ sockets_scan(struct ofi_ep *e, struct ofi_addr *a, uint64_t now_ns)
 
 /** A refusal also comes from the peer's host. The result of an old probe says nothing about the network now. */
 static bool
-probe_gets_through(struct ofi_addr *a, uint64_t now_ns)
+probe_gets_through(struct net_peer *a, uint64_t now_ns)
 {
-	struct sockaddr_storage peer = sockaddr_of(a->name, a->name_bytes);
-	struct ofi_cut         *cut = a->cut;
+	struct sockaddr_storage peer = na_ip_of_name(a->name, a->name_bytes);
+	struct net_cut         *cut = a->cut;
 	struct pollfd           done = {.fd = cut->probe_fd, .events = POLLOUT};
 	socklen_t               len = sizeof(int);
 	int                     error = -1;
@@ -269,12 +262,13 @@ probe_gets_through(struct ofi_addr *a, uint64_t now_ns)
 }
 
 static void
-sockets_reset(const struct ofi_ep *e, const struct ofi_addr *a)
+sockets_reset(const struct net_peer *a)
 {
-	char uri[NA_URI_BYTES_MAX];
+	struct sockaddr_storage peer = na_ip_of_name(a->name, a->name_bytes);
+	char                    at[64];
 
-	if (ofi_name_to_uri(e->na, a->name, a->name_bytes, uri, sizeof(uri)) == 0)
-		D_INFO("the host of %s is reachable again: reconnecting\n", uri);
+	na_ip_to_text(&peer, at, sizeof(at));
+	D_INFO("the host of %s is reachable again: reconnecting\n", at);
 	for (uint32_t i = 0; i < a->cut->socket_nr; i++) {
 		const struct cut_socket *sock = &a->cut->sockets[i];
 		struct tcp_info          info;
@@ -284,14 +278,14 @@ sockets_reset(const struct ofi_ep *e, const struct ofi_addr *a)
 			continue;
 		if (connect(fd, &(struct sockaddr){.sa_family = AF_UNSPEC}, sizeof(struct sockaddr)) != 0) /* see connect(2) */
 			D_WARN("cannot reset a connection, so it waits for TCP's next retransmission: %s\n", strerror(errno));
-		else /* This fails with ENOTCONN, but makes the socket readable. Only then does libfabric notice the end. */
+		else /* This fails with ENOTCONN, but makes the socket readable. Only then does the provider notice the end. */
 			(void)shutdown(fd, SHUT_RDWR);
 		close(fd);
 	}
 }
 
 static void
-cut_end(struct ofi_addr *a)
+cut_end(struct net_peer *a)
 {
 	if (a->cut != NULL && a->cut->probe_fd >= 0)
 		close(a->cut->probe_fd);
@@ -300,29 +294,27 @@ cut_end(struct ofi_addr *a)
 }
 
 void
-ofi_cut_free(struct ofi_addr *a)
+net_cut_free(struct net_peer *a)
 {
 	cut_end(a);
 	free(a->sockets);
 	a->sockets = NULL;
 }
 
-/** Returns NULL unless @addr is a peer that libfabric reaches through the kernel's IP stack. */
-static struct ofi_ep *
+/** Returns NULL unless @addr is a peer that is reached through the kernel's TCP. */
+static struct net_ep *
 ip_endpoint_of(struct na_ep *ep, na_addr_t addr)
 {
 	if (ep->inner != NULL)
 		ep = ep->inner;
-	if (ep->cls != &na_ofi_class || addr == NA_ADDR_NONE || na_addr_is_link(addr))
-		return NULL;
-	return ofi_ep_of(ep)->na->form == OFI_URI_IP && !ofi_ep_of(ep)->na->na.has_rdma ? ofi_ep_of(ep) : NULL;
+	return ep->uses_tcp && addr != NA_ADDR_NONE && !na_addr_is_link(addr) ? net_ep_of(ep) : NULL;
 }
 
 enum na_cut_state
 na_cut_check(struct na_ep *ep, na_addr_t addr)
 {
-	struct ofi_ep   *e = ip_endpoint_of(ep, addr);
-	struct ofi_addr *a = e == NULL ? NULL : ofi_addr_of(addr);
+	struct net_ep   *e = ip_endpoint_of(ep, addr);
+	struct net_peer *a = e == NULL ? NULL : net_peer_of(addr);
 	uint64_t         now_ns = plat_now_ns();
 
 	if (a == NULL)
@@ -338,9 +330,8 @@ na_cut_check(struct na_ep *ep, na_addr_t addr)
 		return NA_CUT_NONE;
 	if (!probe_gets_through(a, now_ns))
 		return NA_CUT_LASTS;
-	sockets_reset(e, a);
+	sockets_reset(a);
 	cut_end(a);
-	e->young_ns = now_ns;
 	return NA_CUT_HEALED;
 }
 
@@ -348,14 +339,14 @@ void
 na_cut_forget(struct na_ep *ep, na_addr_t addr)
 {
 	if (ip_endpoint_of(ep, addr) != NULL)
-		cut_end(ofi_addr_of(addr));
+		cut_end(net_peer_of(addr));
 }
 
 struct na_loss
 na_loss_sample(struct na_ep *ep, na_addr_t addr)
 {
-	struct ofi_ep   *e = ip_endpoint_of(ep, addr);
-	struct ofi_addr *a = e == NULL ? NULL : ofi_addr_of(addr);
+	struct net_ep   *e = ip_endpoint_of(ep, addr);
+	struct net_peer *a = e == NULL ? NULL : net_peer_of(addr);
 	struct na_loss   loss = {.is_tcp = a != NULL};
 
 	for (uint32_t i = 0; a != NULL && a->sockets != NULL && i < a->sockets->nr; i++) {
@@ -379,14 +370,14 @@ na_loss_sample(struct na_ep *ep, na_addr_t addr)
 void
 na_loss_guard(struct na_ep *ep, na_addr_t addr)
 {
-	if (ip_endpoint_of(ep, addr) != NULL && ofi_addr_of(addr)->sockets != NULL)
-		ofi_addr_of(addr)->sockets->is_guarded = true;
+	if (ip_endpoint_of(ep, addr) != NULL && net_peer_of(addr)->sockets != NULL)
+		net_peer_of(addr)->sockets->is_guarded = true;
 }
 
 bool
 na_name_host(const void *name, size_t name_bytes, char ret_host[NA_HOST_BYTES])
 {
-	struct sockaddr_storage peer = sockaddr_of(name, name_bytes);
+	struct sockaddr_storage peer = na_ip_of_name(name, name_bytes);
 
 	return (peer.ss_family == AF_INET || peer.ss_family == AF_INET6) &&
 	       getnameinfo((struct sockaddr *)&peer, sizeof(peer), ret_host, NA_HOST_BYTES, NULL, 0, NI_NUMERICHOST) == 0;
