@@ -114,7 +114,8 @@ na_ip_report_in_use(const struct sockaddr_storage *addr)
 	char at[64];
 
 	na_ip_to_text(addr, at, sizeof(at));
-	D_ERROR("%s is in use by another process (see `ss -ltnp sport = :%d`); end it, or choose another port\n", at, na_ip_port(addr));
+	D_ERROR("%s is in use by another process (see `ss -ltnp sport = :%d`); end it, or choose another port\n", at,
+		na_ip_port(addr));
 }
 
 /* ---- the address of this machine ---- */

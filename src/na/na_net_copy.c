@@ -144,7 +144,8 @@ reply_receive(struct net_ep *e, struct na_rma *rma, const struct net_control *re
 		copy_end(rma, -DER_NO_PERM);
 		return;
 	}
-	if (reply->remote != rma->remote + copy->at || copy->at == copy->sent || data_bytes != (rma->kind == NA_RMA_READ ? bytes : 0)) {
+	if (reply->remote != rma->remote + copy->at || copy->at == copy->sent ||
+	    data_bytes != (rma->kind == NA_RMA_READ ? bytes : 0)) {
 		copy_end(rma, -DER_UNREACH);
 		return;
 	}

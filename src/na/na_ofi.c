@@ -10,8 +10,8 @@
  * Messages are plain sends and receives with CART's header: no tag matching. What the provider does
  * not take now (FI_EAGAIN: no connection yet, queues full) waits in a queue per peer, so one peer
  * cannot hold up others, and is retried by progress. libfabric does not say when a connection is refused, but tries again for
- * ever. So a peer is unreachable after it has taken nothing for 5 s. With the provider net, a TCP connection asks after 20 ms whether
- * anybody listens.
+ * ever. So a peer is unreachable after it has taken nothing for 5 s. With the provider net, a TCP connection asks after 20 ms
+ * whether anybody listens.
  *
  * Invariants, checked by ofi_ep_check_invariants():
  *  1. A message has exactly one owner: the pool, a posted receive, a send in flight, a peer's queue, or the user.
@@ -161,8 +161,7 @@ info_find(struct ofi_na *n, struct fi_info *hints)
 	bool ip = n->form == OFI_URI_IP;
 
 	if (ip)
-		getnameinfo((struct sockaddr *)&n->ip, na_ip_bytes(n->ip.ss_family), node,
-			    sizeof(node), NULL, 0, NI_NUMERICHOST);
+		getnameinfo((struct sockaddr *)&n->ip, na_ip_bytes(n->ip.ss_family), node, sizeof(node), NULL, 0, NI_NUMERICHOST);
 	ofi_lib.freeinfo(n->info);
 	n->info = NULL;
 	return ofi_lib.getinfo(OFI_API, ip ? node : NULL, NULL, ip ? FI_SOURCE : 0, hints, &n->info);

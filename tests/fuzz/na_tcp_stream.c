@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Fuzz target: what a TCP connection takes from its peer. The first byte chooses the state in which the connection begins, and the
- * second one the size of the pieces in which the rest arrives. The endpoint has registered memory, and waits for a READ and a WRITE.
+ * second one the size of the pieces in which the rest arrives. The endpoint has registered memory, and has begun two transfers.
  */
 #define D_LOGFAC LOG_FAC_TEST
 #include <stdlib.h>

@@ -17,7 +17,7 @@ def require_zero(result):
 @pytest.hookimpl(tryfirst=True)
 def pytest_cmdline_main():
     cluster.isolate()
-    # libfabric reads all kernel symbols twice in each process, to look for GPU drivers. That takes a quarter of these tests' CPU time.
+    # libfabric reads all kernel symbols twice, to look for GPU drivers. Each scan of the network would pay for that.
     # The mount is private to the namespace. If it fails, the tests only take longer.
     subprocess.run(['mount', '--bind', '/dev/null', '/proc/kallsyms'], stderr=subprocess.DEVNULL)
     # The test hosts talk only to each other, and have OpenSSL's defaults, as a new Debian has. A build host may prefer a curve that

@@ -85,7 +85,8 @@ port_listen(struct tcp_ep *e, int port)
 	if (e->listen_fd < 0 || setsockopt(e->listen_fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
 	    setsockopt(e->listen_fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) != 0 ||
 	    setsockopt(e->listen_fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 ||
-	    bind(e->listen_fd, (struct sockaddr *)&e->addr, na_ip_bytes(e->addr.ss_family)) != 0 || listen(e->listen_fd, INT32_MAX) != 0)
+	    bind(e->listen_fd, (struct sockaddr *)&e->addr, na_ip_bytes(e->addr.ss_family)) != 0 ||
+	    listen(e->listen_fd, INT32_MAX) != 0)
 		return errno;
 	return 0;
 }
@@ -143,19 +144,26 @@ closed_free(struct tcp_ep *e)
 	}
 }
 
+/* A forked child may end the client that it has inherited. The parent's sockets must then stay as they are. */
 static void
 tcp_ep_stop(struct na_ep *ep)
 {
 	struct tcp_ep   *e = tcp_ep_of(ep);
+	bool             is_inherited = e->pid != getpid();
 	struct tcp_conn *conn;
 
 	e->state = TCP_EP_STOPPED;
-	while ((conn = d_list_first(&e->conns, struct tcp_conn, link)) != NULL)
+	while ((conn = d_list_first(&e->conns, struct tcp_conn, link)) != NULL) {
+		if (is_inherited) {
+			plat_fd_close(conn->fd);
+			conn->fd = -1;
+		}
 		tcp_conn_close(conn);
+	}
 	closed_free(e);
 	d_list_init(&e->ended); /* Operations end without a callback, and their owners may free them. */
 	d_list_init(&e->net.copies);
-	if (e->listen_fd >= 0)
+	if (e->listen_fd >= 0 && !is_inherited)
 		(void)shutdown(e->listen_fd, SHUT_RDWR); /* A forked child may have a copy of the descriptor. */
 	plat_fd_close(e->listen_fd);
 	e->listen_fd = -1;
@@ -186,6 +194,7 @@ tcp_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_ep)
 	e->net.ep.uses_tcp = true;
 	e->addr = CONTAINER_OF(na, struct tcp_na, na)->ip;
 	e->listen_fd = e->epoll_fd = -1;
+	e->pid = getpid();
 	e->term = plat_random(); /* A restarted process must not repeat a term. */
 	e->timer_ns = UINT64_MAX;
 	d_list_init(&e->conns);
@@ -399,7 +408,8 @@ tcp_mr_create(struct na_ep *ep, void *buf, size_t bytes, unsigned access, struct
 
 	if (region == NULL)
 		return -DER_NOMEM;
-	*region = (struct tcp_region){.net = {.key = net_key_choose(net, NET_KEY_DISCONNECT), .buf = buf, .bytes = bytes, .access = access}};
+	*region = (struct tcp_region){
+		.net = {.key = net_key_choose(net, NET_KEY_DISCONNECT), .buf = buf, .bytes = bytes, .access = access}};
 	net_region_add(net, &region->net);
 	*ret_remote = (struct na_mr_remote){.key = region->net.key};
 	*ret_mr = (struct na_mr *)region;

@@ -89,7 +89,7 @@ struct tcp_conn {
 	d_list_t unflushed;  /**< on tcp_ep.unflushed while the queue waits for more frames, and not for the peer */
 
 	d_list_t awaiting;  /**< transfers that are sent and not answered, in order */
-	bool     has_moved; /**< Bytes of an answer have arrived since the last deadline. */
+	bool     has_moved; /**< Since the last deadline, the peer has answered, or has made room in a full socket. */
 	uint64_t quiet_ns;  /**< the pause before the next probe */
 	uint64_t probe_ns;  /**< the time of that probe */
 
@@ -107,6 +107,7 @@ struct tcp_ep {
 	enum tcp_ep_state       state;
 	struct sockaddr_storage addr;
 	int                     listen_fd, epoll_fd;
+	pid_t                   pid;       /**< of the process that has opened it */
 	uint32_t                term;      /**< the last one that a peer got */
 	d_list_t                conns;     /**< struct tcp_conn */
 	d_list_t                closed;    /**< struct tcp_conn */
@@ -116,7 +117,7 @@ struct tcp_ep {
 	d_list_t                ended;     /**< struct tcp_frame that wait for their callback */
 	uint64_t                timer_ns;  /**< No deadline is earlier. */
 	uint64_t                armed_ns;  /**< timer_ns at the last arming; 0: there was none */
-	uint64_t                listen_ns; /**< Not 0: the process lacks descriptors, and accepts nothing until then. */
+	uint64_t                listen_ns; /**< Not 0: the process lacks descriptors or memory, and accepts nothing until then. */
 	char                    heads[TCP_BATCH_NR][TCP_HEAD_BYTES_MAX];
 	char                    input[TCP_INPUT_BYTES];
 };
@@ -185,7 +186,7 @@ void tcp_connect_expire(struct tcp_conn *conn);
 void tcp_msg_send(struct na_ep *ep, na_addr_t to, struct na_msg *msg);
 void tcp_rma_start(struct na_ep *ep, struct na_rma *rma);
 void tcp_rma_abort(struct na_ep *ep, struct na_rma *rma);
-/** Queues the answer to a peer's READ or WRITE. False: no memory. */
+/** Queues the answer to a peer's READ or WRITE. False: no memory, or too many wait. */
 bool tcp_answer(struct tcp_conn *conn, struct tcp_frame answer) MUST_CHECK;
 /** Sends as much of the queue as the socket takes. */
 void tcp_flush(struct tcp_conn *conn);

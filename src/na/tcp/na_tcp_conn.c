@@ -85,7 +85,8 @@ tcp_conn_await(struct tcp_conn *conn, uint32_t events)
 {
 	struct epoll_event event = {.events = events, .data.ptr = conn};
 
-	if (events != conn->events && epoll_ctl(conn->ep->epoll_fd, conn->events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, conn->fd, &event) != 0)
+	if (events != conn->events &&
+	    epoll_ctl(conn->ep->epoll_fd, conn->events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, conn->fd, &event) != 0)
 		return false;
 	conn->events = events;
 	return true;

@@ -52,7 +52,8 @@ tcp_conn_fail(struct tcp_conn *conn, int error)
 	uint64_t now_ns = plat_now_ns(), end_ns = conn->since_ns + NET_UNSENT_NS;
 
 	D_DEBUG("a connection in state %d has failed: %s\n", conn->state, strerror(error));
-	if ((conn->state != TCP_DIALING && conn->state != TCP_ASKING) || now_ns >= end_ns || (error == ECONNREFUSED && conn->attempt_nr > 0)) {
+	if ((conn->state != TCP_DIALING && conn->state != TCP_ASKING) || now_ns >= end_ns ||
+	    (error == ECONNREFUSED && conn->attempt_nr > 0)) {
 		tcp_conn_close(conn);
 		return;
 	}
@@ -108,6 +109,7 @@ socket_connect(struct tcp_conn *conn)
 		return errno;
 	na_ip_port_set(&from, 0);
 	(void)setsockopt(conn->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	(void)setsockopt(conn->fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 	(void)setsockopt(conn->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));            /* An engine may want its port later. */
 	(void)setsockopt(conn->fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on)); /* Connections can then share ports. */
 	if (bind(conn->fd, (struct sockaddr *)&from, bytes) != 0)
@@ -183,8 +185,10 @@ tcp_accept(struct tcp_ep *e)
 		int              fd = accept4(e->listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 		struct tcp_conn *conn;
 
-		if (fd < 0 && (errno == EMFILE || errno == ENFILE)) { /* The socket stays readable, so each poll would come here. */
-			d_descriptors_report(errno);
+		if (fd < 0 && errno != EAGAIN &&
+		    errno != ECONNABORTED) { /* The socket stays readable, so each poll would come here. */
+			if (errno == EMFILE || errno == ENFILE)
+				d_descriptors_report(errno);
 			(void)epoll_ctl(e->epoll_fd, EPOLL_CTL_MOD, e->listen_fd, &(struct epoll_event){0});
 			e->listen_ns = plat_now_ns() + LISTEN_NS;
 			e->timer_ns = MIN_OF(e->timer_ns, e->listen_ns);
@@ -204,7 +208,8 @@ tcp_accept(struct tcp_ep *e)
 static void
 refuse(struct tcp_conn *conn, enum tcp_refusal_reason reason)
 {
-	struct tcp_greeting greeting = {.kind = TCP_GREETING_REFUSAL, .body.refusal = {.version = TCP_REQUEST_VERSION, .reason = reason}};
+	struct tcp_greeting greeting = {.kind = TCP_GREETING_REFUSAL,
+					.body.refusal = {.version = TCP_REQUEST_VERSION, .reason = reason}};
 
 	(void)greeting_send(conn, greeting, sizeof(greeting.body.refusal));
 	tcp_conn_close(conn);

@@ -25,7 +25,9 @@ head_bytes_needed(const struct tcp_conn *conn)
 	if (!has_greeted(conn) && in->head_bytes < TCP_GREETING_HEAD_BYTES)
 		return TCP_GREETING_HEAD_BYTES;
 	if (!has_greeted(conn))
-		return ntohs(in->greeting.body_bytes) <= sizeof(in->greeting.body) ? TCP_GREETING_HEAD_BYTES + ntohs(in->greeting.body_bytes) : 0;
+		return ntohs(in->greeting.body_bytes) <= sizeof(in->greeting.body)
+			       ? TCP_GREETING_HEAD_BYTES + ntohs(in->greeting.body_bytes)
+			       : 0;
 	if (in->head_bytes < TCP_HEAD_BYTES)
 		return TCP_HEAD_BYTES;
 	if (in->head.op == TCP_OP_READ || in->head.op == TCP_OP_WRITE)
@@ -77,8 +79,10 @@ transfer_begin(struct tcp_conn *conn, unsigned access, uint64_t body_bytes)
 	if (found == NULL || body_bytes != (access == NA_MR_PEER_WRITES ? range->bytes : 0))
 		return false;
 	if (access == NA_MR_PEER_READS)
-		return tcp_answer(conn, (struct tcp_frame){.kind = TCP_FRAME_BYTES, .body = found->buf + range->remote,
-							   .body_bytes = range->bytes, .region = region});
+		return tcp_answer(conn, (struct tcp_frame){.kind = TCP_FRAME_BYTES,
+							   .body = found->buf + range->remote,
+							   .body_bytes = range->bytes,
+							   .region = region});
 	region->user_nr++;
 	conn->in.region = region;
 	conn->in.body = found->buf + range->remote;
@@ -89,7 +93,7 @@ static bool
 frame_begin(struct tcp_conn *conn)
 {
 	const struct tcp_head *head = &conn->in.head;
-	uint64_t               body_bytes = head->frame_bytes - conn->in.head_bytes; /* Each kind checks it, so an underflow fails. */
+	uint64_t body_bytes = head->frame_bytes - conn->in.head_bytes; /* Each kind checks it, so an underflow fails. */
 
 	conn->in.body_bytes = body_bytes;
 	switch (head->op) {
@@ -109,7 +113,7 @@ static bool
 body_advance(struct tcp_conn *conn, size_t bytes)
 {
 	struct tcp_input *in = &conn->in;
-	bool              wants_ack = (in->head.flags & TCP_WANTS_ACK) != 0 && (in->msg != NULL || in->region != NULL);
+	bool              wants_ack = (in->head.flags & TCP_WANTS_ACK) != 0 && in->region != NULL;
 
 	conn->has_moved |= in->transfer != NULL;
 	in->body_bytes -= bytes;

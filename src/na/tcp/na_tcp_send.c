@@ -10,8 +10,11 @@
 #include "na/tcp/na_tcp.h"
 #include "platform/platform.h"
 
-#define GATHER_NR  16   /* A queue of this many frames waits for no further one, so that the peer can begin. */
-#define STALLED_NR 1024 /* A peer that takes nothing keeps at most this many frames waiting for long. */
+#define GATHER_NR     16                  /* A queue of this many frames waits for no further one, so that the peer can begin. */
+#define STALLED_NR    1024                /* A peer that takes nothing keeps at most this many frames waiting for long. */
+#define ANSWER_NR_MAX 65536               /* A peer that asks for more without reading loses its connection. */
+#define TICK_NS       (NET_QUIET_NS / 2)  /* Transfers are checked at multiples of this, so one pass serves all connections. */
+#define QUIET_NS_MAX  (64 * NET_QUIET_NS) /* The last pause between probes. Together, the pauses take about a minute. */
 
 /* ---- heads ---- */
 
@@ -28,8 +31,9 @@ head_put(char *to, struct tcp_head head, size_t head_bytes, size_t body_bytes)
 static size_t
 message_head_put(const struct tcp_conn *conn, char *to, size_t bytes)
 {
-	struct tcp_head head = {.op = TCP_OP_MESSAGE,
-				.envelope = {.version = TCP_ENVELOPE_VERSION, .index = conn->index, .op_version = 2, .bytes = bytes}};
+	struct tcp_head head = {
+		.op = TCP_OP_MESSAGE,
+		.envelope = {.version = TCP_ENVELOPE_VERSION, .index = conn->index, .op_version = 2, .bytes = bytes}};
 
 	return head_put(to, head, TCP_MESSAGE_HEAD_BYTES, bytes);
 }
@@ -39,8 +43,9 @@ static size_t
 transfer_head_put(const struct tcp_conn *conn, char *to, struct tcp_frame *frame)
 {
 	const struct na_rma *rma = tcp_rma_of(frame);
-	struct tcp_head      head = {.op = TCP_OP_READ, .range_nr = 1, .range = {.remote = rma->remote, .bytes = rma->bytes, .key = rma->key}};
-	size_t               at = 0;
+	struct tcp_head      head = {
+		     .op = TCP_OP_READ, .range_nr = 1, .range = {.remote = rma->remote, .bytes = rma->bytes, .key = rma->key}};
+	size_t at = 0;
 
 	frame->is_announced = conn->dialect == TCP_DIALECT_LIBFABRIC && net_key_has(rma->key, NET_KEY_DISCONNECT);
 	if (frame->is_announced) {
@@ -50,7 +55,7 @@ transfer_head_put(const struct tcp_conn *conn, char *to, struct tcp_frame *frame
 		memcpy(to + at, &begin, sizeof(begin));
 		at += sizeof(begin);
 	}
-	/* Without an acknowledgment, a broken connection could lose the bytes, and the next one deliver the reply that vouches for them. */
+	/* Without an acknowledgment, a reset could lose the bytes, and a new connection deliver a reply that vouches for them. */
 	if (rma->kind == NA_RMA_WRITE) {
 		head.op = TCP_OP_WRITE;
 		head.flags = TCP_WANTS_ACK;
@@ -112,6 +117,12 @@ batch_fill(struct tcp_conn *conn, struct batch *batch)
 	}
 }
 
+static void
+tick_await(struct tcp_conn *conn, uint64_t now_ns)
+{
+	tcp_conn_set_deadline(conn, (now_ns / TICK_NS + 1) * TICK_NS);
+}
+
 /** Starts the time after which the peer counts as silent. */
 static void
 transfers_watch(struct tcp_conn *conn)
@@ -119,7 +130,13 @@ transfers_watch(struct tcp_conn *conn)
 	if (!d_list_empty(&conn->timed))
 		return;
 	conn->has_moved = true;
-	tcp_conn_set_deadline(conn, plat_now_ns() + NET_QUIET_NS / 2);
+	tick_await(conn, plat_now_ns());
+}
+
+static bool
+is_full(const struct tcp_conn *conn)
+{
+	return (conn->events & EPOLLOUT) != 0;
 }
 
 /** Returns 0 if the socket has taken the whole batch, and otherwise an errno. */
@@ -133,6 +150,7 @@ batch_send(struct tcp_conn *conn)
 	sent = sendmsg(conn->fd, &(struct msghdr){.msg_iov = batch.iov, .msg_iovlen = batch.iov_nr}, MSG_NOSIGNAL);
 	if (sent < 0)
 		return errno;
+	conn->has_moved |= is_full(conn); /* The peer has made room. */
 	conn->sent_bytes += sent;
 	for (uint32_t i = 0; i < batch.frame_nr; i++) {
 		struct tcp_frame *frame = d_list_first(&conn->queue, struct tcp_frame, link);
@@ -204,12 +222,6 @@ tcp_flush(struct tcp_conn *conn)
 	}
 }
 
-static bool
-is_full(const struct tcp_conn *conn)
-{
-	return (conn->events & EPOLLOUT) != 0;
-}
-
 static void
 frame_queue(struct tcp_conn *conn, struct tcp_frame *frame)
 {
@@ -219,6 +231,12 @@ frame_queue(struct tcp_conn *conn, struct tcp_frame *frame)
 		d_list_add_tail(&conn->unflushed, &conn->ep->unflushed);
 }
 
+static bool
+is_stalled(const struct tcp_conn *conn)
+{
+	return conn->queue_nr >= STALLED_NR && is_full(conn) && plat_now_ns() - conn->since_ns >= NET_UNSENT_NS;
+}
+
 static void
 frame_submit(struct tcp_ep *e, struct tcp_frame *frame, bool has_next)
 {
@@ -226,7 +244,7 @@ frame_submit(struct tcp_ep *e, struct tcp_frame *frame, bool has_next)
 	struct tcp_conn *conn = peer->conn != NULL ? peer->conn : tcp_connect(e, peer);
 
 	net_addr_get(&e->net.ep, (uintptr_t)peer);
-	if (conn == NULL || (conn->queue_nr >= STALLED_NR && plat_now_ns() - conn->since_ns >= NET_UNSENT_NS)) {
+	if (conn == NULL || is_stalled(conn)) {
 		tcp_frame_end(e, frame, -DER_UNREACH);
 		return;
 	}
@@ -253,7 +271,7 @@ tcp_msg_send(struct na_ep *ep, na_addr_t to, struct na_msg *msg)
 bool
 tcp_answer(struct tcp_conn *conn, struct tcp_frame answer)
 {
-	struct tcp_frame *frame = malloc(sizeof(*frame));
+	struct tcp_frame *frame = conn->queue_nr < ANSWER_NR_MAX ? malloc(sizeof(*frame)) : NULL;
 
 	if (frame == NULL)
 		return false;
@@ -336,13 +354,16 @@ tcp_transfers_check(struct tcp_conn *conn, uint64_t now_ns)
 
 	if (frame == NULL)
 		return;
-	tcp_conn_set_deadline(conn, now_ns + NET_QUIET_NS / 2);
+	tick_await(conn, now_ns);
 	if (conn->has_moved) {
 		conn->has_moved = false;
 		conn->quiet_ns = NET_QUIET_NS;
-		conn->probe_ns = conn->deadline_ns;
+		conn->probe_ns = now_ns + NET_QUIET_NS;
 	} else if (conn->quiet_ns >= NET_CUT_QUIET_NS && na_loss_sample(&net->ep, (uintptr_t)frame->peer).is_cut) {
-		tcp_conn_close(conn); /* TCP would keep trying for many minutes, although the peer may be reachable through a relay. */
+		tcp_conn_close(
+			conn); /* TCP would keep trying for many minutes, although the peer may be reachable through a relay. */
+	} else if (now_ns >= conn->probe_ns && conn->quiet_ns >= QUIET_NS_MAX) {
+		tcp_conn_close(conn); /* A stopped client would hold the engine's buffers for ever. */
 	} else if (now_ns >= conn->probe_ns) {
 		struct net_control probe = net_control_of(net, NET_CONTROL_BEGIN, frame->id, tcp_rma_of(frame)->key);
 

@@ -3,7 +3,7 @@
  * The bytes on a connection. The layout is that of the provider "tcp;ofi_rxm" of libfabric 1.17, which releases 1 to 3 use. Numbers
  * are little endian unless noted. Unused fields are sent as zeros, and ignored on arrival.
  *
- * The caller sends a greeting with a request. The other side answers with a welcome, or with a refusal and the end of the connection.
+ * The caller sends a greeting with a request. The other side answers with a welcome, or refuses and hangs up.
  * Frames then follow in both directions. Each READ and each WRITE is answered, in their order.
  *
  *     message:  head, envelope, bytes

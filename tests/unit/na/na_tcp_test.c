@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include "base/log.h"
 #include "na/na_cut.h"
@@ -224,7 +225,8 @@ pick_up(uint32_t *ret_term)
 static void
 welcome(int fd)
 {
-	greeting_put(fd, (struct tcp_greeting){.kind = TCP_GREETING_WELCOME, .body.welcome = {.term = 1, .dialect = TCP_DIALECT_OWN}},
+	greeting_put(fd,
+		     (struct tcp_greeting){.kind = TCP_GREETING_WELCOME, .body.welcome = {.term = 1, .dialect = TCP_DIALECT_OWN}},
 		     sizeof(struct tcp_welcome));
 }
 
@@ -277,7 +279,8 @@ transfer_of(enum na_rma_kind kind)
 {
 	static char memory[100];
 
-	return (struct na_rma){kind, s.peer, memory, sizeof(memory), .key = (uint64_t)NET_KEY_DISCONNECT << 32 | 7, .done = on_done};
+	return (struct na_rma){kind,           s.peer, memory, sizeof(memory), .key = (uint64_t)NET_KEY_DISCONNECT << 32 | 7,
+			       .done = on_done};
 }
 
 static void
@@ -295,7 +298,8 @@ write_get(int fd)
 static void
 ack_put(int fd)
 {
-	put(fd, &(struct tcp_head){TCP_WIRE_VERSION, TCP_OP_MESSAGE, .detail = TCP_IS_ACK, .head_bytes = 16, .frame_bytes = 16}, 16);
+	put(fd, &(struct tcp_head){TCP_WIRE_VERSION, TCP_OP_MESSAGE, .detail = TCP_IS_ACK, .head_bytes = 16, .frame_bytes = 16},
+	    16);
 }
 
 /* ---- which connection stays ---- */
@@ -460,7 +464,40 @@ silent_transfer_is_probed_and_can_be_aborted(void **state)
 	close(fd);
 }
 
+/** The test skips the pauses between the probes. */
+static void
+transfer_of_a_stopped_peer_ends(void **state)
+{
+	int           fd = call_and_be_welcomed(TCP_DIALECT_OWN, 1);
+	struct na_rma rma = transfer_of(NA_RMA_WRITE);
+
+	na_rma_start(s.ep, &rma);
+	while (s.done_nr == 0) {
+		if (tcp_peer_of(s.peer)->conn != NULL)
+			tcp_peer_of(s.peer)->conn->probe_ns = 0;
+		step(-1);
+	}
+	assert_int_equal(s.done_rc, -DER_UNREACH);
+	close(fd);
+}
+
 /* ---- limits ---- */
+
+static void
+forked_child_closes_only_its_copy(void **state)
+{
+	int   fd = call_and_be_welcomed(TCP_DIALECT_OWN, 1), status;
+	pid_t child = fork();
+
+	if (child == 0) {
+		na_ep_close(s.ep);
+		_exit(0);
+	}
+	assert_true(waitpid(child, &status, 0) == child && status == 0);
+	expect_working(fd);
+	close(call_and_be_welcomed(TCP_DIALECT_OWN, 2));
+	close(fd);
+}
 
 static void
 frames_arrive_byte_by_byte(void **state)
@@ -563,6 +600,8 @@ main(void)
 		SCENE(write_that_a_reset_loses_fails),
 		SCENE(transfer_is_announced_to_release_3),
 		SCENE(silent_transfer_is_probed_and_can_be_aborted),
+		SCENE(transfer_of_a_stopped_peer_ends),
+		SCENE(forked_child_closes_only_its_copy),
 		SCENE(frames_arrive_byte_by_byte),
 		SCENE(peers_that_take_nothing_are_unreachable),
 		SCENE(lack_of_descriptors_only_delays_a_caller),

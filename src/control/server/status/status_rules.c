@@ -347,7 +347,7 @@ check_link(struct verdict *v, const struct status_link *link)
 			    "Large messages are lost between %s and %s, but small ones arrive.", from, to);
 		add_advice(v, "Give the switch ports between %s and %s at least the MTU that `ip link` shows on these hosts.", from,
 			   to);
-		/* After TCP has given up a connection, libfabric 1.17 can refuse each new one from the same process. */
+		/* After TCP has given up a connection, an engine that uses libfabric can refuse each new one from that process. */
 		add_advice(v, "If the problem remains a minute later, a connection is stuck: run " RESTART_RANK ".", link->to->rank,
 			   link->to->rank);
 	}
