@@ -64,6 +64,7 @@ gnutls_dep = dependency('gnutls', version: '>=3.7', required: has_server)
 cyaml_dep = [dependency('libcyaml', version: '>=1.3'), dependency('yaml-0.1', version: '>=0.2')]
 fuse_dep = dependency('fuse3', version: '>=3.14')
 xxhash_dep = dependency('libxxhash', version: '>=0.8')
+long_test = 1 # This priority starts a test first, so that it does not run alone at the end.
 # Tests are most of the lines to compile, and little of the time to run, so they are compiled with less optimization.
 # Linking 200 test programs is a fifth of the build, and gold does it four times as fast. The product uses the default linker.
 use_gold = not meson.is_cross_build() and not get_option('fuzz') and not get_option('sim') and cc.get_linker_id() != 'ld.lld'

@@ -13,32 +13,35 @@
 #define OFI_IDLE_US_MAX 5000  /* ... and after a while without any */
 
 static void
-op_complete(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
+msg_complete(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
 {
 	struct na_msg   *msg = &CONTAINER_OF((void *)op, struct net_msg, prov)->msg;
 	struct ofi_addr *to;
 
-	switch (op->kind) {
-	case OFI_OP_RECV:
+	if (op->kind == OFI_OP_RECV) {
 		msg->len = bytes;
 		e->unposted++;
 		if (rc == 0)
 			net_msg_deliver(&e->net, msg);
 		else
 			net_msg_put(&e->net.ep, msg);
-		break;
-	case OFI_OP_SEND:
-		to = CONTAINER_OF(op, struct ofi_msg_op, op)->to;
-		to->sent_bytes -= msg->len + OFI_PACED_EXTRA;
-		if (rc != 0)
-			net_msg_failed(&e->net, (uintptr_t)to, msg, rc);
-		net_addr_put(&e->net.ep, (uintptr_t)to);
-		net_msg_put(&e->net.ep, msg);
-		break;
-	case OFI_OP_RMA:
-		ofi_rma_piece_done(e, CONTAINER_OF((void *)op, struct na_rma, prov), rc);
-		break;
+		return;
 	}
+	to = CONTAINER_OF(op, struct ofi_msg_op, op)->to;
+	to->sent_bytes -= msg->len + OFI_PACED_EXTRA;
+	if (rc != 0)
+		net_msg_failed(&e->net, (uintptr_t)to, msg, rc);
+	net_addr_put(&e->net.ep, (uintptr_t)to);
+	net_msg_put(&e->net.ep, msg);
+}
+
+static void
+op_complete(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
+{
+	if (op->kind == OFI_OP_RMA)
+		ofi_rma_piece_done(e, CONTAINER_OF((void *)op, struct na_rma, prov), rc);
+	else
+		msg_complete(e, op, bytes, rc);
 }
 
 /** Returns the number of failed operations that it took from the queue: 0 or 1. */

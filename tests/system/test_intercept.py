@@ -77,7 +77,7 @@ def test_small_files_cost_no_connection() -> None:
     small = system().dir / 'cached/small'
     small.write_text('small\n')
     r = run('grep', '-h', '', small, '/proc/self/maps', D_IL_MAX_EQ='many')
-    assert r.out.startswith('small\n') and 'libioil' in r.out and 'libfabric' not in r.out, r
+    assert r.out.startswith('small\n') and 'libioil' in r.out and 'libdaos_il' not in r.out, r
     assert 'D_IL_MAX_EQ=many is ignored' in r.err, r
 
 

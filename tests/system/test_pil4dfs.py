@@ -180,7 +180,7 @@ def test_threads_and_children() -> None:
 
 
 def test_only_many_lookups_are_worth_a_connection() -> None:
-    code = 'any(os.path.exists(str(i)) for i in range({}))\nprint("libfabric" in open("/proc/self/maps").read())'
+    code = 'any(os.path.exists(str(i)) for i in range({}))\nprint("libdaos_il" in open("/proc/self/maps").read())'
     used = folder('few')[1]
     assert python(used, code.format(100), D_IL_NO_BYPASS='0').out == 'False\n'
     assert python(used, code.format(2100), D_IL_NO_BYPASS='0').out == 'True\n'

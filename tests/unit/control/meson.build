@@ -32,7 +32,7 @@ foreach name, sources : control_tests
   exe = executable('control_' + name + '_test', ['control_' + name + '_test.c', sources], include_directories: inc,
     link_with: control_test_util, dependencies: [server_dep, cmocka_dep],
     c_args: ['-DSOURCE_DIR="' + meson.project_source_root() + '"'])
-  test('control/' + name, exe, suite: 'control', protocol: 'exitcode', timeout: 120)
+  test('control/' + name, exe, suite: 'control', protocol: 'exitcode', timeout: 120, priority: name == 'server_raft' ? long_test : 0)
 endforeach
 
 if is_variable('testcluster_dep')

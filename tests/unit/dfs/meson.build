@@ -27,7 +27,7 @@ if is_variable('testcluster_dep')
   endforeach
   test('dfs/damage',
     executable('dfs_damage_test', 'dfs_damage_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
-    suite: 'dfs', protocol: 'exitcode', timeout: 300)
+    suite: 'dfs', protocol: 'exitcode', timeout: 300, priority: long_test)
   test('dfs/progressive',
     executable('dfs_progressive_test', 'dfs_progressive_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_req_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)

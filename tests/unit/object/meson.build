@@ -37,7 +37,7 @@ if is_variable('testcluster_dep')
     link_args: '-Wl,--wrap=vos_dtx_begin',
     dependencies: [testcluster_dep, object_calls_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   test('object/full_metadata', executable('full_metadata_test', 'full_metadata_test.c', include_directories: inc,
-    dependencies: [testcluster_dep, object_calls_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
+    dependencies: [testcluster_dep, object_calls_dep]), suite: 'object', protocol: 'exitcode', timeout: 300, priority: long_test)
   test('object/busy_list', executable('busy_list_test', 'busy_list_test.c', include_directories: inc,
     dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
   test('object/cond_race', executable('cond_race_test', 'cond_race_test.c', include_directories: inc,
@@ -51,7 +51,7 @@ if is_variable('testcluster_dep')
     test('object/' + name, executable(name + '_test', name + '_test.c', include_directories: inc,
       link_args: name == 'sealed_ec' ? ['-Wl,--wrap=obj_ec_update_run', '-Wl,--wrap=ds_cont_reclaim_history']
         : ['-Wl,--wrap=dss_rpc_send'],
-      dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
+      dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300, priority: long_test)
   endforeach
   test('object/snapshot', executable('snapshot_test', 'snapshot_test.c', include_directories: inc,
     dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
