@@ -6,11 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
+#include <errno.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <daos_errno.h>
@@ -434,13 +437,23 @@ rma_many(struct side *s, struct side *t)
 	free(want);
 }
 
+/** qemu-user lacks the system call. Links then pass the bytes through their rings. */
+static bool
+can_copy_directly(void)
+{
+	char         byte = 0;
+	struct iovec iov = {.iov_base = &byte, .iov_len = 1};
+
+	return process_vm_readv(getpid(), &iov, 1, &iov, 1, 0) == 1 || errno != ENOSYS;
+}
+
 static void
 rma_both_ways(void **state)
 {
 	struct pair p;
 
 	pair_open(&p);
-	assert_true(link_of(&p.s[1])->direct); /* to a process of the same user */
+	assert_int_equal(link_of(&p.s[1])->direct, can_copy_directly()); /* to a process of the same user */
 	assert_false(link_of(&p.s[0])->direct);
 	rma_all(&p.s[1], &p.s[0]);
 	rma_all(&p.s[0], &p.s[1]);
@@ -448,7 +461,7 @@ rma_both_ways(void **state)
 		rma_many(&p.s[1], &p.s[0]);
 		rma_many(&p.s[0], &p.s[1]);
 	}
-	assert_true(link_of(&p.s[1])->direct);
+	assert_int_equal(link_of(&p.s[1])->direct, can_copy_directly());
 	link_of(&p.s[1])->direct = false; /* as where the kernel refuses */
 	rma_all(&p.s[1], &p.s[0]);
 	rma_many(&p.s[1], &p.s[0]);
@@ -684,6 +697,7 @@ fork_side(struct shared *sh, uid_t uid, void (*fn)(struct shared *sh))
 		return pid;
 	if (uid != getuid() && (setgid(uid) != 0 || setuid(uid) != 0))
 		_exit(3);
+	prctl(PR_SET_PDEATHSIG, SIGKILL); /* After a failed test, nobody would tell it to stop. */
 	fn(sh);
 	_exit(0);
 }
@@ -810,7 +824,7 @@ with_initiator(uid_t uid, bool direct, bool die)
 	assert_int_equal(na_ep_token(s.ep, sh->token, sizeof(sh->token)), 0);
 	pid = fork_side(sh, uid, initiator);
 	until(&s, NULL, &s.recv_nr, 1);
-	assert_int_equal(link_of(&s)->direct, direct);
+	assert_int_equal(link_of(&s)->direct, direct && can_copy_directly());
 	fill(want, 8 << 20, 1);
 	for (int off = 0; off < 8 << 20; off += 1 << 20)
 		assert_int_equal(rma(&s, NULL, NA_RMA_READ, buf + off, 1 << 20, &sh->r, off), 0);
