@@ -324,6 +324,13 @@ engines:
     def wait_joined(self, nr=None):
         wait_until('engines joined', lambda: self.joined() == (nr or self.engines), 90)
 
+    def wait_replica_down(self, addr, limit=60):
+        """Until the system database has a leader that misses this replica, and no other."""
+        def is_so():
+            r = self.dmg('-j', 'system', 'leader-query')
+            return r.rc == 0 and r.json['response']['down_replicas'] == [addr]
+        wait_until(f'a leader misses only {addr}', is_so, limit)
+
     def joined(self):
         r = self.dmg('-j', 'system', 'query')
         return sum(m['state'] == 'Joined' for m in r.json['response']['members']) if r.rc == 0 else 0
@@ -389,6 +396,15 @@ engines:
 
     def daos(self, *args, **kw):
         return self.run('daos', *args, **kw)
+
+    def repeat_while(self, refusal, program, *args, limit=60, check=True, **kw):
+        """Repeats a changing command only while it gives this refusal. Use it where no query shows when the refusal ends."""
+        def attempt():
+            r = getattr(self, program)(*args, **kw)
+            return r if r.rc == 0 or refusal not in r.out + r.err else None
+        r = wait_until(f'{program} {" ".join(map(str, args))} no longer says "{refusal}"', attempt, limit)
+        assert r.rc == 0 or not check, r
+        return r
 
     def lose(self, i):
         """An engine for good: with its server and its storage."""

@@ -156,7 +156,9 @@ def test_a_replica_of_the_service_returns_after_its_log_disk_is_replaced():
         c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'replace', 'disk', disk, check=True)
         c.wait_whole()
         wait_until('the remnant is replaced', lambda: 'gives way to a new one' in (c.dir / f'engine{i}.log').read_text())
-        wait_until('the service has three voters', lambda: c.dmg('system', 'stop', '--ranks', '1').rc == 0)
+        wait_until('the service has three voters', lambda: len(c.query().get('svc_reps', [])) == 3)
+        c.wait_whole()
+        c.dmg('system', 'stop', '--ranks', '1', check=True)
         c.cont()
 
 

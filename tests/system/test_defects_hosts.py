@@ -40,10 +40,10 @@ def after_a_loss():
         shutil.rmtree(c.dir / f'engine{i}')
         (c.dir / f'disk{i}').unlink()
         c.start_server(i)
-        wait_until('it is formatted', lambda: c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace').rc == 0, 120)
+        c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace', check=True)
     c.wait_joined()
-    wait_until('the pool service answers', lambda: c.dmg('pool', 'recover-service', 'tank').rc == 0 or
-               c.dmg('pool', 'query', 'tank').rc == 0, 240)
+    r = c.repeat_while('is in the system, but does not answer', 'dmg', 'pool', 'recover-service', 'tank', limit=240, check=False)
+    assert r.rc == 0 or 'needs no recovery' in r.err, r  # That depends on which hosts had the voters.
     wait_for_pool(c, 'lost', [])
     c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
     wait_for_pool(c, 'available', [])

@@ -242,6 +242,13 @@ def test_kills_and_promotion(sites):
     assert int(re.search(r'leaked OIDs in namespace = (\d+)', leaks)[1]) <= 3, 'only the objects of the client have no name'
 
 
+def start_and_evict(site):
+    before = site.join_nr()
+    site.start_server()
+    wait_until('the engine joins', lambda: site.join_nr() != before, 90)  # `system query` says so before the server uses it
+    site.dmg('pool', 'evict', 'tank', check=True)
+
+
 def test_both_systems_restart(sites):
     a, b = sites
     a.daos('cont', 'create', 'tank', 'keys', check=True)
@@ -249,9 +256,7 @@ def test_both_systems_restart(sites):
     for value, site in enumerate(sites):
         follower.catch_up()
         site.stop('server0')
-        site.start_server()
-        site.wait_joined()
-        wait_until('the handles are evicted', lambda: site.dmg('pool', 'evict', 'tank').rc == 0)
+        start_and_evict(site)
         a.daos('kv', 'put', 'tank', 'keys', 'key', value, check=True)
     follower.catch_up()
     follower.kill()
@@ -277,7 +282,8 @@ def test_an_encrypted_copy_that_loses_its_base(sites):
     follower.catch_up()
     assert 'stop its follower' in b.daos('cont', 'set-key', 'tank', 'private', '--key-file', b.dir / 'new', env=b.key).err
     follower.kill()
-    wait_until('the receiver has ended', lambda: b.daos('cont', 'set-key', 'tank', 'private', '--key-file', b.dir / 'new', env=b.key).rc == 0)
+    b.wait_closed('tank', 'private', env=b.key)
+    b.daos('cont', 'set-key', 'tank', 'private', '--key-file', b.dir / 'new', env=b.key, check=True)
     b.daos('kv', 'list', 'tank', 'private', check=True, env=new)
     assert 'keep their secrets' in a.daos('cont', 'set-key', 'tank', 'private', '--key-file', a.dir / 'key', env=key, check=True).err
     for env, which in (key, 'copy'), (None, 'source'):
@@ -301,9 +307,7 @@ def test_a_source_that_has_gone_back_in_time_does_not_overwrite_its_copy(sites):
     def stopped():
         a.stop('server0')
         yield
-        a.start_server()
-        a.wait_joined()
-        wait_until('the pool answers', lambda: a.dmg('pool', 'evict', 'tank').rc == 0)
+        start_and_evict(a)
     a.daos('cont', 'create', 'tank', 'rewound', check=True)
     transfer('older')
     with stopped():

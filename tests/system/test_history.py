@@ -207,7 +207,7 @@ def test_with_an_engine_lost():
     """The files are erasure-coded and the directories are replicated, so the rebuild has to bring the history of both."""
     def lose_engine():
         c.lose(2)
-        wait_until('the rank is excluded', lambda: c.dmg('system', 'exclude', '--ranks=2').rc == 0)
+        c.dmg('system', 'exclude', '--ranks=2', check=True)
         wait_until('the pool knows', lambda: 'Disabled ranks: [2]' in c.dmg('pool', 'query', 'tank').out)
         c.dmg('pool', 'rebuild', 'start', 'tank')
     c = system()

@@ -57,7 +57,7 @@ def test_a_returning_rank_repairs_the_source_but_never_with_outdated_bytes():
         turn_bits(disk, [places[n] for n in (0, 9, 10, 100 + FILE_BLOCKS - 1, 203, 402)])
         c.dmg('system', 'stop', check=True)  # which empties the engine's cache of blocks
         c.dmg('system', 'start', check=True)
-        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}').rc == 0)
+        c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}', check=True)
         wait_until('it has caught up', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['state'] == 'Ready')
 
         mnt = c.mount('tank', 'home', '--disable-caching')
@@ -94,7 +94,7 @@ def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
         for i, places in disks.items():
             turn_bits(c.dir / f'disk{i}', [places[first] for first in damaged if first in places])
         c.dmg('system', 'start', check=True)
-        wait_until('the rank is excluded', lambda: c.dmg('pool', 'exclude', 'tank', f'--ranks={away}').rc == 0)
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
         wait_until('its data is rebuilt', lambda: engines == 2 or query()['rebuild']['state'] == 'done')
         mnt = c.mount('tank', 'home', '--disable-caching')
         for n in range(12):  # The catch-up takes a while.
@@ -120,7 +120,7 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         c.dmg('pool', 'exclude', 'tank', f'--ranks={rank}', '--force', check=True)
 
     def reintegrate(rank):
-        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}').rc == 0)
+        c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}', check=True)
         wait_until('it has caught up', lambda: state(rank) == 'up_in')
 
     def disk_of(rank):
@@ -147,12 +147,11 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
     damaged = list(range(3, FILE_BLOCKS, PIECE_BLOCKS))  # One in each piece, because only neighbours on the disk are merged.
     with Cluster(engines=3, targets=1, disk='384MiB') as c:
         c.up()
-        c.pool('tank', '300MB', '--properties=rd_fac:2')
+        # With 64 MiB free, a target would zero blocks ahead of small writes, and put those elsewhere meanwhile (vos_prepare.c).
+        c.pool('tank', '180MB', '--properties=rd_fac:2')
         c.cont('tank', 'home', '--file-oclass=RP_3G1')
         mnt = c.mount('tank', 'home', '--disable-caching')
         exclude(marked)
-        if not grows:  # The first small writes to a shard are no neighbours on the disk.
-            append_in_pieces(mnt / 'other', 100)
         data = bytearray(append_in_pieces(mnt / 'file', 0, FILE_BLOCKS if grows else FILE_BLOCKS // 2))
         if not grows:  # Only the intact rank merges the first half, and only the others merge the second.
             exclude(corrupt)
@@ -174,11 +173,10 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
 
         assert set(damaged) <= set(blocks_on(disk_of(intact)))
         places = blocks_on(disk_of(corrupt))
-        if grows and not has_checksum and not are_neighbours(places, damaged[-1], FILE_BLOCKS):
-            pytest.skip('the missed write is no neighbour on the disk, so it was not merged')
-        intact_has_merged = are_neighbours(blocks_on(disk_of(intact)), *damaged[:2])
-        if not grows and not intact_has_merged and not are_neighbours(places, *damaged[2:]):
-            pytest.skip('no pieces are neighbours on the disk, so none were merged')
+        if grows:
+            assert are_neighbours(places, damaged[-1], FILE_BLOCKS), 'the missed write cannot have been merged'
+        else:
+            assert are_neighbours(blocks_on(disk_of(intact)), *damaged[:2]), 'the returning rank cannot have merged its pieces'
         turn_bits(disk_of(corrupt), [places[n] for n in damaged], first=BLOCK - 2)
         if not has_checksum:  # Rot in the unused bytes spoils it. Earlier releases stored none at all.
             for n in damaged:
@@ -192,8 +190,6 @@ def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost(used
         reintegrate(intact)
         reintegrate(corrupt)
         expect_right(unreadable() == [], 'the last intact copy of a block is gone')
-        if not grows and not intact_has_merged:
-            pytest.skip('the blocks are right, but the returning rank had merged none, so it never read at a later epoch')
 
 
 def test_replicas_that_have_merged_differently_are_not_copied():
@@ -214,7 +210,7 @@ def test_replicas_that_have_merged_differently_are_not_copied():
         wait_until('the space of the filler is free', lambda: outcome(write_at, mnt / 'probe', 0, bytes(4 << 20)) != 'ENOSPC')
         disk = next(c.dir / f'disk{i}' for i in range(2) if f'joined as rank {away}' in c.console(f'server{i}'))
         c.dmg('system', 'start', f'--ranks={away}', check=True)
-        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}').rc == 0)
+        c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}', check=True)
         wait_until('it has caught up', lambda: query()['state'] == 'Ready')
         # A copy leaves the old blocks behind in free space. Only the overwritten file may have two sets.
         assert len(list(blocks_with(disk, MARK))) <= 9 * FILE_BLOCKS

@@ -206,7 +206,7 @@ def test_a_returning_host_does_not_undo_a_truncation_in_a_lost_page():
         c.dmg('pool', 'exclude', 'tank', f'--ranks={rank}', '--force', check=True)
 
     def reintegrate(rank, serving):
-        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}').rc == 0)
+        c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}', check=True)
         wait_until('it has caught up', lambda: all_serve(c, serving))
 
     def files():

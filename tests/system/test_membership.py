@@ -52,7 +52,7 @@ class Network(Hosts):
 
     def let_in(self, rank):
         """The server also tries again by itself, so one of its attempts may still meet the fault."""
-        wait_until('the host joins', lambda: self.dmg('system', 'start', f'--ranks={rank}').rc == 0, 300)
+        self.repeat_while('cannot join the system', 'dmg', 'system', 'start', f'--ranks={rank}', limit=300)
         assert members(self)[rank]['state'] == 'Joined'
 
 

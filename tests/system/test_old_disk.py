@@ -86,8 +86,9 @@ class ThreeReplicas(cluster.Cluster):
         go_back = take_image(self, *names)
         self.stop('server1')
         self.start_server(2)
-        wait_until('the change is stored', lambda: self.dmg('system', 'set-attr', 'colour:blue').rc == 0, 120)
-        wait_until('the engine joins', lambda: self.console('server2').count('joined as rank') == 2)
+        wait_until('the engine joins', lambda: self.console('server2').count('joined as rank') == 2, 120)
+        self.wait_replica_down('localhost:10002')
+        self.dmg('system', 'set-attr', 'colour:blue', check=True)
         self.pool('tank', '100MB', '--nranks=1')  # this waits for the copies on the disks
         self.down()
         go_back()
@@ -116,7 +117,8 @@ def test_a_host_that_returns_saves_the_change_that_an_old_image_has_lost():
         c.start_server(0)
         assert b'blue' in saved_after_a_loss(c, 'engine0/daos_system.lost-*.json')
         c.stop('server1')
-        wait_until('the host counts for a quorum', lambda: c.dmg('system', 'set-attr', 'shape:round').rc == 0, 120)
+        c.wait_replica_down('localhost:10002', 120)
+        c.dmg('system', 'set-attr', 'shape:round', check=True)  # The returned host counts for the quorum.
         assert 'blue' not in c.attributes()
 
 

@@ -92,7 +92,7 @@ def test_a_rank_returns_whose_extents_were_merged_differently():
             c.dmg('pool', 'exclude', 'tank', f'--ranks={rank}', check=True)
             wait_rebuilt(c, [rank])
             c.dmg('system', 'start', f'--ranks={rank}', check=True)
-            wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}').rc == 0)
+            c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}', check=True)
             wait_rebuilt(c, [])
         m = c.mount(name='again')
         assert [name for name in files if (m / name).read_bytes() != files[name]] == []

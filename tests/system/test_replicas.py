@@ -13,11 +13,12 @@ SOON = float(os.environ.get('SOON', 30))  # seconds until the others have taken 
 
 
 def goes_on(c, lost, label, joins=None):
-    """Within SOON a client connects to a pool of a host that is there, a pool is made, and the rank @joins joins, which was stopped."""
+    """Within SOON a client connects, and a leader misses the lost host. Then a pool is made, and the stopped rank @joins joins."""
     wait_until('clients connect', lambda: c.daos('cont', 'list', f'on{(lost + 1) % 3}').rc == 0, SOON)
-    wait_until('pools are made', lambda: c.dmg('pool', 'create', label, '-z', '100MB', '--properties=rd_fac:0').rc == 0, SOON)
+    c.wait_replica_down(f'10.0.0.{lost + 1}:10001', SOON)  # Until then, a new pool would include its rank.
+    c.pool(label, '100MB', '--properties=rd_fac:0')
     if joins is not None:
-        wait_until('ranks join', lambda: c.dmg('system', 'start', f'--ranks={joins}').rc == 0, SOON)
+        c.dmg('system', 'start', f'--ranks={joins}', check=True)
 
 
 def silent(c):

@@ -713,7 +713,7 @@ def test_a_bucket_that_others_destroy(g, k):
     wait_until('it is gone here, too', lambda: code(lambda: k.keys('gone')) == 'NoSuchBucket')
     g.c.cont(label='gone')  # made by other means: all users' bucket
     assert g.boto('eve').keys('gone') == [] and 'gone' in k.buckets()
-    wait_until('nobody has it open', lambda: g.c.daos('cont', 'destroy', 'tank', 'gone').rc == 0)
+    g.c.repeat_while('it is in use', 'daos', 'cont', 'destroy', 'tank', 'gone')  # until the gateway closes the idle bucket
 
 
 def test_users(g, k):

@@ -96,7 +96,8 @@ def test_a_drain_resumes_after_a_restart_unless_it_is_cancelled():
                 c.dmg('pool', 'exclude', 'tank', '--ranks=2', check=True)
             c.start_server(rank)
             if rank == 2:
-                wait_until('it is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', '--ranks=2').rc == 0)
+                c.wait_joined()
+                c.dmg('pool', 'reintegrate', 'tank', '--ranks=2', check=True)
             wait_until('it is back', lambda: query(c).get('disabled_ranks') == [] and state_of(rank) != 'up')
         assert (state_of(2), state_of(3)) == ('up_in', 'drain')
         c.dmg('pool', 'rebuild', 'start', 'tank', check=True)
@@ -115,7 +116,8 @@ def test_a_pool_without_redundancy_drains_beside_a_dead_rank():
         wait_for_pool(c, 'waiting', [1, 2])
         c.stop('server2')
         c.start_server(1)
-        wait_until('it is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', '--ranks=1').rc == 0)
+        c.wait_joined(2)
+        c.dmg('pool', 'reintegrate', 'tank', '--ranks=1', check=True)
         wait_for_pool(c, 'available', [2])
         assert not wrong_files(c, 'home', files)
 

@@ -90,8 +90,10 @@ def follow(c, problem, opening):
             c.start_server(i)
         elif program == 'daos_server':
             c.run('sh', '-c', command, check=True)
-        else:  # a command can meet an election, or an exclusion that is not complete
-            out = wait_until(command, lambda: (r := getattr(c, program)(*args)).rc == 0 and r, 120).out
+        elif 'list-damaged' in args:  # It changes nothing, and can meet a rebuild.
+            out = wait_until(command, lambda: (r := c.daos(*args)).rc == 0 and r, 120).out
+        else:
+            out = getattr(c, program)(*args, check=True).out
     return out
 
 

@@ -26,7 +26,8 @@ def destroy(c, i):
 def replace(c, i):
     c.cut_off(i, False)
     c.start_server(i)
-    wait_until('new disks are formatted', lambda: c.dmg('-l', f'10.0.0.{i + 1}:10001', 'storage', 'format', '--replace').rc == 0, 60)
+    wait_until('its link works', lambda: c.dmg('-l', f'10.0.0.{i + 1}:10001', 'storage', 'scan').rc == 0)
+    c.dmg('-l', f'10.0.0.{i + 1}:10001', 'storage', 'format', '--replace', check=True)
     c.wait_joined()
 
 

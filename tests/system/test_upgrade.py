@@ -145,7 +145,7 @@ def test_upgraded_layout_between_releases():
         m = c.mount()
         (m / 'old').write_text('text')
         c.umount(m)
-        wait_until('the upgrade succeeds', lambda: c.daos('fs', 'upgrade', 'tank', 'home', env=new).rc == 0)
+        c.repeat_while('it is in use', 'daos', 'fs', 'upgrade', 'tank', 'home', env=new)  # The old dfuse closes it late.
         files = {'old': b'text', 'small': b'small', 'large': os.urandom(3 << 20)}
         m = c.mount(env=new)
         for name in 'small', 'large':
