@@ -31,6 +31,9 @@ typedef uint64_t na_addr_t; /**< a peer in one endpoint's address table */
 #define NA_NAME_BYTES_MAX 64    /**< raw endpoint name, as it travels in message headers */
 #define NA_URI_BYTES_MAX  160
 
+/** The provider that needs no library. Stored systems and earlier releases have this name in their URIs. */
+#define NA_TCP_PROVIDER "ofi+tcp;ofi_rxm"
+
 struct na_attr {
 	/** "ofi+tcp", "ofi+tcp;ofi_rxm", "ofi+shm", "ofi+verbs;ofi_rxm", "self" */
 	const char           *provider;

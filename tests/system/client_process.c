@@ -4,6 +4,7 @@
  *
  *     client raise SIGNAL                    connects, and raises the signal
  *     client exhaust before-init|before-put  uses up its descriptors, and tries to store a value
+ *     client pause                           stops itself in the middle of a fetch, and checks its buffer afterwards
  *     client stall CLASS ENGINE,SERVER...    stops hosts in the middle of a fetch, and checks its buffer afterwards
  */
 #include <daos.h>
@@ -72,30 +73,74 @@ put_without_descriptors(const char *when)
 	return 0;
 }
 
+static void
+value_store(const char *oclass, char *buf)
+{
+	object_open(oclass);
+	MUST(daos_eq_create(&queue));
+	memset(buf, 'D', BYTES);
+	buffer_set(buf, BYTES);
+	MUST(daos_obj_update(obj, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL));
+}
+
+/** Returns when the first bytes have arrived, and says whether the fetch has ended too. */
+static bool
+fetch_begin(char *buf, daos_event_t *ev)
+{
+	daos_event_t *done;
+	int           ended = 0;
+
+	memset(buf, 0, BYTES);
+	buffer_set(buf, BYTES);
+	MUST(daos_event_init(ev, queue, NULL));
+	MUST(daos_obj_fetch(obj, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL, ev));
+	while (ended == 0 && ((volatile char *)buf)[BYTES / 8] == 0)
+		MUST(ended = daos_eq_poll(queue, 1, DAOS_EQ_NOWAIT, 1, &done));
+	return ended != 0;
+}
+
+/** Exits unless the fetch has given all bytes. */
+static void
+fetch_end(const char *buf, daos_event_t *ev, bool has_ended)
+{
+	daos_event_t *done;
+
+	if (!has_ended)
+		MUST(daos_eq_poll(queue, 1, DAOS_EQ_WAIT, 1, &done));
+	MUST(ev->ev_error);
+	daos_event_fini(ev);
+	if (memchr(buf, 0, BYTES) != NULL)
+		MUST(-DER_IO);
+}
+
+static int
+fetch_with_pause(void)
+{
+	static char  buf[BYTES];
+	daos_event_t ev;
+	bool         has_ended;
+
+	value_store("RP_2G1", buf);
+	/* One poll can take most of the value, and the buffers of the connection would then hold the rest. */
+	while ((has_ended = fetch_begin(buf, &ev)) || buf[BYTES / 2] != 0)
+		fetch_end(buf, &ev, has_ended);
+	MUST(raise(SIGSTOP));
+	fetch_end(buf, &ev, false);
+	return 0;
+}
+
 /** Returns whether the fetch had to wait for the stopped engine. Exits if the engine writes into @buf after the fetch has ended. */
 static bool
 fetch_with_stall(pid_t engine, pid_t server, char *buf, char *other)
 {
-	daos_event_t ev, *done;
+	daos_event_t ev;
+	bool         has_ended = fetch_begin(buf, &ev), waited;
 	time_t       begin;
-	int          ended = 0;
-	bool         waited;
 
-	memset(buf, 0, BYTES);
-	buffer_set(buf, BYTES);
-	MUST(daos_event_init(&ev, queue, NULL));
-	MUST(daos_obj_fetch(obj, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL, &ev));
-	while (ended == 0 && ((volatile char *)buf)[BYTES / 8] == 0)
-		MUST(ended = daos_eq_poll(queue, 1, DAOS_EQ_NOWAIT, 1, &done));
 	MUST(kill(engine, SIGSTOP));
 	MUST(kill(server, SIGSTOP));
 	begin = time(NULL);
-	if (ended == 0)
-		MUST(daos_eq_poll(queue, 1, DAOS_EQ_WAIT, 1, &done));
-	MUST(ev.ev_error);
-	daos_event_fini(&ev);
-	if (memchr(buf, 0, BYTES) != NULL)
-		MUST(-DER_IO);
+	fetch_end(buf, &ev, has_ended);
 	memset(buf, 'U', BYTES);
 	MUST(kill(engine, SIGCONT));
 	waited = time(NULL) - begin >= 2;
@@ -116,11 +161,7 @@ stall_hosts(const char *oclass, char **hosts)
 {
 	static char buf[BYTES], other[BYTES];
 
-	object_open(oclass);
-	MUST(daos_eq_create(&queue));
-	memset(buf, 'D', BYTES);
-	buffer_set(buf, BYTES);
-	MUST(daos_obj_update(obj, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL));
+	value_store(oclass, buf);
 	for (int round = 0; round < 8; round++)
 		for (char **host = hosts; *host != NULL; host++)
 			if (fetch_with_stall(atoi(*host), atoi(strchr(*host, ',') + 1), buf, other))
@@ -138,6 +179,8 @@ main(int argc, char **argv)
 	}
 	if (argc == 3 && strcmp(argv[1], "exhaust") == 0)
 		return put_without_descriptors(argv[2]);
+	if (argc == 2 && strcmp(argv[1], "pause") == 0)
+		return fetch_with_pause();
 	if (argc > 3 && strcmp(argv[1], "stall") == 0)
 		return stall_hosts(argv[2], argv + 3);
 	return 2;

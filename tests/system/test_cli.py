@@ -42,6 +42,12 @@ def test_cli_4_scan_by_abbreviation():
     assert r['status'] == 0 and r['error'] is None and r['response']['host_responses'], r
 
 
+def test_scan_lists_tcp_although_libfabric_does_not_offer_it():
+    scan = system().run('daos_server', '-j', 'network', 'scan', '-p', 'ofi+tcp', env={'FI_PROVIDER': 'shm'}, check=True)
+    found = [(interface['device'], interface['provider']) for interface in scan.json['response']['interfaces']]
+    assert found.count(('lo', 'ofi+tcp;ofi_rxm')) == 1, found
+
+
 def test_cli_4_pools_and_space_of_devices():
     with Cluster() as c:
         c.up()

@@ -4,7 +4,7 @@ that descriptors have run out."""
 import pathlib, re, resource, signal
 import pytest
 import cluster
-from cluster import Cluster
+from cluster import Cluster, wait_until
 
 OVER_TCP = {'DAOS_LOCAL_SHM': '0'}  # as from another host
 
@@ -62,3 +62,17 @@ def test_a_stalled_engine_writes_into_no_returned_buffer(oclass):
         start(c)
         pids = [f'{c.engine_pid(i)},{c.procs[f"server{i}"].pid}' for i in (1, 2)]
         c.run(c.dir / 'client', 'stall', oclass, *pids, env=OVER_TCP, timeout=600, check=True)
+
+
+def test_a_program_that_is_stopped_in_a_large_read_gets_all_bytes(monkeypatch):
+    """The engine gives the transfer up, and the program continues only then."""
+    monkeypatch.setenv('CLUSTER_LOG', 'WARN')
+    with Cluster(engines=2, targets=1) as c:
+        start(c)
+        client = c.start('client', c.dir / 'client', 'pause', env=OVER_TCP)
+        try:
+            wait_until('an engine has given up', lambda: any('in the middle of a transfer' in log.read_text()
+                                                             for log in c.dir.glob('engine*.log')), 240)
+        finally:
+            client.send_signal(signal.SIGCONT)
+        assert c.procs.pop('client').wait(120) == 0, c.logs()

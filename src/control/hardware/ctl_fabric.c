@@ -10,6 +10,7 @@
 
 #include "cli/cli_text.h"
 #include "control/hardware/ctl_sysfs.h"
+#include "na/na.h"
 #include "na/na_ofi_lib.h"
 
 static int
@@ -58,7 +59,19 @@ runs_on(const struct fi_info *fi, const struct ifaddrs *ifs, const char *iface)
 	return false;
 }
 
-/** What the fabric library offers for the interface. */
+static void
+add_provider(json_t *out, json_t *seen, const char *name, const char *iface, const char *wanted)
+{
+	if (json_object_get(seen, name) != NULL)
+		return;
+	if (wanted != NULL && strcmp(wanted, "all") != 0 && strncmp(name, wanted, strlen(wanted)) != 0)
+		return;
+	json_object_set_new(seen, name, json_true());
+	json_array_append_new(out, json_pack("{s:s, s:s, s:i, s:s}", "provider", name, "device", iface, "numa_node", numa_of(iface),
+					     "class", class_of(iface)));
+}
+
+/** What libfabric offers for the interface, and TCP, which works without that library. */
 static void
 add_providers(json_t *out, const struct fi_info *all, const struct ifaddrs *ifs, const char *iface, const char *wanted)
 {
@@ -68,17 +81,12 @@ add_providers(json_t *out, const struct fi_info *all, const struct ifaddrs *ifs,
 	for (fi = all; fi != NULL; fi = fi->next) {
 		char name[128];
 
-		if (!runs_on(fi, ifs, iface))
+		if (fi->ep_attr->type != FI_EP_RDM || !runs_on(fi, ifs, iface))
 			continue;
 		snprintf(name, sizeof(name), "ofi+%s", fi->fabric_attr->prov_name);
-		if (fi->ep_attr->type != FI_EP_RDM || json_object_get(seen, name) != NULL)
-			continue;
-		if (wanted != NULL && strcmp(wanted, "all") != 0 && strncmp(name, wanted, strlen(wanted)) != 0)
-			continue;
-		json_object_set_new(seen, name, json_true());
-		json_array_append_new(out, json_pack("{s:s, s:s, s:i, s:s}", "provider", name, "device", iface, "numa_node",
-						     numa_of(iface), "class", class_of(iface)));
+		add_provider(out, seen, name, iface, wanted);
 	}
+	add_provider(out, seen, NA_TCP_PROVIDER, iface, wanted);
 	json_decref(seen);
 }
 

@@ -22,7 +22,6 @@
 #include "base/log.h"
 #include "platform/platform.h"
 
-#define PROVIDER "ofi+tcp;ofi_rxm" /* Stored systems and earlier releases have this name in their URIs. */
 #define EVENT_NR 16
 
 struct tcp_na {
@@ -35,7 +34,7 @@ struct tcp_na {
 static bool
 tcp_match(const char *provider)
 {
-	return strcmp(provider, "ofi+tcp") == 0 || strcmp(provider, PROVIDER) == 0;
+	return strcmp(provider, "ofi+tcp") == 0 || strcmp(provider, NA_TCP_PROVIDER) == 0;
 }
 
 static int
@@ -46,7 +45,7 @@ tcp_open(const struct na_attr *attr, struct na **ret_na)
 
 	if (n == NULL)
 		return -DER_NOMEM;
-	*n = (struct tcp_na){.na = {.cls = &na_tcp_class, .provider = PROVIDER}};
+	*n = (struct tcp_na){.na = {.cls = &na_tcp_class, .provider = NA_TCP_PROVIDER}};
 	rc = na_ip_find_own(attr->interface, attr->peer, &n->ip);
 	if (rc == 0)
 		*ret_na = &n->na;
@@ -222,7 +221,7 @@ tcp_ep_uri(struct na_ep *ep, char *buf, size_t buf_bytes)
 	char at[64];
 
 	na_ip_to_text(&tcp_ep_of(ep)->addr, at, sizeof(at));
-	return (size_t)snprintf(buf, buf_bytes, PROVIDER "://%s", at) < buf_bytes ? 0 : -DER_TRUNC;
+	return (size_t)snprintf(buf, buf_bytes, NA_TCP_PROVIDER "://%s", at) < buf_bytes ? 0 : -DER_TRUNC;
 }
 
 static int
@@ -243,7 +242,7 @@ tcp_addr_insert_name(struct na_ep *ep, const void *name, size_t name_bytes, na_a
 static int
 tcp_addr_insert(struct na_ep *ep, const char *uri, na_addr_t *ret_addr)
 {
-	static const char       scheme[] = PROVIDER "://";
+	static const char       scheme[] = NA_TCP_PROVIDER "://";
 	struct sockaddr_storage addr;
 
 	if (strncmp(uri, scheme, strlen(scheme)) != 0 || !na_ip_parse(tcp_ep_of(ep)->addr.ss_family, uri + strlen(scheme), &addr))

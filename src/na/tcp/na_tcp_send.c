@@ -360,10 +360,12 @@ tcp_transfers_check(struct tcp_conn *conn, uint64_t now_ns)
 		conn->quiet_ns = NET_QUIET_NS;
 		conn->probe_ns = now_ns + NET_QUIET_NS;
 	} else if (conn->quiet_ns >= NET_CUT_QUIET_NS && na_loss_sample(&net->ep, (uintptr_t)frame->peer).is_cut) {
-		tcp_conn_close(
-			conn); /* TCP would keep trying for many minutes, although the peer may be reachable through a relay. */
+		/* TCP would keep trying for many minutes, although the peer may be reachable through a relay. */
+		tcp_conn_close(conn);
 	} else if (now_ns >= conn->probe_ns && conn->quiet_ns >= QUIET_NS_MAX) {
-		tcp_conn_close(conn); /* A stopped client would hold the engine's buffers for ever. */
+		/* A stopped client would hold the engine's buffers for ever. */
+		D_WARN("a peer has been silent for a minute in the middle of a transfer: closing its connection\n");
+		tcp_conn_close(conn);
 	} else if (now_ns >= conn->probe_ns) {
 		struct net_control probe = net_control_of(net, NET_CONTROL_BEGIN, frame->id, tcp_rma_of(frame)->key);
 
