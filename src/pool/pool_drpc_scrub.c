@@ -54,16 +54,20 @@ ranks_ask(const struct pool_map *map, struct pool_tgt_query_in *in, Mgmt__PoolSc
 			       .done = rank_answered,
 			       .arg = resp};
 
-	resp->running = calloc(nr, 5 * sizeof(uint32_t));
+	resp->running = calloc(nr, 6 * sizeof(uint32_t));
 	if (resp->running == NULL)
 		return -DER_NOMEM;
 	resp->silent = resp->running + nr;
 	resp->outdated = resp->silent + nr;
 	resp->damaged = resp->outdated + nr;
-	ranks.rl_ranks = resp->damaged + nr;
-	for (uint32_t r = 0; r < nr; r++)
+	resp->absent = resp->damaged + nr;
+	ranks.rl_ranks = resp->absent + nr;
+	for (uint32_t r = 0; r < nr; r++) {
 		if (pool_rank_has(map, r, PO_ST_SERVES))
 			ranks.rl_ranks[ranks.rl_nr++] = pool_map_domain(map, r)->rank;
+		else if (pool_rank_has(map, r, PO_COMP_ST_DOWN))
+			resp->absent[resp->n_absent++] = pool_map_domain(map, r)->rank;
+	}
 	return ranks.rl_nr == 0 ? -DER_RF : dss_rpc_multicast(dss_self(), &all);
 }
 

@@ -240,11 +240,21 @@ def test_a_damaged_page_is_found_by_the_scrubber_and_its_keys_are_copied():
     with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
         files, mnt = beyond_the_cache(c, '--properties=rd_fac:1')
         assert {name: (mnt / name).read_bytes() for name in files} == files
+        wait_until('the restarted rank serves', lambda: all_serve(c, 2))
         c.dmg('pool', 'scrub', 'tank', check=True)
         wait_until('its shard is complete', lambda: 'It lacks no keys now' in c.dmg('system', 'events').out)
         wait_until('all serve', lambda: all_serve(c, 2))
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
         assert {name: (mnt / name).read_bytes() for name in files} == files
+
+
+def test_a_scrub_names_the_ranks_that_it_omits():
+    with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '100MB', '--properties=rd_fac:1')
+        assert c.dmg('pool', 'scrub', 'tank', '--wait', check=True).err == ''
+        c.dmg('pool', 'exclude', 'tank', '--ranks=1', check=True)
+        assert 'ranks [1] are out of service' in c.dmg('pool', 'scrub', 'tank', '--wait', check=True).err
+        assert c.dmg('-j', 'pool', 'scrub', 'tank', check=True).json['response']['absent_ranks'] == [1]
 
 
 def test_a_damaged_page_without_a_copy_takes_only_what_it_holds():

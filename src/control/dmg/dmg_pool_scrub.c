@@ -35,6 +35,17 @@ fail_for_ranks(struct cli *cli, const json_t *state, const char *key, int der, c
 	return rc;
 }
 
+static void
+warn_of_absent_ranks(const char *pool, const json_t *state)
+{
+	char *ranks = jranks(json_object_get(state, "absent_ranks"));
+
+	fprintf(stderr,
+		"WARNING: pool %s: ranks [%s] are out of service, and are not scrubbed. Repeat the command when they are back\n",
+		pool, ranks != NULL ? ranks : "");
+	free(ranks);
+}
+
 /** Replaces *@state until the pass has finished, or until only silent ranks have been left for too long. */
 static int
 await_pass(struct cli *cli, json_t **state)
@@ -84,6 +95,8 @@ report(struct cli *cli, json_t *state, uint64_t repaired_before)
 		       (unsigned long long)(repaired - MIN_OF(repaired, repaired_before)),
 		       (unsigned long long)jint(state, "damaged_blocks"));
 	fflush(stdout);
+	if (!cli->json && has_ranks(state, "absent_ranks"))
+		warn_of_absent_ranks(pool, state);
 	if (cli_has(cli, "wait") && has_ranks(state, "damaged_ranks"))
 		return fail_for_ranks(cli, state, "damaged_ranks", -DER_CSUM, "have damage that is not repaired");
 	return cli->json ? dmg_json_done(cli, json_incref(state)) : CLI_OK;

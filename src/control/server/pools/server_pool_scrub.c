@@ -13,11 +13,12 @@
 static json_t *
 scrub_json(const Mgmt__PoolScrubResp *r)
 {
-	return json_pack("{s:o, s:b, s:o, s:o, s:o, s:I, s:I, s:I}", "pass", json_sprintf("%016llx", (unsigned long long)r->since),
-			 "finished", r->n_running + r->n_silent == 0, "running_ranks", pool_ranks_json(r->running, r->n_running),
-			 "silent_ranks", pool_ranks_json(r->silent, r->n_silent), "damaged_ranks",
-			 pool_ranks_json(r->damaged, r->n_damaged), "left_bytes", (json_int_t)r->left_bytes, "repaired_blocks",
-			 (json_int_t)r->repaired_blocks, "damaged_blocks", (json_int_t)r->damaged_blocks);
+	return json_pack("{s:o, s:b, s:o, s:o, s:o, s:o, s:I, s:I, s:I}", "pass",
+			 json_sprintf("%016llx", (unsigned long long)r->since), "finished", r->n_running + r->n_silent == 0,
+			 "running_ranks", pool_ranks_json(r->running, r->n_running), "silent_ranks",
+			 pool_ranks_json(r->silent, r->n_silent), "absent_ranks", pool_ranks_json(r->absent, r->n_absent),
+			 "damaged_ranks", pool_ranks_json(r->damaged, r->n_damaged), "left_bytes", (json_int_t)r->left_bytes,
+			 "repaired_blocks", (json_int_t)r->repaired_blocks, "damaged_blocks", (json_int_t)r->damaged_blocks);
 }
 
 int
