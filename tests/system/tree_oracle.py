@@ -10,8 +10,9 @@ Alone: sequential calls by the first mount only.
 Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
 
 The oracle accepts no wrong result, and repeats no call. With --avoid, it does not generate the situation of that entry of
-docs/reference/known-defects.md, so that it can go on to find other faults. The kernel refuses some calls after another
-client has moved a directory or changed an owner (docs/reference/limits.md), so the oracle avoids those.
+docs/reference/known-defects.md, so that it can go on to find other faults. Busy threads cannot avoid a moved directory, and
+then accept its ESTALE. The kernel refuses some calls after another client has moved a directory or changed an owner
+(docs/reference/limits.md), so the oracle avoids those. As on NFS, a call in a removed directory may fail with ESTALE.
 """
 import argparse, collections, concurrent.futures, ctypes, errno, fcntl, functools, mmap, os, random, stat, struct, sys
 import tempfile, threading
@@ -139,6 +140,9 @@ class Sgl(ctypes.Structure):
 class Libdfs:
     """The same calls through libdfs, which has no hard links in its public interface."""
     name = 'libdfs'
+    # By the call and the local error. Public DAOS has the first. The others apply too, but Linux first looks for an ancestor.
+    OTHER_ERRORS = {('open_file', errno.EISDIR): {errno.EINVAL}, ('rename', errno.ENOTEMPTY): {errno.EISDIR},
+                    ('rename', errno.EINVAL): {errno.ENOTDIR, errno.ENOTEMPTY}}
     FILLER = ctypes.CFUNCTYPE(ctypes.c_int, c_void_p, c_void_p, ctypes.c_char_p, c_void_p)
 
     def __init__(self, library, pool, container):
@@ -265,7 +269,7 @@ class Sequence:
         entries = [(dir, name) for dir, name in zip(args, args[1:]) if isinstance(dir, Handle) and isinstance(name, str)]
         if not any(os.path.isdir(f'/proc/self/fd/{dir.local}/{name}') for dir, name in entries):
             return False
-        return (call == 'rename' and len({self.path_of(dir) for dir, _ in entries}) > 1) or any(
+        return (call == 'rename' and MOVED_DIR in self.avoid and len({self.path_of(dir) for dir, _ in entries}) > 1) or any(
             os.path.relpath(cached_path(dir.theirs), mount.root) != self.path_of(dir) for dir, _ in entries)
 
     def refresh_ancestors(self, mount):
@@ -286,8 +290,10 @@ class Sequence:
         local_error, local = attempt(user, getattr(self.local, call), *(a.local if a in handles else a for a in args))
         if in_removed_dir and call == 'list' and error in (errno.ESTALE, errno.ENOENT):  # as on NFS
             return None
-        if in_removed_dir or isinstance(client, Libdfs):  # these report another of several possible errors
-            error, local_error = bool(error), bool(local_error)
+        if local_error and in_removed_dir and error == errno.ESTALE:  # as on NFS
+            return None
+        if isinstance(client, Libdfs) and error in Libdfs.OTHER_ERRORS.get((call, local_error), ()):
+            return None
         assert error == local_error, f'error {error}, but {local_error} in the local directory'
         if error:
             return None
@@ -487,7 +493,7 @@ def shuffle_tree(client, top, seed, call_nr, start):
                 client.remove(dir, rng.choice(names))
             successes[call] += 1
         except OSError as e:  # another client has just removed, moved or filled a directory
-            is_cycle = call == 'rename' and e.errno == errno.EINVAL
+            is_cycle = call == 'rename' and e.errno == errno.EINVAL and name[0] == 'd'
             assert is_cycle or e.errno in (errno.ENOENT, errno.ESTALE, errno.ENOTEMPTY), (call, e)
         if len(dirs) > 5:
             client.close(dirs.pop(rng.randrange(1, len(dirs))))

@@ -3,5 +3,5 @@
 
 AVOIDABLE = {
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
-    'faults-leave-metadata': 'The container is destroyed before the metadata is measured.',
+    'faults-leave-metadata': 'Each fault may leave some metadata in the emptied container. All must return when it is destroyed.',
 }

@@ -3,7 +3,7 @@
 import collections, pathlib, re
 from . import books
 from .clients import new_reader
-from .faults import Effect
+from .faults import FAULTS, Effect
 from .interfaces import Failed
 from .model import FOLDERS, Doubt, draft_of
 from .programs import CONTEST, JOBS
@@ -14,6 +14,7 @@ ENGINE_KIB_MAX = 2 << 20  # An engine of this system needs about a quarter of th
 SPACE_LIMIT_S, QUOTA_LIMIT_S = 240, 30
 # What an emptied container may keep on each target, in each tier: trees do not shrink to nothing.
 SLACK_BYTES = {'scm': 256 << 10, 'nvme': 16 << 10}
+METADATA_OF_A_FAULT = 1 << 20  # With `faults-leave-metadata`, a fault leaves about a fifth of that.
 
 
 # ---- nothing that was acknowledged is lost ----
@@ -168,10 +169,10 @@ def destroy_snapshots(life, prefix=''):
             life.command(f'daos cont destroy-snap tank home --epc {snapshot["epoch"]}')
 
 
-def excess_space(life, tier):
+def excess_space(life, tier, known_bytes=0):
     hosts = len(life.system.members)
     excess = life.system.used_bytes()[tier] - life.empty_bytes[tier] * hosts // life.options.hosts
-    if excess > SLACK_BYTES[tier] * hosts * life.system.targets:
+    if excess > SLACK_BYTES[tier] * hosts * life.system.targets + known_bytes:
         return f'the emptied pool uses more bytes than the new one: {excess} in the tier {tier}'
 
 
@@ -203,6 +204,9 @@ def space_returns(life):
             life.command('daos fs check tank home --flags remove,evict')
     report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'nvme'))
     if life.avoids('faults-leave-metadata'):
+        known_bytes = METADATA_OF_A_FAULT * sum(report.counts[name] for name in FAULTS)
+        report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'scm', known_bytes))
+        report.say(f'used bytes: {system.used_bytes()} with the emptied container')
         clients.stop_services()
         life.command('daos cont destroy tank home --force')
     report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'scm'))
