@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with read leases: what they need not ask for, and that they see all changes of other clients, also after failures.
-SEED, ROUNDS and CALLS make the random tests longer. OLD is a folder with the programs of an earlier release, which then write."""
+SEED, ROUNDS and CALLS make the random tests longer."""
 import collections, concurrent.futures, contextlib, csv, errno, fcntl, os, pathlib, re, signal, struct, subprocess, sys, threading
 import pytest
 import cluster
@@ -10,8 +10,6 @@ from s3_http import Connection
 from test_s3 import Gateway
 
 SEED, ROUNDS, CALLS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2')), os.environ.get('CALLS', '300')
-OLD_RELEASE = {'PATH': f'{os.environ.get("OLD", cluster.bindir)}:{os.environ["PATH"]}'}
-only_this_release = pytest.mark.skipif('OLD' in os.environ, reason='the plain layout takes more requests')
 
 
 def leased(c, name, *options, cont='home', env=None):
@@ -19,20 +17,14 @@ def leased(c, name, *options, cont='home', env=None):
 
 
 def plain(c, name='plain'):
-    return c.mount('tank', 'home', '--disable-caching', name=name, env=OLD_RELEASE)
-
-
-def home_create(c, *options):
-    """The clients of an earlier release need the plain layout."""
-    c.run('daos', 'cont', 'create', 'tank', 'home', '--type', 'POSIX', *options, check=True,
-          env={'DFS_PLAIN_LAYOUT': str(int('OLD' in os.environ))})
+    return c.mount('tank', 'home', '--disable-caching', name=name)
 
 
 @cluster.shared
 def system():
     c = Cluster(disk='1200MiB').up()
     c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no write leases
-    home_create(c)
+    c.cont()
     c.one, c.two, c.plain = leased(c, 'one'), leased(c, 'two'), plain(c)
     return c
 
@@ -147,7 +139,6 @@ def is_met_on_a_new_mount(c, function, is_enough):
     assert is_enough(cost), cost
 
 
-@only_this_release
 def test_a_cold_recursive_listing_takes_a_request_for_100_names_and_two_for_a_directory():
     c, file_nrs = system(), {'top': 0, 'top/a': 30, 'top/a/large': 1300, 'top/b': 150, 'top/b/empty': 0, 'top/c': 5}
     for dir, file_nr in file_nrs.items():
@@ -164,7 +155,6 @@ def test_a_cold_recursive_listing_takes_a_request_for_100_names_and_two_for_a_di
     is_met_on_a_new_mount(c, lambda mount: [listing(mount) for _ in range(2)], lambda cost: cost['engines'] <= request_nr_max)
 
 
-@only_this_release
 def test_small_contents_come_with_open_and_ahead_of_it(large_tree):
     def read(mount, nr):
         files = [entry.path for entry in os.scandir(mount / 'large/dir/sub') if entry.stat().st_size > 0]
@@ -610,7 +600,7 @@ def test_changes_are_seen_across_restarts_of_an_engine():
 def test_changes_are_seen_across_changes_of_the_pool_map():
     with Cluster(engines=3, targets=1, disk='1200MiB') as c:
         c.up().pool('tank', '900MB', '--tier-ratio', '30', '--properties', 'rd_fac:1')
-        home_create(c, '--properties', 'rd_fac:1')
+        c.cont('tank', 'home', '--properties', 'rd_fac:1')
         reader, c.plain = leased(c, 'reader'), plain(c)
         tree_make(c.plain / 'top')
         changes = list(CHANGES)
