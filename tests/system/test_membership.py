@@ -51,7 +51,7 @@ class Network(Hosts):
         return self.dmg('-l', f'10.0.0.{i + 1}', 'storage', 'format', timeout=300)
 
     def let_in(self, rank):
-        """The server also tries again by itself, so one of its attempts may still meet the fault."""
+        """Works around `commands-meet-a-changing-rank`: one of the server's own attempts may still meet the fault."""
         self.repeat_while('cannot join the system', 'dmg', 'system', 'start', f'--ranks={rank}', limit=300)
         assert members(self)[rank]['state'] == 'Joined'
 
