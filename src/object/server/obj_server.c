@@ -630,7 +630,9 @@ obj_call_end(struct obj_call *call, int rc)
 	}
 }
 
-#define NEWEST_TRY_NR 3u
+#define NEWEST_TRY_NR   3u
+#define OUTCOME_LOOK_NS (2 * NSEC_PER_MSEC)
+#define OUTCOME_LOOK_NR 250u
 
 /** A fetch may have filled its client's buffer before it learns that aggregation has passed. It needs only a short gap. */
 static bool
@@ -643,6 +645,24 @@ daos_epoch_t
 obj_call_stamp(const struct obj_call *call, daos_epoch_t newest)
 {
 	return call->has_fixed_epoch ? MIN_OF(newest, call->epoch) : newest;
+}
+
+/**
+ * A list of objects also meets prepared writes that other targets lead. Their outcome arrives unasked, as a rule within
+ * milliseconds. Errors: INPROGRESS it has not arrived, so the client must repeat its request
+ */
+static MAY_YIELD int
+outcome_await(struct obj_call *call)
+{
+	struct dtx_id id;
+
+	vos_dtx_blocker(obj_call_vos(call), &id);
+	for (uint32_t i = 0; i < OUTCOME_LOOK_NR && !ds_pool_is_stopping(call->hdl->sch_pool->spc_pool); i++) {
+		ult_sleep_ns(OUTCOME_LOOK_NS);
+		if (vos_dtx_check(obj_call_vos(call), &id, NULL) != VOS_DTX_PREPARED)
+			return OBJ_CALL_REPEAT;
+	}
+	return -DER_INPROGRESS;
 }
 
 /**
@@ -668,7 +688,10 @@ look_until_decided(struct obj_call *call, int (*look)(struct obj_call *call, con
 			rc = look(call, call->in);
 		if (rc == -DER_INPROGRESS && call->follows)
 			return rc;
-		rc = obj_call_await(call, rc);
+		if (UNLIKELY(rc == -DER_INPROGRESS) && !call->joint && daos_obj_id_is_nil(call->in->oid.id_pub))
+			rc = outcome_await(call);
+		else
+			rc = obj_call_await(call, rc);
 	}
 	return rc;
 }

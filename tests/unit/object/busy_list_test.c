@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Lists of a replicated object end, and are complete, while writers keep adding keys to it. */
+/** Lists of a replicated object and of its container end, and are complete, while writers keep adding keys to it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
 #include <daos.h>
+#include <daos_changes.h>
 #include <daos_pipeline.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include "testcluster.h"
 
-#define KEPT_NR    100u
-#define DEAD_NR    30000u /* An engine yields to the writers after every 64 keys that it has examined. */
-#define WRITER_MAX 16u
-#define LIST_NR    4096u
-#define WRITE_MAX  10000u /* A list that has not ended after so many writes is starving. */
+#define KEPT_NR           100u
+#define DEAD_NR           30000u /* An engine yields to the writers after every 64 keys that it has examined. */
+#define WRITER_MAX        16u
+#define LIST_NR           4096u
+#define WRITE_MAX         10000u  /* A list that has not ended after so many writes is starving. */
+#define OBJECTS_WRITE_MAX 200000u /* The same for a list in another thread, which may have to wait for a CPU. */
 
 struct writer {
 	daos_event_t event;
@@ -190,14 +194,68 @@ pipeline_ends_beside_many_writers(void **state)
 	list_beside(WRITER_MAX, true);
 }
 
+struct object_list {
+	unsigned    shard_nr;
+	int         rc;
+	atomic_bool has_ended;
+};
+
+static int
+shard_count(daos_obj_id_t oid, void *arg)
+{
+	((struct object_list *)arg)->shard_nr++;
+	return 0;
+}
+
+/** The call has no event, so it needs a thread. */
+static void *
+objects_list(void *arg)
+{
+	struct object_list *list = arg;
+
+	client_set_current(client);
+	list->rc = daos_cont_list_objects(coh, DAOS_TX_NONE, shard_count, list);
+	list->has_ended = true;
+	return NULL;
+}
+
+static void
+list_of_objects_ends_beside_writers(void **state)
+{
+	static struct writer writers[WRITER_MAX];
+	struct object_list   list = {0};
+	uint64_t             first = next_name;
+	pthread_t            thread;
+
+	write_start(&writers[0], true);
+	for (uint32_t i = 0; i < WRITER_MAX; i++)
+		write_start(&writers[i], false);
+	assert_int_equal(pthread_create(&thread, NULL, objects_list, &list), 0);
+	for (uint32_t running_nr = WRITER_MAX; running_nr > 0;) {
+		daos_event_t *event;
+
+		assert_int_equal(daos_eq_poll(eq, 1, DAOS_EQ_WAIT, 1, &event), 1);
+		assert_int_equal(event->ev_error, 0);
+		assert_int_equal(daos_event_fini(event), 0);
+		if (list.has_ended || next_name - first >= OBJECTS_WRITE_MAX)
+			running_nr--;
+		else
+			write_start((struct writer *)event, false);
+	}
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	print_message("%lu writes during the list of objects\n", (unsigned long)(next_name - first));
+	assert_true(next_name - first < OBJECTS_WRITE_MAX);
+	assert_int_equal(list.rc, 0);
+	assert_int_equal(list.shard_nr, 2);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(list_ends_beside_one_writer),
-		cmocka_unit_test(list_ends_beside_many_writers),
-		cmocka_unit_test(pipeline_ends_beside_one_writer),
-		cmocka_unit_test(pipeline_ends_beside_many_writers),
+		cmocka_unit_test(list_ends_beside_one_writer),         cmocka_unit_test(list_ends_beside_many_writers),
+		cmocka_unit_test(pipeline_ends_beside_one_writer),     cmocka_unit_test(pipeline_ends_beside_many_writers),
+		cmocka_unit_test(list_of_objects_ends_beside_writers),
 	};
 
 	return cmocka_run_group_tests_name("object/busy_list", tests, start, stop);
