@@ -140,9 +140,8 @@ class Sgl(ctypes.Structure):
 class Libdfs:
     """The same calls through libdfs, which has no hard links in its public interface."""
     name = 'libdfs'
-    # By the call and the local error. Public DAOS has the first. The others apply too, but Linux first looks for an ancestor.
-    OTHER_ERRORS = {('open_file', errno.EISDIR): {errno.EINVAL}, ('rename', errno.ENOTEMPTY): {errno.EISDIR},
-                    ('rename', errno.EINVAL): {errno.ENOTDIR, errno.ENOTEMPTY}}
+    # By the call and the local error. Public DAOS has the first. The second applies too, but Linux first looks for an ancestor.
+    OTHER_ERRORS = {('open_file', errno.EISDIR): {errno.EINVAL}, ('rename', errno.ENOTEMPTY): {errno.EISDIR}}
     FILLER = ctypes.CFUNCTYPE(ctypes.c_int, c_void_p, c_void_p, ctypes.c_char_p, c_void_p)
 
     def __init__(self, library, pool, container):
