@@ -115,7 +115,15 @@ class Books:
         return self.open[book].entry()
 
     def commit(self, book, entry):
-        self.open[book].commit(entry)
+        try:
+            self.open[book].commit(entry)
+        except OSError:
+            # As on a local disk, each descriptor of the file reports a failed write once. The neighbour's next entry is not meant.
+            for neighbour in self.open.values():
+                if isinstance(neighbour, Record) and isinstance(self.open[book], Record):
+                    with contextlib.suppress(OSError):
+                        os.fsync(neighbour.fd)
+            raise
 
     def end(self, book):
         if book in self.open:
