@@ -50,6 +50,8 @@ int dfs_begin_maintenance(dfs_t *dfs);
 bool dfs_has_object_lock(const dfs_t *dfs);
 /** Gives the copy of such a bucket object lock too. All later mounts are read-only, and that cannot be undone. */
 int dfs_enable_object_lock(dfs_t *dfs);
+/** Requests a time that has surely come by this host's clock and by the pool, in nanoseconds since 1970. Retentions end by it. */
+int dfs_confirmed_time(dfs_t *dfs, uint64_t *ns);
 /** Call this before copying an encrypted S3 object in. Releases that would serve its ciphertext then refuse to mount. */
 int dfs_allow_encrypted_objects(dfs_t *dfs);
 

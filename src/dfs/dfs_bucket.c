@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "dfs/dfs_bucket.h"
 
+#include <daos/dfs_lib_int.h>
+
 #include "client/client_time.h"
 #include "container/cont_client_eviction.h"
 #include "dc/dc_call.h"
 #include "dfs/dfs_internal.h"
+#include "platform/platform.h"
 
 bool
 dfs_cont_has_files(daos_handle_t coh)
@@ -12,6 +15,19 @@ dfs_cont_has_files(daos_handle_t coh)
 	struct daos_prop_co_roots roots;
 
 	return dfs_roots_query(coh, &roots) == 0;
+}
+
+int
+dfs_confirmed_time(dfs_t *dfs, uint64_t *ns)
+{
+	uint64_t pool_ns = UINT64_MAX;
+	int      rc;
+
+	if (dfs == NULL || ns == NULL)
+		return EINVAL;
+	rc = client_confirmed_time(dfs->coh, &pool_ns);
+	*ns = MIN_OF(rc == 0 ? pool_ns : UINT64_MAX, plat_realtime_ns());
+	return rc == -DER_NOTSUPPORTED ? 0 : daos_der2errno(rc); /* Servers of an earlier release leave it to the client. */
 }
 
 int

@@ -31,6 +31,8 @@
 #define DFS_OID_HI_ORPHANS 576 /* the first part of the list of orphans */
 #define DFS_ORPHAN_PART_NR 64u
 #define DFS_OID_HI_SHELTER 640 /* holds the keys of an object that a repair rewrites */
+#define DFS_OID_HI_OUTBOX  648 /* the first part of the outbox */
+#define DFS_OUTBOX_PART_NR 7u  /* a prime, because the numbers of messages come from a clock that may count in tens */
 
 /** X(field, bytes) in the order they lie in the inode. */
 #define DFS_INODE_FIELDS(X)                                                                        \

@@ -254,6 +254,7 @@ enum dfs_row_kind {
 	DFS_ROW_CHARGE = 'q',     /**< by inode number */
 	DFS_ROW_FENCE = 'f',      /**< by the number of the copy: dfs_txn.h */
 	DFS_ROW_PATH_LEASE = 'm', /**< only number 0: dfs_path_lease.h */
+	DFS_ROW_MESSAGE = 'v',    /**< in the outbox: dfs_outbox.h */
 	DFS_ROW_DIR = 'd',        /**< by inode number; from here on of quotas, in the super object */
 	DFS_ROW_PATH = 'n',       /**< the same */
 	DFS_ROW_USER = 'u',
@@ -273,7 +274,7 @@ int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, con
 int  dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number) MUST_CHECK;
 /** The table that has the rows of @number. The numbers below DFS_TABLE_NR give each table once. */
 daos_obj_id_t dfs_table_oid(const dfs_t *dfs, uint64_t number);
-/** The parts of the list of orphans count as tables. */
+/** The parts of the list of orphans and of the outbox count as tables. */
 bool dfs_oid_is_table(daos_obj_id_t oid);
 
 /* ---- where entries are: dfs_place.c ---- */

@@ -6,7 +6,7 @@ endif
 s3_access_text = files('s3_acl.c', 's3_base64.c', 's3_event.c', 's3_form_data.c', 's3_form_policy.c', 's3_load.c',
   's3_policy_cond.c', 's3_policy_keys.c', 's3_session.c')
 s3_serving = files('s3_access_log.c', 's3_metrics.c', 's3_notify.c', 's3_op_access.c', 's3_op_form.c', 's3_op_sts.c', 's3_signer.c',
-  's3_webhook.c')
+  's3_outbox.c', 's3_webhook.c')
 # What needs no storage, for tests.
 s3_text_lib = static_library('s3_text', 's3_accept.c', 's3_action.c', 's3_chunk.c', 's3_error.c', 's3_headers.c', 's3_policy.c',
   's3_policy_read.c', 's3_rule.c', 's3_sign.c', 's3_sum.c', 's3_text.c', 's3_uri.c', 's3_xml.c',

@@ -65,6 +65,17 @@ s3_cipher_unwrap(const struct s3_cipher_key *wrapping, const char *wrapped, stru
 	return good;
 }
 
+bool
+s3_cipher_hide_md5(const struct s3_cipher_key *key, char hex[33])
+{
+	uint8_t mac[EVP_MAX_MD_SIZE];
+
+	if (HMAC(EVP_sha256(), key->bytes, S3_CIPHER_KEY_BYTES, (const uint8_t *)hex, strlen(hex), mac, NULL) == NULL)
+		return false;
+	s3_hex(mac, 16, hex);
+	return true;
+}
+
 /* ---- the key file ---- */
 
 /** Returns NULL, or what is wrong with the line. */

@@ -45,6 +45,8 @@ bool s3_cipher_new_key(const struct s3_cipher_key *wrapping, struct s3_cipher_ke
 		       char ret_wrapped[S3_WRAPPED_TEXT]) MUST_CHECK;
 /** Also false if @wrapped is damaged, or if another key has wrapped it. */
 bool s3_cipher_unwrap(const struct s3_cipher_key *wrapping, const char *wrapped, struct s3_cipher_key *ret_key) MUST_CHECK;
+/** Replaces an MD5 in hexadecimal by 32 digits that confirm no guess of the content to someone who lacks the data @key. */
+bool s3_cipher_hide_md5(const struct s3_cipher_key *key, char hex[33]) MUST_CHECK;
 bool s3_cipher_new_iv(struct s3_cipher_iv *ret_iv) MUST_CHECK;
 /** Encrypts or decrypts @len bytes in place. They are at @offset in the key stream that begins with @iv. */
 bool s3_cipher_apply(const struct s3_cipher_key *key, const struct s3_cipher_iv *iv, uint64_t offset, void *data,

@@ -49,6 +49,7 @@ struct commit {
 	const char       *from_name;
 
 	bool is_too_wide; /**< the file of a condition has more groups than a transaction can have */
+	bool is_too_full; /**< a deletion has found no space */
 	/* What some try has left to tidy. */
 	bool has_made_folders, has_vacated, has_used_versions;
 };
@@ -599,6 +600,8 @@ attempt_run(struct dfs_txn *txn, void *arg)
 	rc = s3_slot_open(b, txn, m->c->key, &m->at.slot);
 	if (rc == 0)
 		rc = m->step(m);
+	if (rc == 0 && m->c->announce != NULL)
+		rc = m->c->announce(m->c, m->is_too_full ? NULL : txn);
 	return rc == ENOENT || rc == ESTALE ? ERESTART : rc;
 }
 
@@ -646,6 +649,10 @@ commit_run(struct commit *m)
 	}
 	if (rc == ENOSPC && dfs_reap_for_space(m->c->b->dfs))
 		rc = run_until_decided(m);
+	if (rc == ENOSPC && m->c->announce != NULL && (m->step == delete_step || m->step == delete_version_step)) {
+		m->is_too_full = true;
+		rc = run_until_decided(m);
+	}
 	pthread_mutex_unlock(lock);
 	tidy_after(m, rc);
 	attempt_end(&m->at);

@@ -25,6 +25,12 @@ struct s3_change {
 	/** Adds reads or changes to the transaction, or ends it with an errno. In a deletion it runs after @condition. */
 	int (*also)(struct dfs_txn *txn, void *also_arg);
 	void *also_arg;
+	/**
+	 * Ends each try, when the result below is known, and stores the events of the change. @txn is NULL in a deletion that has
+	 * found no space for them, because a full pool must let deletions pass.
+	 */
+	int (*announce)(const struct s3_change *c, struct dfs_txn *txn);
+	void *announce_arg;
 	bool  noncurrent_only;   /**< a deletion of @version is refused if that is the current one */
 	bool  bypass_governance; /**< the change may remove a version that has governance retention */
 

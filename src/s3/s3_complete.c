@@ -475,6 +475,8 @@ start_joining(struct joining *j)
 		code = check_size(j);
 	if (code == S3_OK)
 		code = check_repeated_wishes(r, json_object_get(j->u.meta, "object"));
+	if (code == S3_OK)
+		code = s3_permit_completion(r, j->u.meta);
 	if (code == S3_OK) /* before any copy; the commit tests them again */
 		code = s3_store_may_replace(r);
 	if (code != S3_OK)

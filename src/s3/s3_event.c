@@ -245,3 +245,43 @@ s3_event_message(const json_t *rule, const struct s3_event *event)
 	json_decref(doc);
 	return text;
 }
+
+bool
+s3_event_rules_name(const json_t *rules, const char *webhook)
+{
+	json_t *rule;
+	size_t  i;
+
+	json_array_foreach(rules, i, rule)
+		if (strcmp(member_of(rule, "webhook"), webhook) == 0)
+			return true;
+	return false;
+}
+
+/* ---- the stored form ---- */
+
+char *
+s3_event_pack(const char *webhook, const char *message)
+{
+	char *stored;
+
+	/* The gateway has checked the name of the webhook, which therefore needs no escapes. */
+	return asprintf(&stored, "{\"webhook\":\"%s\",\"message\":%s}", webhook, message) < 0 ? NULL : stored;
+}
+
+bool
+s3_event_unpack(const char *stored, size_t bytes, const char *bucket, char **ret_webhook, char **ret_message)
+{
+	json_t     *doc = json_loadb(stored, bytes, 0, NULL), *message = json_object_get(doc, "message"), *described;
+	const char *webhook = json_string_value(json_object_get(doc, "webhook"));
+
+	*ret_webhook = *ret_message = NULL;
+	if (webhook != NULL && json_unpack(message, "{s:[{s:{s:o}}!]!}", "Records", "s3", "bucket", &described) == 0 &&
+	    json_object_set_new(described, "name", json_string(bucket)) == 0 &&
+	    json_object_set_new(described, "arn", json_pack("s+", "arn:aws:s3:::", bucket)) == 0)
+		*ret_message = json_dumps(message, JSON_COMPACT);
+	if (*ret_message != NULL)
+		*ret_webhook = strdup(webhook);
+	json_decref(doc);
+	return *ret_webhook != NULL;
+}

@@ -38,3 +38,13 @@ void s3_event_rules_write(struct s3_text *out, const json_t *rules);
 const char *s3_event_webhook(const json_t *rule, const struct s3_event *event);
 /** The JSON that is sent, in the format of Amazon S3; free(). NULL: there is no memory. */
 char *s3_event_message(const json_t *rule, const struct s3_event *event);
+/** Does one of @rules send events to @webhook? @rules may be NULL. */
+bool s3_event_rules_name(const json_t *rules, const char *webhook);
+
+/** The stored form of a @message that is not delivered yet; free(). NULL: there is no memory. */
+char *s3_event_pack(const char *webhook, const char *message);
+/**
+ * The reverse; free() both results, also after a failure. The message names @bucket, whatever was stored: the container
+ * may have been renamed or cloned, and its writers must not speak for other buckets.
+ */
+bool s3_event_unpack(const char *stored, size_t bytes, const char *bucket, char **ret_webhook, char **ret_message) MUST_CHECK;

@@ -16,7 +16,6 @@
 #include "platform/platform.h"
 #include "s3/s3_access_log.h"
 #include "s3/s3_metrics.h"
-#include "s3/s3_notify.h"
 #include "s3/s3_read_cache.h"
 
 /**
@@ -85,8 +84,6 @@ run_request(struct s3_req *r)
 		r->code = s3_permit_body(r);
 	if (r->code == S3_OK)
 		r->code = r->op->run(r);
-	if (r->code == S3_OK)
-		s3_notify_described(r);
 }
 
 /** The last eighth of the connections is not left to the idle connections of clients' pools, so that a new client gets in. */

@@ -14,6 +14,7 @@
 #include "s3/s3_arrival.h"
 #include "s3/s3_commit.h"
 #include "s3/s3_lock.h"
+#include "s3/s3_outbox.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_upload.h"
@@ -422,14 +423,17 @@ apply_rules(struct s3_pool *pool, struct s3_bucket *b, time_t now)
 /* ---- the threads ---- */
 
 static void
-bucket_job(void *pool, const char *name)
+bucket_job(void *gateway, const char *name)
 {
-	int64_t           now_ms, latest_ms;
-	struct s3_bucket *b;
-	json_t           *config;
+	struct s3_gateway *gw = gateway;
+	struct s3_pool    *pool = &gw->pool;
+	int64_t            now_ms, latest_ms;
+	struct s3_bucket  *b;
+	json_t            *config;
 
 	if (s3_bucket_get(pool, name, &b) != S3_OK)
 		return;
+	s3_outbox_resume(gw->outbox, name, BUCKET_WAIT_S);
 	(void)s3_lock_record(b); /* earlier releases did not */
 	if (s3_time_bounds(b, &now_ms, &latest_ms) == 0) {
 		config = s3_bucket_config(pool, b);
@@ -453,8 +457,23 @@ pass_job(void *keeper, const char *unused)
 	if (s3_pool_list(pool, &list) != S3_OK)
 		return;
 	json_array_foreach(list, i, one)
-		(void)s3_jobs_run(&pool->jobs, bucket_job, pool, json_string_value(json_object_get(one, "name")),
+		(void)s3_jobs_run(&pool->jobs, bucket_job, k->gw, json_string_value(json_object_get(one, "name")),
 				  MIN_OF(k->interval_s, BUCKET_WAIT_S));
+	json_decref(list);
+}
+
+/** Delivers the events that the gateway's last run has left, without the wait for the first pass. */
+static void
+start_job(void *gateway, const char *unused)
+{
+	struct s3_gateway *gw = gateway;
+	json_t            *list, *one;
+	size_t             i;
+
+	if (s3_pool_list(&gw->pool, &list) != S3_OK)
+		return;
+	json_array_foreach(list, i, one)
+		s3_outbox_resume(gw->outbox, json_string_value(json_object_get(one, "name")), BUCKET_WAIT_S);
 	json_decref(list);
 }
 
@@ -464,6 +483,8 @@ keep(void *arg)
 	struct s3_keeper *k = arg;
 	uint64_t          next_ns = plat_now_ns() + k->interval_s * NSEC_PER_SEC;
 
+	if (k->gw->outbox != NULL)
+		(void)s3_jobs_run(&k->gw->pool.jobs, start_job, k->gw, "", 0);
 	pthread_mutex_lock(&k->lock);
 	while (!k->stop) {
 		struct timespec until;
@@ -478,6 +499,7 @@ keep(void *arg)
 			next_ns = plat_now_ns() + k->interval_s * NSEC_PER_SEC;
 			(void)s3_jobs_run(&k->gw->pool.jobs, pass_job, k, "", 0);
 		}
+		s3_outbox_tidy(k->gw->outbox);
 		s3_pool_tidy(&k->gw->pool);
 		pthread_mutex_lock(&k->lock);
 	}
@@ -503,6 +525,7 @@ s3_keeper_stop(struct s3_keeper *k)
 	pthread_mutex_unlock(&k->lock);
 	pthread_join(k->thread, NULL);
 	s3_jobs_finish(&k->gw->pool.jobs);
+	s3_outbox_flush(k->gw->outbox);
 	pthread_cond_destroy(&k->wake);
 	pthread_mutex_destroy(&k->lock);
 }

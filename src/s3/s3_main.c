@@ -22,7 +22,7 @@
 #include "s3/s3_access_log.h"
 #include "s3/s3_http.h"
 #include "s3/s3_lifecycle.h"
-#include "s3/s3_webhook.h"
+#include "s3/s3_outbox.h"
 
 static int
 fail_errno(struct cli *cli, const char *pool, int err)
@@ -235,6 +235,8 @@ open_outputs(struct cli *cli, struct s3_gateway *gw)
 		return cli_fail(cli, CLI_FAILED, -DER_MISC, "--access-log=%s: %s", log, strerror(err));
 	if (webhooks != NULL && !s3_webhooks_start(webhooks, &gw->webhooks, why, sizeof(why)))
 		return cli_fail(cli, CLI_FAILED, -DER_INVAL, "--webhooks=%s: %s", webhooks, why);
+	if (webhooks != NULL && !cli_has(cli, "salvage") && (gw->outbox = s3_outbox_create(&gw->pool, gw->webhooks)) == NULL)
+		return cli_fail(cli, CLI_FAILED, -DER_NOMEM, "--webhooks=%s: out of memory", webhooks);
 	return CLI_OK;
 }
 
@@ -271,6 +273,7 @@ run_start(struct cli *cli)
 		if (rc == CLI_OK)
 			rc = serve_pool(cli, gw, &args, &signals);
 		s3_webhooks_stop(gw->webhooks);
+		s3_outbox_free(gw->outbox);
 		s3_access_log_close(gw->access_log);
 	}
 	free(gw);

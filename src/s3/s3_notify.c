@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "s3/s3_notify.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "platform/platform.h"
 #include "s3/s3_event.h"
-#include "s3/s3_webhook.h"
+#include "s3/s3_outbox.h"
 
 #define WARNING_PERIOD_NS (60 * NSEC_PER_SEC)
 
@@ -22,33 +24,91 @@ warn_of_missing_webhook(struct s3_req *r, const char *name)
 			r->bucket, name);
 }
 
-/** @event has its name and its object. */
 static void
-send_event(struct s3_req *r, struct s3_event *event)
+cancel_messages(struct s3_notice *notice, bool may_have_committed)
 {
-	const json_t *rules = json_object_get(r->config, "notification");
-	const char   *owner;
-	char          ip[INET6_ADDRSTRLEN];
-	json_t       *rule;
-	size_t        i;
+	struct s3_message *m, *next;
 
-	if (rules == NULL)
-		return;
-	owner = json_string_value(json_object_get(r->config, "owner"));
-	event->bucket = r->bucket;
-	event->owner = owner == NULL ? "" : owner;
-	event->user = r->user.name[0] == '\0' ? "Anonymous" : r->user.name;
-	event->ip = s3_peer_ip(r, ip);
-	event->request_id = r->id;
-	clock_gettime(CLOCK_REALTIME, &event->time);
-	json_array_foreach(rules, i, rule) {
-		const char *webhook = s3_event_webhook(rule, event);
-
-		if (webhook != NULL && s3_webhooks_have(r->gw->webhooks, webhook, r->bucket))
-			s3_webhooks_post(r->gw->webhooks, webhook, s3_event_message(rule, event));
-		else if (webhook != NULL)
-			warn_of_missing_webhook(r, webhook);
+	d_list_for_each_safe(m, next, &notice->messages, link) {
+		d_list_del(&m->link);
+		s3_outbox_cancel(notice->r->gw->outbox, m, may_have_committed);
 	}
+}
+
+static int
+add_message(struct s3_notice *notice, struct dfs_txn *txn, const json_t *rule, const struct s3_event *event)
+{
+	struct s3_req     *r = notice->r;
+	const char        *webhook = s3_event_webhook(rule, event);
+	struct s3_message *m;
+	char              *text;
+
+	if (webhook == NULL)
+		return 0;
+	if (r->gw->outbox == NULL || !s3_webhooks_have(r->gw->webhooks, webhook, r->bucket)) {
+		warn_of_missing_webhook(r, webhook);
+		return 0;
+	}
+	text = s3_event_message(rule, event);
+	m = text == NULL ? NULL : s3_message_create(r->bucket, webhook, text);
+	free(text);
+	if (m == NULL)
+		return ENOMEM;
+	d_list_add_tail(&m->link, &notice->messages);
+	return txn == NULL ? 0 : s3_outbox_add(r->gw->outbox, r->b, txn, m);
+}
+
+static int
+add_messages(struct s3_notice *notice, const struct s3_change *c, struct dfs_txn *txn, const json_t *config)
+{
+	struct s3_req  *r = notice->r;
+	char            ip[INET6_ADDRSTRLEN];
+	struct s3_event event = {
+		.name = notice->name,
+		.key = c->key,
+		.version = c->version != NULL ? c->version : c->id,
+		.etag = notice->etag,
+		.size = notice->size,
+		.bucket = r->bucket,
+		.owner = json_string_value(json_object_get(config, "owner")) ?: "",
+		.user = r->user.name[0] == '\0' ? "Anonymous" : r->user.name,
+		.ip = s3_peer_ip(r, ip),
+		.request_id = r->id,
+	};
+	json_t *rule;
+	size_t  i;
+	int     rc = 0;
+
+	if (event.name == NULL)
+		event.name = c->mark && c->version == NULL ? "s3:ObjectRemoved:DeleteMarkerCreated" : "s3:ObjectRemoved:Delete";
+	clock_gettime(CLOCK_REALTIME, &event.time);
+	json_array_foreach(json_object_get(config, "notification"), i, rule)
+		rc = rc != 0 ? rc : add_message(notice, txn, rule, &event);
+	return rc;
+}
+
+/** Uses the rules of this moment, because the body of the request may have taken hours. */
+static int
+announce_change(const struct s3_change *c, struct dfs_txn *txn)
+{
+	struct s3_notice *notice = c->announce_arg;
+	json_t           *config = s3_bucket_config(c->b->pool, c->b);
+	int               rc = 0;
+
+	cancel_messages(notice, false);
+	if (json_object_get(config, "notification") != NULL)
+		rc = add_messages(notice, c, txn, config);
+	json_decref(config);
+	return rc;
+}
+
+static void
+attach_notice(struct s3_notice *notice, struct s3_req *r, struct s3_change *c, const char *name)
+{
+	*notice = (struct s3_notice){.r = r, .name = name};
+	d_list_init(&notice->messages);
+	c->announce = announce_change;
+	c->announce_arg = notice;
 }
 
 static const char *
@@ -62,21 +122,21 @@ creation_name(const struct s3_req *r)
 }
 
 void
-s3_notify_created(struct s3_req *r, const char *etag, uint64_t size, const char *version)
+s3_notify_creation(struct s3_notice *ret_notice, struct s3_req *r, struct s3_change *c, const char *etag, uint64_t size)
 {
-	send_event(r, &(struct s3_event){.name = creation_name(r), .key = r->key, .version = version, .etag = etag, .size = size});
+	attach_notice(ret_notice, r, c, creation_name(r));
+	ret_notice->etag = etag;
+	ret_notice->size = size;
 }
 
 void
-s3_notify_removed(struct s3_req *r, const char *key, const char *version, bool marker)
+s3_notify_deletion(struct s3_notice *ret_notice, struct s3_req *r, struct s3_change *c)
 {
-	const char *name = marker ? "s3:ObjectRemoved:DeleteMarkerCreated" : "s3:ObjectRemoved:Delete";
-
-	send_event(r, &(struct s3_event){.name = name, .key = key, .version = version});
+	attach_notice(ret_notice, r, c, NULL);
 }
 
 void
-s3_notify_described(struct s3_req *r)
+s3_notify_edit(struct s3_notice *ret_notice, struct s3_req *r, struct s3_change *c)
 {
 	static const struct {
 		const char *action, *event;
@@ -86,10 +146,25 @@ s3_notify_described(struct s3_req *r)
 		{"s3:PutObjectAcl", "s3:ObjectAcl:Put"},
 	};
 
-	for (size_t i = 0; r->op->arg != NULL && i < ARRAY_NR(changes); i++)
+	attach_notice(ret_notice, r, c, NULL);
+	for (size_t i = 0; i < ARRAY_NR(changes); i++)
 		if (strcmp(changes[i].action, r->op->action) == 0)
-			send_event(r,
-				   &(struct s3_event){.name = changes[i].event, .key = r->key, .version = s3_arg(r, "versionId")});
+			ret_notice->name = changes[i].event;
+	if (ret_notice->name == NULL)
+		c->announce = NULL;
+}
+
+void
+s3_notify_end(struct s3_notice *notice, int rc)
+{
+	struct s3_message *m, *next;
+
+	if (rc != 0)
+		cancel_messages(notice, rc != ECANCELED && rc != ENOENT && rc != ENOSPC && rc != EDQUOT);
+	d_list_for_each_safe(m, next, &notice->messages, link) {
+		d_list_del(&m->link);
+		s3_webhooks_post(notice->r->gw->webhooks, m);
+	}
 }
 
 /* ---- the rules of a bucket ---- */

@@ -47,18 +47,19 @@ delete_key(struct s3_req *r, struct deletion *d)
 {
 	struct s3_change change = {
 		.b = r->b, .key = d->key, .version = d->version, .condition = d->etags == NULL ? NULL : test_etags, .arg = d};
+	struct s3_notice notice;
 	int rc;
 
 	change.bypass_governance = s3_lock_is_bypassed(r, d->key, d->version);
 	change.permission = confirm_deletion;
 	change.client_ms = s3_lock_client_ms(r);
+	s3_notify_deletion(&notice, r, &change);
 	rc = s3_commit_delete(&change);
+	s3_notify_end(&notice, rc);
 	if (rc == ENOENT && d->etags == NULL)
 		return S3_OK;
 	d->mark = rc == 0 && change.mark;
 	memcpy(d->mark_id, change.id, sizeof(d->mark_id));
-	if (rc == 0)
-		s3_notify_removed(r, d->key, d->version != NULL ? d->version : d->mark_id, d->mark && d->version == NULL);
 	return s3_store_outcome(r, &change, rc);
 }
 

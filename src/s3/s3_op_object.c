@@ -342,16 +342,18 @@ static enum s3_code
 copy_onto_itself(struct s3_req *r, const struct s3_source *s, json_t *own)
 {
 	struct s3_change change = s3_store_change(r);
+	struct s3_notice notice;
 	int              rc;
 
 	if (s3_header(r, "x-amz-metadata-directive") == NULL && s3_header(r, "x-amz-tagging-directive") == NULL)
 		return s3_fail(r, S3_INVALID_REQUEST,
 			       "An object is copied onto itself only to change its metadata: x-amz-metadata-directive: REPLACE");
+	s3_notify_creation(&notice, r, &change, s->obj.etag, (uint64_t)s->obj.st.st_size);
 	rc = s3_commit_edit(&change, S3_EDIT_RENEW, is_still_the_source, &(struct self_copy){r, s, own});
+	s3_notify_end(&notice, rc);
 	if (rc == 0) {
 		write_copied(r, s->obj.etag, change.mtime, s3_checksum_of(&s->obj));
 		s3_expiry_report(r, merge_meta(r, own, s->obj.meta), (uint64_t)s->obj.st.st_size, change.mtime.tv_sec);
-		s3_notify_created(r, s->obj.etag, (uint64_t)s->obj.st.st_size, NULL);
 	}
 	return rc == EXDEV ? S3_TOO_MANY : s3_store_outcome(r, &change, rc);
 }
@@ -382,15 +384,13 @@ copy_content(struct s3_req *r, struct s3_source *s, json_t *own)
 	enum s3_code     code = s3_store_open_file(r, s3_checksum_kind_of_copy(r, &s->obj));
 	int              rc;
 
+	if (code == S3_OK)
+		code = s3_fail_errno(r, s3_copy_bytes(s->b, &s->obj, 0, (uint64_t)s->obj.st.st_size, r->file, NULL));
+	if (code == S3_OK)
+		code = s3_store_etag(r, etag);
 	if (code != S3_OK)
 		return code;
-	rc = s3_copy_bytes(s->b, &s->obj, 0, (uint64_t)s->obj.st.st_size, r->file, NULL);
-	if (rc == 0)
-		rc = s3_new_flush(r->file);
-	if (rc == 0) {
-		s3_new_md5(r->file, etag);
-		rc = s3_store_put(r, &change, merge_meta(r, own, s->obj.meta), etag);
-	}
+	rc = s3_store_put(r, &change, merge_meta(r, own, s->obj.meta), etag);
 	if (rc == 0) {
 		write_copied(r, etag, change.mtime, s3_checksum_in(own));
 		s3_sse_report(r, own);
@@ -443,7 +443,7 @@ put_object(struct s3_req *r)
 		return code;
 	if (s3_header(r, "x-amz-copy-source") != NULL)
 		return copy_object(r, meta);
-	return s3_store_commit(r, meta, NULL);
+	return s3_store_commit(r, meta);
 }
 
 /* ---- tags and rights ---- */

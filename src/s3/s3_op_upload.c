@@ -9,6 +9,7 @@
 #include "s3/s3_complete.h"
 #include "s3/s3_expiry.h"
 #include "s3/s3_lock.h"
+#include "s3/s3_policy.h"
 #include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 #include "s3/s3_upload.h"
@@ -66,7 +67,7 @@ begin_upload(struct s3_req *r)
 		code = plan_object(r, &meta);
 	if (code != S3_OK)
 		return code;
-	rc = s3_upload_create(r->b, r->key, r->user.name, meta, id);
+	rc = s3_upload_create(r->b, r->key, r->user.name, meta, s3_policy_properties(&r->sent), id);
 	if (rc != 0)
 		return s3_fail_errno(r, rc);
 	s3_text_str(&r->out, S3_XML_HEAD "<InitiateMultipartUploadResult" XMLNS);
@@ -200,11 +201,7 @@ put_part(struct s3_req *r)
 	if (code == S3_OK && s3_header(r, "x-amz-copy-source") != NULL)
 		code = copy_part(r);
 	if (code == S3_OK)
-		code = s3_fail_errno(r, s3_new_flush(r->file));
-	if (code == S3_OK) {
-		s3_new_md5(r->file, etag);
-		code = s3_store_check_md5(r, etag);
-	}
+		code = s3_store_etag(r, etag);
 	if (code == S3_OK)
 		code = keep_part(r, etag);
 	if (code == S3_OK)

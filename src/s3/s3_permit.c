@@ -38,7 +38,7 @@ struct s3_grant {
 	const char      *action; /**< static */
 	char            *key, *version;
 	bool             only_deny, properties_elsewhere;
-	json_t          *new_tags;
+	json_t          *new_tags, *properties;
 	time_t           when; /**< A slow upload must not fail a condition on the time that it had met. */
 };
 
@@ -135,7 +135,7 @@ describe_request(struct inquiry *q)
 	ask->object_tags = object_tags;
 	ask->arg = q;
 	ask->creates_nothing = stores && (has_selector(r, "uploads") || s3_arg(r, "partNumber") != NULL);
-	ask->properties_elsewhere |= stores && has_selector(r, "uploadId");
+	ask->properties_elsewhere |= stores && has_selector(r, "uploadId") && ask->properties == NULL;
 	if (ask->new_tags == NULL && tagging != NULL) {
 		q->failure = s3_tags_from_header(r, tagging, &q->header_tags);
 		ask->new_tags = q->header_tags;
@@ -203,6 +203,7 @@ remember_grant(const struct inquiry *q, const char *action, bool only_deny)
 	g->version = strdup(on->version ?: "");
 	g->properties_elsewhere = q->ask.properties_elsewhere;
 	g->new_tags = json_incref((json_t *)q->ask.new_tags);
+	g->properties = json_incref((json_t *)q->ask.properties);
 	q->r->grants = g;
 	return g->key != NULL && g->version != NULL;
 }
@@ -267,6 +268,46 @@ s3_permit_inherited_tags(struct s3_req *r, json_t *tags)
 	return code;
 }
 
+/** The beginning of the upload has decided all that does not depend on the object at the key. */
+static enum s3_code
+decide_again(struct s3_req *r, const json_t *upload, const char *action, bool only_deny)
+{
+	const struct s3_resource on = resource_of(r);
+	const json_t            *tags = json_object_get(json_object_get(upload, "object"), "tags");
+	struct inquiry           q = {.r = r, .on = &on, .ask.new_tags = tags ?: json_null()};
+	enum s3_code             code;
+
+	q.ask.properties = json_object_get(upload, "properties");
+	code = decide_inquiry(&q, action, only_deny);
+	if (code == S3_ACCESS_DENIED && !q.has_read_tags) {
+		r->detail[0] = '\0';
+		return S3_OK;
+	}
+	return code;
+}
+
+enum s3_code
+s3_permit_completion(struct s3_req *r, const json_t *upload)
+{
+	static const struct {
+		const char *member, *action;
+	} side_effects[] = {
+		{"tags", "s3:PutObjectTagging"},
+		{"acl", "s3:PutObjectAcl"},
+		{"retention", "s3:PutObjectRetention"},
+		{"legal_hold", "s3:PutObjectLegalHold"},
+	};
+	enum s3_code code;
+
+	if (!json_is_object(json_object_get(upload, "properties"))) /* An earlier release has begun the upload. */
+		return S3_OK;
+	code = decide_again(r, upload, "s3:PutObject", false);
+	for (size_t i = 0; code == S3_OK && i < ARRAY_NR(side_effects); i++)
+		if (json_object_get(json_object_get(upload, "object"), side_effects[i].member) != NULL)
+			code = decide_again(r, upload, side_effects[i].action, true);
+	return code;
+}
+
 enum s3_code
 s3_permit_refresh(struct s3_req *r)
 {
@@ -300,7 +341,8 @@ s3_permit_confirm(struct s3_req *r, const char *key, const char *version, const 
 	enum s3_code             code = S3_OK;
 
 	for (const struct s3_grant *g = r->grants; code == S3_OK && g != NULL; g = g->next) {
-		struct inquiry q = {.r = r, .on = &on, .ask = {.new_tags = g->new_tags, .now = g->when}};
+		struct inquiry q = {
+			.r = r, .on = &on, .ask = {.new_tags = g->new_tags, .properties = g->properties, .now = g->when}};
 
 		q.ask.properties_elsewhere = g->properties_elsewhere;
 		if (g->key == NULL || g->version == NULL)
@@ -321,6 +363,7 @@ s3_permit_forget(struct s3_req *r)
 		free(g->key);
 		free(g->version);
 		json_decref(g->new_tags);
+		json_decref(g->properties);
 		free(g);
 	}
 }

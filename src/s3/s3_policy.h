@@ -45,6 +45,8 @@ struct s3_ask {
 	 * beginning of the multipart upload, or the arrival of the body. Conditions on them then hold only for an Allow.
 	 */
 	bool properties_elsewhere;
+	/** NULL, or s3_policy_properties() of the request that began the upload. They count in place of this request's headers. */
+	const json_t *properties;
 };
 
 /**
@@ -56,6 +58,8 @@ json_t *s3_policy_read(const char *data, size_t len, const char *bucket, char *w
 enum s3_verdict s3_policy_ask(const json_t *policy, const struct s3_ask *ask);
 /** The same for a session policy. */
 enum s3_verdict s3_policy_ask_session(const json_t *policy, const struct s3_ask *ask);
+/** Those @headers that describe the new object and that a condition can test, by name; json_decref(). NULL: there is no memory */
+json_t *s3_policy_properties(const struct s3_headers *headers);
 /** Does it let in callers that it names neither by user nor by address? */
 bool s3_policy_is_public(const json_t *policy);
 /** "*" stands for any characters, "?" for one. */

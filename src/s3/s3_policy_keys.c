@@ -96,6 +96,16 @@ get_header(const struct s3_ask *ask, const char *name, struct s3_text *out)
 	return add_value(out, header_of(ask, strchr(name, ':') + 1));
 }
 
+static bool
+get_property(const struct s3_ask *ask, const char *name, struct s3_text *out)
+{
+	const char *header = strchr(s3_policy_key_find(name)->name, ':') + 1; /* A policy may spell the key in capitals. */
+
+	if (ask->properties == NULL)
+		return get_header(ask, name, out);
+	return add_value(out, json_string_value(json_object_get(ask->properties, header)));
+}
+
 /** Only "*" keeps a request from replacing an object. So an ETag must not satisfy a policy that demands the header. */
 static bool
 get_none_match(const struct s3_ask *ask, const char *name, struct s3_text *out)
@@ -237,11 +247,11 @@ static const struct s3_policy_key policy_keys[] = {
 	{"s3:x-amz-content-sha256", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_content_hash},
 	{"s3:x-amz-copy-source", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_source},
 	{"s3:x-amz-metadata-directive", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_header},
-	{"s3:x-amz-acl", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_header},
-	{"s3:x-amz-storage-class", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_header},
-	{"s3:x-amz-server-side-encryption", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_header},
-	{"s3:x-amz-server-side-encryption-customer-algorithm", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_header},
-	{"s3:x-amz-website-redirect-location", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_header},
+	{"s3:x-amz-acl", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_property},
+	{"s3:x-amz-storage-class", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_property},
+	{"s3:x-amz-server-side-encryption", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_property},
+	{"s3:x-amz-server-side-encryption-customer-algorithm", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_property},
+	{"s3:x-amz-website-redirect-location", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_property},
 	{"s3:RequestObjectTag/", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_new_tag},
 	{"s3:RequestObjectTagKeys", S3_TYPE_SET, S3_ABOUT_PROPERTIES, has_new_tags},
 	{"s3:ExistingObjectTag/", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_object_tag},
@@ -257,6 +267,20 @@ s3_policy_key_find(const char *name)
 			return k;
 	}
 	return NULL;
+}
+
+json_t *
+s3_policy_properties(const struct s3_headers *headers)
+{
+	json_t *properties = json_object();
+
+	for (const struct s3_policy_key *k = policy_keys; k < policy_keys + ARRAY_NR(policy_keys); k++) {
+		const char *header = strchr(k->name, ':') + 1;
+
+		if (k->get == get_property && s3_headers_get(headers, header) != NULL)
+			json_object_set_new(properties, header, json_string(s3_headers_get(headers, header)));
+	}
+	return properties;
 }
 
 /* ---- variables ---- */

@@ -29,6 +29,7 @@ struct s3_gateway {
 	const char           *domain;             /**< "bucket.domain" is a host's name, too; NULL */
 	struct s3_access_log *access_log;         /**< NULL: none is written */
 	struct s3_webhooks   *webhooks;           /**< NULL: none are configured */
+	struct s3_outbox     *outbox;             /**< the same */
 	_Atomic uint64_t      webhook_warning_ns; /**< when a webhook that is missing may be logged again */
 
 	/* Of s3_http.c. */
@@ -165,6 +166,8 @@ enum s3_code s3_permit_unless_denied(struct s3_req *r, const char *action, const
 enum s3_code s3_permit_owner(struct s3_req *r, const char *name, const json_t *config) MUST_CHECK;
 /** May a copy get the @tags of its source, which can be NULL? Until the source is open, a policy sees only the header. */
 enum s3_code s3_permit_inherited_tags(struct s3_req *r, json_t *tags) MUST_CHECK;
+/** May the upload that has the metadata @upload replace the object that its key has now? A policy can test both together. */
+enum s3_code s3_permit_completion(struct s3_req *r, const json_t *upload) MUST_CHECK;
 /** Renews r->config. Operations whose body says what they need call this, because a client can send a body very slowly. */
 enum s3_code s3_permit_refresh(struct s3_req *r) MUST_CHECK;
 /** May the user run r->op? */

@@ -181,6 +181,7 @@ s3_sse_choose_for_part(struct s3_req *r, const json_t *meta)
 		code = check_repeated_algorithm(r, meta);
 	if (code != S3_OK || !s3_sse_is_encrypted(meta))
 		return code;
+	r->encryption.by_customer = holder_of(meta) == HELD_BY_CUSTOMER;
 	r->encryption.is_on = s3_cipher_new_iv(&r->encryption.iv);
 	return r->encryption.is_on ? S3_OK : S3_INTERNAL;
 }

@@ -161,8 +161,8 @@ s3_store_may_replace(struct s3_req *r)
 	return code;
 }
 
-enum s3_code
-s3_store_check_md5(struct s3_req *r, const char *hex)
+static enum s3_code
+check_md5(struct s3_req *r, const char *hex)
 {
 	const char *wanted = s3_header(r, "Content-MD5");
 	uint8_t     hash[16];
@@ -175,17 +175,37 @@ s3_store_check_md5(struct s3_req *r, const char *hex)
 										    : S3_BAD_DIGEST;
 }
 
+enum s3_code
+s3_store_etag(struct s3_req *r, char ret_etag[S3_ETAG_BYTES])
+{
+	enum s3_code code = s3_fail_errno(r, s3_new_flush(r->file));
+
+	if (code != S3_OK)
+		return code;
+	s3_new_md5(r->file, ret_etag);
+	if (s3_header(r, "x-amz-copy-source") == NULL || s3_arg(r, "uploadId") != NULL)
+		code = check_md5(r, ret_etag);
+	/* A listing shows the ETag to users who lack the customer's key. It also shows that an object is empty. */
+	if (code == S3_OK && r->encryption.by_customer && r->file->size > 0 && !s3_cipher_hide_md5(&r->encryption.key, ret_etag))
+		code = S3_INTERNAL;
+	return code;
+}
+
 int
 s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *etag)
 {
 	char quoted[S3_ETAG_BYTES + 2];
+	struct s3_notice notice;
 	int  rc = s3_lock_apply_default(r->b, meta);
 
 	if (json_object_set_new(meta, "etag", json_string(etag)) != 0 || !s3_store_checksum(r, meta) ||
 	    !s3_sse_describe_file(r, meta))
 		return ENOMEM;
-	if (rc == 0)
-		rc = s3_commit_put(c, r->file, meta);
+	if (rc != 0)
+		return rc;
+	s3_notify_creation(&notice, r, c, etag, r->file->size);
+	rc = s3_commit_put(c, r->file, meta);
+	s3_notify_end(&notice, rc);
 	if (rc != 0)
 		return rc;
 	if (json_object_get(meta, "size") != NULL) /* it is a file: lifecycle rules skip directories */
@@ -194,22 +214,16 @@ s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *et
 	s3_set_header(r, "ETag", quoted);
 	if (c->id[0] != '\0')
 		s3_set_header(r, "x-amz-version-id", c->id);
-	s3_notify_created(r, etag, (uint64_t)json_integer_value(json_object_get(meta, "size")), c->id);
 	return 0;
 }
 
 enum s3_code
-s3_store_commit(struct s3_req *r, json_t *meta, const char *etag)
+s3_store_commit(struct s3_req *r, json_t *meta)
 {
-	char             hex[S3_ETAG_BYTES] = "";
+	char             etag[S3_ETAG_BYTES] = "";
 	struct s3_change change = s3_store_change(r);
-	enum s3_code     code = s3_fail_errno(r, s3_new_flush(r->file));
+	enum s3_code     code = s3_store_etag(r, etag);
 
-	if (code == S3_OK && etag == NULL) {
-		s3_new_md5(r->file, hex);
-		code = s3_store_check_md5(r, hex);
-		etag = hex;
-	}
 	if (code == S3_OK)
 		code = s3_store_outcome(r, &change, s3_store_put(r, &change, meta, etag));
 	if (code == S3_OK) {
@@ -239,8 +253,12 @@ enum s3_code
 s3_store_edit(struct s3_req *r, s3_edit_t edit, void *arg)
 {
 	struct s3_change change = {.b = r->b, .key = r->key, .version = s3_arg(r, "versionId")};
-	int              rc = s3_commit_edit(&change, S3_EDIT_METADATA, edit_unless_marker, &(struct request_edit){r, edit, arg});
+	struct s3_notice notice;
+	int              rc;
 
+	s3_notify_edit(&notice, r, &change);
+	rc = s3_commit_edit(&change, S3_EDIT_METADATA, edit_unless_marker, &(struct request_edit){r, edit, arg});
+	s3_notify_end(&notice, rc);
 	if (rc == 0 && change.id[0] != '\0')
 		s3_set_header(r, "x-amz-version-id", change.id);
 	return s3_store_outcome(r, &change, rc);

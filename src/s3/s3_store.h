@@ -30,15 +30,15 @@ enum s3_code     s3_store_outcome(struct s3_req *r, const struct s3_change *c, i
 /** Tests the conditions of a request that stores something, ahead of the commit that decides. */
 enum s3_code     s3_store_may_replace(struct s3_req *r);
 
-/** Make r->file the object; the answer gets ETag and version. Takes @meta. @etag NULL: the MD5, which Content-MD5 must be */
-enum s3_code s3_store_commit(struct s3_req *r, json_t *meta, const char *etag);
+/** Make r->file the object; the answer gets ETag and version. Takes @meta. */
+enum s3_code s3_store_commit(struct s3_req *r, json_t *meta);
 /** The same with a change from s3_store_change(). Returns what s3_commit_put() does, and leaves @meta to the caller. */
 int s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *etag) MUST_CHECK;
 /** Changes the metadata of the request's object or version, unless that is a delete marker. The answer gets the version. */
 enum s3_code s3_store_edit(struct s3_req *r, s3_edit_t edit, void *arg);
 
-/** Compare the MD5 of what was stored with Content-MD5. */
-enum s3_code s3_store_check_md5(struct s3_req *r, const char *hex);
+/** After the last write: flushes r->file, compares its MD5 with Content-MD5, and gives its ETag. */
+enum s3_code s3_store_etag(struct s3_req *r, char ret_etag[S3_ETAG_BYTES]) MUST_CHECK;
 
 /** Where x-amz-copy-source leads. */
 struct s3_source {

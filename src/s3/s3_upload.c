@@ -35,11 +35,13 @@ create_txn(struct dfs_txn *txn, void *arg)
 }
 
 int
-s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t *meta, char ret_id[S3_UPLOAD_BYTES])
+s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t *meta, json_t *properties,
+		 char ret_id[S3_UPLOAD_BYTES])
 {
 	char            date[S3_TIME_BYTES];
-	json_t         *all = json_pack("{s:s, s:s, s:s, s:o}", "key", key, "user", user, "created",
-					s3_time_iso((struct timespec){.tv_sec = time(NULL)}, date), "object", meta);
+	json_t         *all =
+		json_pack("{s:s, s:s, s:s, s:o, s:o}", "key", key, "user", user, "created",
+			  s3_time_iso((struct timespec){.tv_sec = time(NULL)}, date), "object", meta, "properties", properties);
 	char           *text = all == NULL ? NULL : json_dumps(all, JSON_COMPACT);
 	struct creation c = {.id = ret_id, .xattr = {S3_XATTR, text, text == NULL ? 0 : strlen(text)}};
 	int             rc = text == NULL ? EINVAL : s3_bucket_hidden(b, "uploads", true, &c.parent);

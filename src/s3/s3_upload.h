@@ -24,7 +24,7 @@ struct s3_upload {
 	char              id[S3_UPLOAD_BYTES];
 	dfs_obj_t        *parent; /**< S3_HIDDEN/uploads */
 	struct s3_object  obj;    /**< its directory */
-	json_t           *meta;   /**< that of @obj: key, created, user, object: as s3_meta_read() made it */
+	json_t           *meta;   /**< that of @obj: key, created, user, properties, object: as s3_meta_read() made it */
 };
 
 struct s3_part {
@@ -40,8 +40,9 @@ struct s3_part {
 /** Runs in the transaction that ends an upload. Returns 0, or an errno to keep the upload. */
 typedef int (*s3_upload_guard_t)(void *arg, const struct s3_upload *u, struct dfs_txn *txn);
 
-/** Takes @meta. */
-int  s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t *meta, char ret_id[S3_UPLOAD_BYTES]);
+/** Takes @meta, and @properties, which come from s3_policy_properties(). */
+int s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t *meta, json_t *properties,
+		     char ret_id[S3_UPLOAD_BYTES]);
 /** ENOENT: there is none of this ID for this key. @key NULL: any */
 int  s3_upload_open(struct s3_bucket *b, const char *id, const char *key, struct s3_upload *ret_upload);
 /** A zeroed upload may be closed, too. */

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/list.h"
 #include "platform/platform.h"
 #include "s3/s3_policy.h"
 #include "s3/s3_text.h"
@@ -21,11 +20,6 @@
 #define PAUSE_MAX_MS    10000u
 #define NAME_SET        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-."
 
-struct message {
-	d_list_t link;
-	char    *text;
-};
-
 struct webhook {
 	const json_t       *buckets; /**< patterns of their names; NULL: all */
 	CURL               *curl;
@@ -34,6 +28,8 @@ struct webhook {
 	atomic_bool         stopping;
 	pthread_mutex_t     lock;
 	pthread_cond_t      changed;
+	s3_message_finish_t finish;
+	void               *finish_arg;
 	/* Under the lock. The oldest message stays in the queue while it is sent. */
 	d_list_t                 queue;
 	size_t                   queue_bytes;
@@ -90,16 +86,24 @@ post_message(struct webhook *w, const char *text, bool report)
 
 /** With the lock. */
 static void
-remove_message(struct webhook *w, struct message *m, bool delivered)
+finish_message(struct webhook *w, struct s3_message *m, bool delivered)
+{
+	w->counts.delivered_nr += delivered;
+	w->counts.dropped_nr += !delivered;
+	if (m->number != 0)
+		w->finish(w->finish_arg, m->bucket, m->number);
+	free(m);
+}
+
+/** With the lock. */
+static void
+remove_message(struct webhook *w, struct s3_message *m, bool delivered)
 {
 	d_list_del(&m->link);
 	w->queue_bytes -= strlen(m->text);
 	w->overflowing &= w->queue_bytes > 0;
 	w->counts.queued_nr--;
-	w->counts.delivered_nr += delivered;
-	w->counts.dropped_nr += !delivered;
-	free(m->text);
-	free(m);
+	finish_message(w, m, delivered);
 }
 
 /** With the lock. */
@@ -125,7 +129,7 @@ delivery_thread(void *arg)
 
 	pthread_mutex_lock(&w->lock);
 	while (!atomic_load(&w->stopping)) {
-		struct message *m = d_list_first(&w->queue, struct message, link);
+		struct s3_message *m = d_list_first(&w->queue, struct s3_message, link);
 		enum delivery   result;
 
 		if (m == NULL) {
@@ -172,27 +176,50 @@ s3_webhooks_have(struct s3_webhooks *hooks, const char *name, const char *bucket
 	return false;
 }
 
-void
-s3_webhooks_post(struct s3_webhooks *hooks, const char *name, char *message)
+struct s3_message *
+s3_message_create(const char *bucket, const char *webhook, const char *text)
+{
+	struct s3_message *m = malloc(sizeof(*m) + strlen(text) + strlen(bucket) + strlen(webhook) + 3);
+	char              *end;
+
+	if (m == NULL)
+		return NULL;
+	m->number = 0;
+	m->bucket = end = stpcpy(m->text, text) + 1;
+	m->webhook = end = stpcpy(end, bucket) + 1;
+	memcpy(end, webhook, strlen(webhook) + 1);
+	return m;
+}
+
+bool
+s3_webhooks_have_room(struct s3_webhooks *hooks, const char *name)
 {
 	struct webhook *w = find_webhook(hooks, name);
-	struct message *m = message == NULL ? NULL : malloc(sizeof(*m));
+	bool            has_room;
+
+	pthread_mutex_lock(&w->lock);
+	has_room = w->queue_bytes <= QUEUE_MAX_BYTES / 2;
+	pthread_mutex_unlock(&w->lock);
+	return has_room;
+}
+
+void
+s3_webhooks_post(struct s3_webhooks *hooks, struct s3_message *m)
+{
+	struct webhook *w = find_webhook(hooks, m->webhook);
 
 	D_ASSERT(w != NULL);
 	pthread_mutex_lock(&w->lock);
-	if (m != NULL && w->queue_bytes + strlen(message) <= QUEUE_MAX_BYTES) {
-		m->text = message;
+	if (w->queue_bytes + strlen(m->text) <= QUEUE_MAX_BYTES) {
 		d_list_add_tail(&m->link, &w->queue);
-		w->queue_bytes += strlen(message);
+		w->queue_bytes += strlen(m->text);
 		if (w->counts.queued_nr++ == 0)
 			pthread_cond_signal(&w->changed);
 	} else {
 		if (!w->overflowing)
-			fprintf(stderr, "daos_s3: webhook %s: its queue is full, so new events are dropped\n", name);
+			fprintf(stderr, "daos_s3: webhook %s: its queue is full, so new events are dropped\n", m->webhook);
 		w->overflowing = true;
-		w->counts.dropped_nr++;
-		free(message);
-		free(m);
+		finish_message(w, m, false);
 	}
 	pthread_mutex_unlock(&w->lock);
 }
@@ -336,10 +363,19 @@ s3_webhooks_start(const char *path, struct s3_webhooks **ret_hooks, char *why, s
 	return true;
 }
 
+void
+s3_webhooks_on_finish(struct s3_webhooks *hooks, s3_message_finish_t finish, void *arg)
+{
+	for (size_t i = 0; hooks != NULL && i < hooks->nr; i++) {
+		hooks->all[i].finish = finish;
+		hooks->all[i].finish_arg = arg;
+	}
+}
+
 static void
 stop_webhook(struct webhook *w)
 {
-	struct message *m, *next;
+	struct s3_message *m, *next;
 
 	pthread_mutex_lock(&w->lock);
 	atomic_store(&w->stopping, true);
@@ -348,10 +384,10 @@ stop_webhook(struct webhook *w)
 	if (w->thread != NULL)
 		plat_thread_join(w->thread);
 	if (w->counts.queued_nr > 0)
-		fprintf(stderr, "daos_s3: webhook %s: %" PRIu64 " event(s) were not delivered\n", w->counts.name,
-			w->counts.queued_nr);
+		fprintf(stderr, "daos_s3: webhook %s: %" PRIu64 " event(s) were not delivered, and stay in the pool\n",
+			w->counts.name, w->counts.queued_nr);
 	d_list_for_each_safe(m, next, &w->queue, link)
-		remove_message(w, m, false);
+		free(m);
 	curl_easy_cleanup(w->curl);
 	curl_slist_free_all(w->headers);
 	pthread_cond_destroy(&w->changed);

@@ -4,16 +4,30 @@
  * calls: a bucket names a webhook, never an address, and the gateway follows no redirect.
  *
  * Each webhook has a queue in memory and a thread. The thread posts the oldest message until the webhook accepts it, so messages
- * arrive in order, and possibly twice. A message is dropped if the queue is full, if the webhook calls it invalid, or if the
- * gateway stops first.
+ * arrive in order, and possibly twice. A message is dropped if the queue is full, or if the webhook calls it invalid.
+ * s3_outbox.h keeps the queued messages across a stop or a crash.
  *
  * All functions accept NULL for @hooks, which has no webhooks.
  */
 #pragma once
 
+#include "base/list.h"
 #include "base/util.h"
 
 struct s3_webhooks;
+
+struct s3_message {
+	d_list_t    link;
+	uint64_t    number; /**< in the outbox of its bucket; 0: it is not stored */
+	const char *bucket, *webhook;
+	char        text[];
+};
+
+/** Copies the strings; free(). NULL: there is no memory */
+struct s3_message *s3_message_create(const char *bucket, const char *webhook, const char *text);
+
+/** A stored message was delivered or dropped. This must not block, or call a function of this file. */
+typedef void (*s3_message_finish_t)(void *arg, const char *bucket, uint64_t number);
 
 struct s3_webhook_counts {
 	const char *name;
@@ -22,12 +36,16 @@ struct s3_webhook_counts {
 
 /** Reads the file @path: {"NAME": {"url": ..., "token": ..., "buckets": [...]}}. false: @why says what is wrong. */
 bool s3_webhooks_start(const char *path, struct s3_webhooks **ret_hooks, char *why, size_t why_bytes) MUST_CHECK;
-/** Drops the messages that are still queued, and logs their number. */
+/** Must precede the first message. */
+void s3_webhooks_on_finish(struct s3_webhooks *hooks, s3_message_finish_t finish, void *arg);
+/** Logs the number of messages that are still queued. They do not count as finished. */
 void s3_webhooks_stop(struct s3_webhooks *hooks);
 /** Is there a webhook @name that @bucket may use? */
 bool s3_webhooks_have(struct s3_webhooks *hooks, const char *name, const char *bucket);
-/** Queues @message and takes it; NULL counts as a dropped one. It never blocks. The webhook must exist. */
-void s3_webhooks_post(struct s3_webhooks *hooks, const char *name, char *message);
+/** Is the queue of that webhook at most half full? The other half is for the events of new requests. */
+bool s3_webhooks_have_room(struct s3_webhooks *hooks, const char *name);
+/** Queues @m and takes it. It never blocks. The webhook must exist. */
+void s3_webhooks_post(struct s3_webhooks *hooks, struct s3_message *m);
 /** Are all queues empty? */
 bool s3_webhooks_are_idle(struct s3_webhooks *hooks);
 /** false: there are no more than @index webhooks. */

@@ -139,6 +139,22 @@ rules_of(const char *data, size_t size)
 }
 
 static void
+read_stored_event(const char *data, size_t size, const char *valid_message)
+{
+	char *stored = s3_event_pack("hook", valid_message), *webhook, *message;
+
+	(void)!s3_event_unpack(data, size, "b", &webhook, &message);
+	free(webhook);
+	free(message);
+	if (!s3_event_unpack(stored, strlen(stored), "b", &webhook, &message) || strcmp(webhook, "hook") != 0 ||
+	    strcmp(message, valid_message) != 0)
+		abort();
+	free(webhook);
+	free(message);
+	free(stored);
+}
+
+static void
 read_notification(const char *data, size_t size, const char *text)
 {
 	const struct s3_event event = {"s3:ObjectCreated:Put", text, NULL, "0", 1, "b", "u", "u", "::1", "1"};
@@ -151,6 +167,7 @@ read_notification(const char *data, size_t size, const char *text)
 	if (message == NULL || (rules != NULL && !json_equal(rules, again)))
 		abort();
 	(void)s3_event_webhook(json_array_get(rules, 0), &event);
+	read_stored_event(data, size, message);
 	free(message);
 	json_decref(rules);
 	json_decref(again);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects of the S3 gateway (docs/reference/known-defects.md)."""
-import base64, concurrent.futures, contextlib, hashlib, json, os, re, signal, threading
+import base64, concurrent.futures, contextlib, hashlib, json, os, re, shutil, signal, threading
 import pytest
 import cluster
 from cluster import Cluster, expect_right, store
@@ -10,8 +10,6 @@ from test_full_metadata import fill
 from test_s3 import Gateway
 from test_s3_serving import Receiver
 
-DEFAULT_RETENTION = (b'<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>'
-                     b'<Mode>COMPLIANCE</Mode><Days>30</Days></DefaultRetention></Rule></ObjectLockConfiguration>')
 DEFAULT_ENCRYPTION = (b'<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256'
                       b'</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>')
 
@@ -92,17 +90,6 @@ def test_other_bytes_have_another_etag(c, ann):
     expect_right(reply.body[:4] == bytes(4) or reply.headers['ETag'] != etag, 'the edited object has its old ETag')
 
 
-@pytest.mark.known_defect('rollback-removes-locked-versions')
-def test_a_locked_version_outlasts_a_rollback(c, ann):
-    ann.make_bucket('records', versions=True)
-    ann.must('PUT', '/records', DEFAULT_RETENTION, **{'object-lock': ''})
-    c.daos('cont', 'create-snap', 'tank', 'records', '--snap', 'earlier', check=True)
-    locked = put_version(ann, '/records/key', b'locked')
-    c.daos('cont', 'rollback', 'tank', 'records', '--snap', 'earlier', '--evict')
-    with mounted(c, 'records') as mnt:
-        expect_right((mnt / 'key').exists(), f'the locked version {locked} is gone')
-
-
 @pytest.mark.known_defect('mount-skips-encryption')
 def test_a_bucket_with_default_encryption_takes_no_plaintext(c, ann):
     ann.make_bucket('private')
@@ -113,14 +100,39 @@ def test_a_bucket_with_default_encryption_takes_no_plaintext(c, ann):
     expect_right(reply.status == 404 or 'x-amz-server-side-encryption' in reply.headers, 'the object is not encrypted')
 
 
-@pytest.mark.known_defect('etag-reveals-the-plaintext')
+def customer_key():
+    key, header = bytes(range(32)), 'x-amz-server-side-encryption-customer'
+    return {f'{header}-algorithm': 'AES256', f'{header}-key': base64.b64encode(key).decode(),
+            f'{header}-key-md5': base64.b64encode(hashlib.md5(key).digest()).decode()}
+
+
 def test_the_etag_of_an_object_with_a_customer_key_confirms_no_guess(ann):
-    key, header = os.urandom(32), 'x-amz-server-side-encryption-customer'
-    ann.make_bucket('salaries')
-    headers = {f'{header}-algorithm': 'AES256', f'{header}-key': base64.b64encode(key).decode(),
-               f'{header}-key-md5': base64.b64encode(hashlib.md5(key).digest()).decode()}
-    reply = ann.must('PUT', '/salaries/key', b'50000', headers)
-    expect_right(hashlib.md5(b'50000').hexdigest() not in reply.headers['ETag'], 'the ETag is the MD5 of the plaintext')
+    key, md5 = customer_key(), hashlib.md5(b'50000')
+    ann.make_bucket('salaries', versions=True)
+    ann.must('PUT', '/salaries/plain', b'50000')
+    put = ann.must('PUT', '/salaries/put', b'50000', {**key, 'Content-MD5': base64.b64encode(md5.digest()).decode()})
+    ann.must('PUT', '/salaries/copy', b'', {**key, 'x-amz-copy-source': '/salaries/plain'})
+    for name, body, source in ('parts', b'50000', {}), ('copied-parts', b'', {'x-amz-copy-source': '/salaries/plain'}):
+        upload = re.search('<UploadId>(.*?)<', ann.must('POST', f'/salaries/{name}', b'', key, uploads='').body.decode())[1]
+        ann.must('PUT', f'/salaries/{name}', body, {**key, **source}, partNumber='1', uploadId=upload)
+        etag = re.search('<ETag>&quot;(.*?)&', ann.must('GET', f'/salaries/{name}', uploadId=upload).body.decode())[1]
+        assert etag != md5.hexdigest()
+        ann.must('POST', f'/salaries/{name}', part_list({1: etag}), uploadId=upload)
+    listing = ann.must('GET', '/salaries').body.decode()
+    assert listing.count(md5.hexdigest()) == 1 and hashlib.md5(md5.digest()).hexdigest() not in listing
+    for name in 'put', 'copy', 'parts', 'copied-parts':
+        assert ann.must('GET', f'/salaries/{name}', b'', key).body == b'50000'
+    ann.must('GET', '/salaries/put', b'', {**key, 'If-Match': put.headers['ETag']}, versionId=put.headers['x-amz-version-id'])
+    assert ann.send('PUT', '/salaries/put', b'60000', {**key, 'Content-MD5': base64.b64encode(md5.digest()).decode()}).status == 400
+
+
+@pytest.mark.known_defect('checksums-reveal-the-plaintext')
+def test_the_file_of_an_encrypted_object_confirms_no_guess(c, ann):
+    checksum = base64.b64encode(hashlib.sha256(b'50000').digest())
+    ann.make_bucket('wages')
+    ann.must('PUT', '/wages/key', b'50000', {**customer_key(), 'x-amz-checksum-sha256': checksum.decode()})
+    with mounted(c, 'wages') as mnt:
+        expect_right(checksum not in os.getxattr(mnt / 'key', 'user.s3'), 'the file has the checksum of the plaintext')
 
 
 # ---- rights ----
@@ -167,23 +179,31 @@ def test_a_condition_on_tags_holds_for_the_null_version_that_gives_way(ann):
     assert ann.must('GET', '/held/key', versionId='null').body == b'held'
 
 
-def complete_over_a_final_object(ann, bucket, condition):
-    """Returns what the key holds after an upload that began while it was free."""
+KEEPS_FINAL = {'StringNotEquals': {'s3:RequestObjectTag/state': 'final'}}
+UNENCRYPTED = {'Null': {'s3:x-amz-server-side-encryption': 'true'}}
+
+
+@pytest.mark.parametrize('action, condition, headers, is_denied', [
+    ('s3:PutObject', {}, {}, True),
+    ('s3:PutObject', KEEPS_FINAL, {}, True),
+    ('s3:PutObject', KEEPS_FINAL, {'x-amz-tagging': 'state=final'}, False),
+    ('s3:PutObject', UNENCRYPTED, {}, True),
+    ('s3:PutObject', UNENCRYPTED, {'x-amz-server-side-encryption': 'AES256'}, False),
+    ('s3:PutObjectTagging', {}, {'x-amz-tagging': 'state=draft'}, True),
+    ('s3:PutObjectTagging', {}, {}, False),
+    ('s3:PutObjectAcl', {}, {'x-amz-acl': 'public-read'}, True),
+])
+def test_a_deny_on_old_tags_holds_when_an_upload_is_completed(ann, action, condition, headers, is_denied):
+    bucket = f'final-{os.urandom(4).hex()}'
     ann.make_bucket(bucket)
-    set_policy(ann, bucket, {'Effect': 'Deny', 'Action': 's3:PutObject',
+    set_policy(ann, bucket, {'Effect': 'Deny', 'Action': action,
                              'Condition': {'StringEquals': {'s3:ExistingObjectTag/state': 'final'}, **condition}})
-    upload = re.search('<UploadId>(.*?)<', ann.must('POST', f'/{bucket}/key', uploads='').body.decode())[1]
+    upload = re.search('<UploadId>(.*?)<', ann.must('POST', f'/{bucket}/key', b'', headers, uploads='').body.decode())[1]
     etag = ann.must('PUT', f'/{bucket}/key', b'draft', partNumber='1', uploadId=upload).headers['ETag']
     ann.must('PUT', f'/{bucket}/key', b'final', {'x-amz-tagging': 'state=final'})
-    ann.send('POST', f'/{bucket}/key', part_list({1: etag}), uploadId=upload)
-    return ann.must('GET', f'/{bucket}/key').body
-
-
-@pytest.mark.known_defect('upload-evades-a-combined-deny')
-def test_a_deny_on_old_and_new_tags_holds_for_a_multipart_upload(ann):
-    assert complete_over_a_final_object(ann, 'simple', {}) == b'final'
-    combined = {'StringNotEquals': {'s3:RequestObjectTag/state': 'final'}}
-    expect_right(complete_over_a_final_object(ann, 'combined', combined) == b'final', 'the upload has replaced the object')
+    # The headers of the completion do not describe the object.
+    reply = ann.send('POST', f'/{bucket}/key', part_list({1: etag}), {'x-amz-tagging': 'state=final'}, uploadId=upload)
+    assert (reply.status, ann.must('GET', f'/{bucket}/key').body) == ((403, b'final') if is_denied else (200, b'draft'))
 
 
 def test_a_condition_on_tags_holds_for_the_object_that_is_deleted(ann, bob):
@@ -261,29 +281,45 @@ def test_a_deny_with_a_leading_wildcard_applies_to_a_renamed_bucket(c, ann):
 
 # ---- several gateways ----
 
-@pytest.mark.known_defect('events-are-lost')
-def test_an_event_survives_its_gateway(c, connect):
-    rules = (b'<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::index</Queue><Event>s3:ObjectCreated:*</Event>'
+@pytest.mark.known_defect('full-pool-stores-no-event')
+def test_the_event_of_a_deletion_in_a_full_pool_survives_its_gateway():
+    rules = (b'<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::index</Queue><Event>s3:ObjectRemoved:*</Event>'
              b'</QueueConfiguration></NotificationConfiguration>')
-    with Receiver() as receiver, contextlib.ExitStack() as stack:
+    with Cluster(targets=1) as c, Receiver() as receiver, contextlib.ExitStack() as stack:
+        def start(name):
+            (c.dir / 'webhooks').write_text(json.dumps({'index': {'url': f'{receiver.url}/{name}'}}))
+            return Gateway(c, '--address', '127.0.0.1', '--webhooks', c.dir / 'webhooks', name=name)
+
+        def next_key(name):
+            while (call := receiver.calls.get(timeout=120))[1] != f'/{name}':
+                pass
+            return call[3]['s3']['object']['key']
         stack.callback(receiver.shutdown)
-        (c.dir / 'webhooks').write_text(json.dumps({'index': {'url': receiver.url}}))
-        options = '--address', '127.0.0.1', '--webhooks', c.dir / 'webhooks'
-        s3, receiver.status = connect(c.keys['ann'], Gateway(c, *options, name='web-killed')), 503
-        s3.make_bucket('watched')
-        s3.must('PUT', '/watched', rules, notification='')
-        s3.must('PUT', '/watched/first', b'x')
-        c.stop('web-killed', signal.SIGKILL)
+        c.up().dmg('pool', 'create', 'tank', '--scm-size', '16MiB', check=True)
+        gateway, receiver.status = start('killed'), 503
+        s3 = stack.enter_context(contextlib.closing(Connection(gateway.url, gateway.user('ann'))))
+        s3.make_bucket('full')
+        s3.must('PUT', '/full', rules, notification='')
+        for key in 'first', 'second':
+            s3.must('PUT', f'/full/{key}', b'')
+        c.cont('tank', 'filler')
+        mnt = c.mount('tank', 'filler', '--disable-caching')
+        fill(mnt / 'large')
+        for nr in range(10000):
+            if outcome((mnt / str(nr)).touch) is not None:
+                break
+        s3.http.close()  # filling the pool can take longer than the gateway keeps an idle connection
+        s3.http.connect()
+        s3.must('DELETE', '/full/first')
+        assert next_key('killed') == 'first'
+        shutil.rmtree(mnt / 'large')
+        cluster.wait_until('the pool has space', lambda: s3.send('PUT', '/full/probe', bytes(10000)).status == 200)
+        s3.must('DELETE', '/full/second')
+        c.stop('killed', signal.SIGKILL)
         receiver.status = 200
-        (c.dir / 'webhooks').write_text(json.dumps({'index': {'url': f'{receiver.url}/next'}}))
-        connect(c.keys['ann'], Gateway(c, *options, name='web-next')).must('PUT', '/watched/second', b'x')
-        stack.callback(c.stop, 'web-next')
-        delivered = []
-        while 'second' not in delivered:  # events arrive in their order
-            _, path, _, record = receiver.calls.get(timeout=120)
-            if path == '/next':
-                delivered.append(record['s3']['object']['key'])
-        expect_right('first' in delivered, 'the event of an acknowledged upload is lost')
+        start('next')
+        stack.callback(c.stop, 'next')
+        expect_right(next_key('next') == 'first', 'the event of an acknowledged deletion is lost')
 
 
 def test_two_gateways_change_different_settings_in_a_full_pool():

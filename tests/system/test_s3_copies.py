@@ -212,6 +212,34 @@ def test_a_rollback_does_not_turn_object_lock_off(site):
     assert site.send('DELETE', f'/{b}/k', versionId=site.put(b, 'k', headers=RETAINED)).status == 403
 
 
+def test_a_rollback_takes_no_lock_from_a_version(site):
+    def refusal(snap, *options):
+        return site.c.daos('cont', 'rollback', 'tank', b, '--snap', snap, *options).err
+
+    def hold(status):
+        site.must('PUT', f'/{b}/plain', f'<LegalHold><Status>{status}</Status></LegalHold>'.encode(), **{'legal-hold': ''})
+    b = site.bucket(versions=True)
+    site.must('PUT', f'/{b}', LOCK, **{'object-lock': ''})
+    site.put(b, 'plain')
+    snapshot(site, b, 'before')
+    locked = site.put(b, 'new/folder/k', b'locked', headers=RETAINED)
+    assert 'protects the version /new/folder/k' in refusal('before', '--evict')
+    snapshot(site, b, 'after')
+    site.must('PUT', f'/{b}/new/folder/k', b'<Tagging><TagSet/></Tagging>', tagging='')
+    hold('ON')
+    assert 'protects the version /plain' in refusal('after')
+    hold('OFF')
+    site.c.daos('cont', 'rollback', 'tank', b, '--snap', 'after', '--evict', check=True)
+    wait_until('the bucket is open again', lambda: site.send('GET', f'/{b}').status == 200)
+    site.put(b, 'new/folder/k', b'unlocked')
+    assert 'protects the version /.daos_s3/versions/new/folder/k/@' in refusal('before', '--evict')
+    wait_until('the gateway has closed the bucket', lambda: 'it is in use' not in refusal('after'))
+    wait_until('the bucket is open again', lambda: site.send('GET', f'/{b}').status == 200)
+    current = site.must('GET', f'/{b}/new/folder/k')
+    assert (current.body, current.headers['x-amz-version-id']) == (b'locked', locked)
+    assert 'diff-' not in site.c.daos('cont', 'list-snaps', 'tank', b, check=True).out
+
+
 def test_an_undo_does_not_break_versions(site):
     b = site.bucket('untouched/k', versions=True)
     first = site.put(b, 'folder/k', b'one')

@@ -305,6 +305,62 @@ def test_events_wait_for_a_webhook_that_fails(c, receiver):
         assert g.process.wait(60) == 0
 
 
+def start_with_webhooks(c, name, *options):
+    return Gateway(c, '--address', '127.0.0.1', '--webhooks', c.dir / 'webhooks.json', *options, name=name)
+
+
+def next_change(receiver):
+    event = receiver.next_event()
+    return event['eventName'], event['s3']['bucket']['name'], event['s3']['object']['key']
+
+
+def test_events_outlast_their_gateway(c, receiver):
+    g, b = Served(c, 'crashed', '--webhooks', c.dir / 'webhooks.json'), {'Bucket': 'crashed'}
+    notify(g)
+    receiver.status = 503
+    keys = [f'in/{n}' for n in range(40)]
+    for key in keys:
+        g.put(key)
+    assert code(lambda: g.put('in/refused', ContentMD5='A' * 22 + '==')) == 'BadDigest'
+    g.k.call('put_object_tagging', **b, Key='in/1', Tagging={'TagSet': []})
+    g.k.call('delete_object', **b, Key='in/2')
+    c.stop('crashed', signal.SIGKILL)
+    assert 'oid[' not in c.daos('fs', 'check', 'tank', 'crashed', '--flags', 'print,remove', check=True).out
+    start_with_webhooks(c, 'impatient', '--stop-timeout', 0)
+    receiver.calls = queue.Queue()
+    receiver.calls.get(timeout=60)
+    assert c.stop('impatient') == 0
+
+    receiver.status = 200
+    start_with_webhooks(c, 'restarted')
+    expected = [('ObjectCreated:Put', key) for key in keys] + [('ObjectTagging:Put', 'in/1'), ('ObjectRemoved:Delete', 'in/2')]
+    assert [next_change(receiver) for _ in expected] == [(name, 'crashed', key) for name, key in expected]
+    assert c.stop('restarted') == 0
+
+    # Stored events arrive in their order, so a delivered one that was still stored would come before this one.
+    receiver.status = 503
+    again = start_with_webhooks(c, 'crashed-again').boto('deputy', '--admin')
+    again.call('put_object', **b, Key='in/last', Body=b'x')
+    c.stop('crashed-again', signal.SIGKILL)
+    c.daos('cont', 'set-prop', 'tank', 'crashed', 'label:renamed', check=True)
+    receiver.status = 200
+    start_with_webhooks(c, 'last')
+    assert next_change(receiver) == ('ObjectCreated:Put', 'renamed', 'in/last')
+    assert c.stop('last') == 0
+
+
+def test_a_running_gateway_takes_over_the_events_of_a_dead_one(c, receiver):
+    start_with_webhooks(c, 'survivor', '--lifecycle-interval', 1)
+    g = Served(c, 'dead', '--webhooks', c.dir / 'webhooks.json')
+    notify(g)
+    receiver.status = 503
+    g.put('in/orphan')
+    c.stop('dead', signal.SIGKILL)
+    receiver.status = 200
+    assert next_change(receiver) == ('ObjectCreated:Put', 'dead', 'in/orphan')
+    assert c.stop('survivor') == 0
+
+
 @pytest.mark.parametrize('text, words', [('{', 'expected'), ('{"a": {"url": "example"}}', 'begins with http'),
                                          ('{"a": {"url": "http://localhost", "bucket": []}}', 'optionally')])
 def test_a_wrong_file_of_webhooks_stops_the_start(c, text, words):

@@ -3,11 +3,15 @@
 #include <daos/dfs_lib_int.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "base/errno_map.h"
 #include "container/cont_client_eviction.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_copy_s3.h"
+#include "control/daos/daos_locked_versions.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
 #include "object/session/obj_read_lease_step.h"
@@ -22,7 +26,7 @@ refusal_text(int err)
 	case -DER_NONEXIST:
 		return "that state is no longer kept";
 	case -DER_NO_PERM:
-		return "you need the permission to write to it, and for --evict you must be its owner";
+		return "you need the permission to write to it, and for --evict or a bucket with object lock you must be its owner";
 	case -DER_NOTSUPPORTED:
 		return "an engine of the pool runs an earlier release. Finish the upgrade first";
 	case -DER_OVERFLOW:
@@ -45,17 +49,17 @@ report_failure(struct cli *cli, int err)
 			s->cont, d_errdesc(err), d_errstr(err));
 }
 
-/** The exclusive handle keeps the evicted clients from opening the container again before the rollback. */
+/** The exclusive handle keeps other clients from opening the container before the rollback. */
 static int
-evict_others(struct daos_cli *s)
+open_exclusively(struct daos_cli *s, bool evicts)
 {
-	unsigned flags = DAOS_COO_EX | DAOS_COO_EVICT_ALL | DAOS_COO_FORCE;
+	unsigned flags = DAOS_COO_EX | DAOS_COO_FORCE | (evicts ? DAOS_COO_EVICT_ALL : 0);
 	int      err = daos_cont_close(s->coh, NULL);
 
 	if (err != 0)
 		return err;
 	s->coh = DAOS_HDL_INVAL;
-	err = daos_cont_open(s->poh, s->cont, flags | CONT_OPEN_FOR_ROLLBACK, &s->coh, NULL, NULL);
+	err = daos_cont_open(s->poh, s->cont, flags | (evicts ? CONT_OPEN_FOR_ROLLBACK : 0), &s->coh, NULL, NULL);
 	return err != -DER_INVAL ? err : daos_cont_open(s->poh, s->cont, flags, &s->coh, NULL, NULL);
 }
 
@@ -75,15 +79,41 @@ is_locked_at(const struct daos_cli *s, daos_epoch_t epoch, bool if_unknown)
 	return is_locked;
 }
 
-/** Object lock is a part of the data. A state from before it has none of the locked versions either. */
 static bool
-would_end_object_lock(const struct daos_cli *s, daos_epoch_t epoch)
+has_object_lock(const struct daos_cli *s)
 {
 	const char *name = BUCKET_ATTR;
 	size_t      bytes = 0;
 
-	return daos_cont_get_attr(s->coh, 1, &name, NULL, &bytes, NULL) == 0 && is_locked_at(s, 0, false) &&
-	       !is_locked_at(s, epoch, true);
+	return daos_cont_get_attr(s->coh, 1, &name, NULL, &bytes, NULL) == 0 && is_locked_at(s, 0, false);
+}
+
+/** Object lock is a part of the data, so a rollback could take it from the bucket or from a version. */
+static int
+check_locks_stay(struct cli *cli, daos_epoch_t epoch)
+{
+	struct daos_cli *s = cli->data;
+	char            *path;
+	int              rc;
+
+	if (!is_locked_at(s, epoch, true))
+		return cli_fail(cli, CLI_FAILED, -DER_NO_PERM,
+				"container %s was not rolled back: it is an S3 bucket with object lock, and had no lock then. "
+				"Choose a later state, or read that one with `dfuse --snap`",
+				s->cont);
+	rc = locked_versions_find_newer(s->poh, s->coh, epoch, &path);
+	if (rc != 0)
+		return cli_fail(cli, CLI_FAILED, daos_errno2der(rc),
+				"container %s was not rolled back: it is an S3 bucket with object lock, and its changes since that "
+				"state cannot be listed: %s. `daos filesystem diff` tells more",
+				s->cont, strerror(rc));
+	if (path != NULL)
+		rc = cli_fail(cli, CLI_FAILED, -DER_NO_PERM,
+			      "container %s was not rolled back: object lock protects the version %s, which was stored or locked "
+			      "after that state. Choose a later state, or read that one with `dfuse --snap`",
+			      s->cont, path);
+	free(path);
+	return rc;
 }
 
 static bool
@@ -110,20 +140,20 @@ roll_back(struct cli *cli, daos_epoch_t epoch)
 	struct cont_unfinished_df mark;
 	bool                      evicts_users = cli_has(cli, "evict") && has_other_users(s);
 	uint64_t                  evicted_ns;
-	int                       err = unfinished_read(s->coh, &mark);
+	bool                      is_locked = has_object_lock(s);
+	int                       rc, err = unfinished_read(s->coh, &mark);
 
 	if (err != 0 && err != -DER_DF_INVAL)
 		return daos_cli_error(cli, "attribute " CONT_ATTR_UNFINISHED " of container", s->cont, err);
 	if (err != 0 || (mark.kind != CONT_FINISHED && mark.kind != CONT_UNFINISHED_ROLLBACK))
 		return unfinished_explain(cli, s->poh, s->pool, s->cont);
-	if (would_end_object_lock(s, epoch))
-		return cli_fail(cli, CLI_FAILED, -DER_NO_PERM,
-				"container %s was not rolled back: it is an S3 bucket with object lock, and had no lock then. "
-				"Choose a later state, or read that one with `dfuse --snap`",
-				s->cont);
-	if (cli_has(cli, "evict"))
-		err = evict_others(s);
+	if (is_locked && (rc = check_locks_stay(cli, epoch)) != CLI_OK) /* A refusal should evict nobody. */
+		return rc;
+	if (cli_has(cli, "evict") || is_locked)
+		err = open_exclusively(s, cli_has(cli, "evict"));
 	evicted_ns = plat_boot_ns();
+	if (err == 0 && is_locked && (rc = check_locks_stay(cli, epoch)) != CLI_OK) /* A gateway may have stored more. */
+		return rc;
 	if (err == 0)
 		err = daos_cont_rollback(s->coh, epoch, NULL);
 	if (err == 0 && mark.kind != CONT_FINISHED)

@@ -11,7 +11,7 @@ executable('daos', 'daos_main.c', 'daos_pool_cmd.c', 'daos_cont_cmd.c', 'daos_co
   'daos_attr.c', 'daos_attr_cmd.c', 'daos_obj_copy.c', 'daos_object_cmd.c', 'daos_objects_cmd.c', 'daos_kv_cmd.c', 'daos_reach.c', 'daos_snap_cmd.c', 'daos_system_cmd.c',
   'daos_backup.c', 'daos_settings.c', 'daos_backup_cmd.c', 'daos_like.c', 'daos_restore.c', 'daos_store.c', 'daos_stream.c', 'daos_times.c',
   'daos_damage_cmd.c', '../../client/client_reader.c', '../../placement/pl_shape.c',
-  'daos_history_text.c', 'daos_rollback_cmd.c', 'daos_unfinished.c',
+  'daos_history_text.c', 'daos_locked_versions.c', 'daos_rollback_cmd.c', 'daos_unfinished.c',
   'daos_autotest.c', 'daos_capture.c', 'daos_clients_cmd.c', 'daos_clone_cmd.c', 'daos_cont_use_cmd.c', 'daos_copy.c', 'daos_copy_cmd.c', 'daos_fault_cmd.c', 'daos_fs_cmd.c', 'daos_fs_table.c', 'daos_health_cmd.c', 'daos_mount_cmd.c', 'daos_place.c', 'daos_quota_cmd.c', 'daos_table.c', 'daos_target_cmd.c',
   'daos_diff_cmd.c', 'daos_path_text.c', 'daos_copy_s3.c',
   include_directories: inc, install: true, install_rpath: program_rpath,

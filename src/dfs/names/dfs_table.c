@@ -45,8 +45,10 @@ dfs_row_close(struct dfs_row *row)
 bool
 dfs_oid_is_table(daos_obj_id_t oid)
 {
-	return oid.lo == 0 &&
-	       ((uint32_t)oid.hi - DFS_OID_HI_TABLE < DFS_TABLE_NR || (uint32_t)oid.hi - DFS_OID_HI_ORPHANS < DFS_ORPHAN_PART_NR);
+	uint32_t hi = (uint32_t)oid.hi;
+
+	return oid.lo == 0 && (hi - DFS_OID_HI_TABLE < DFS_TABLE_NR || hi - DFS_OID_HI_ORPHANS < DFS_ORPHAN_PART_NR ||
+			       hi - DFS_OID_HI_OUTBOX < DFS_OUTBOX_PART_NR);
 }
 
 struct row_io {
