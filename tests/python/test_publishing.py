@@ -10,6 +10,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import weakref
 import fsspec
 import pytest
 import pydaos.torch
@@ -111,6 +112,72 @@ def closed_by_a_dropped_generator(opener):
     left_in_a_dropped_generator(lambda: contextlib.closing(opener()))
 
 
+class Owner:
+    """Like PyArrow's ParquetWriter."""
+
+    def __init__(self, f):
+        self.f = f
+
+    def __del__(self):
+        self.f.close()
+
+
+def left_to_its_owner(opener):
+    owner = Owner(opener())
+    write_and_fail(owner.f)
+
+
+def left_to_its_owner_and_caught(opener):
+    try:
+        left_to_its_owner(opener)
+    except MemoryError:
+        return
+
+
+def left_to_its_owner_and_examined(opener):
+    try:
+        left_to_its_owner(opener)
+    except MemoryError as e:
+        assert not e.args
+
+
+def left_to_a_weak_reference(opener):
+    def owner():
+        pass
+    weakref.finalize(owner, (f := opener()).close)
+    write_and_fail(f)
+
+
+def closed_by_its_owner(opener):
+    owner = Owner(opener())
+    write(owner.f)
+
+
+def closed_by_its_owner_after_catching(opener):
+    owner = Owner(opener())
+    try:
+        write_and_fail(owner.f)
+    except MemoryError as e:
+        assert not e.args
+    owner = None
+
+
+def closed_by_its_owner_while_catching(opener):
+    owner = Owner(opener())
+    try:
+        write_and_fail(owner.f)
+    except MemoryError:
+        owner = None
+
+
+def saved_by_a_finalizer(opener):
+    class Saver:
+        def __del__(self):
+            closed(opener)
+    _ = Saver()
+    raise MemoryError
+
+
 def closed(opener):
     f = opener()
     try:
@@ -151,8 +218,10 @@ def closed_by_a_generator(opener):
 
 
 KEEP_THE_OLD = [never_closed, never_closed_in_a_cycle, fails_in_with, fails_in_closing, fails_before_finally, fails_and_raises_again,
-                fails_in_async_with, fails_before_finally_that_awaits, left_in_a_dropped_generator, closed_by_a_dropped_generator]
-PUBLISH = [closed, closed_after_catching, saved_because_of_an_exception, closed_by_a_generator]
+                fails_in_async_with, fails_before_finally_that_awaits, left_in_a_dropped_generator, closed_by_a_dropped_generator,
+                left_to_its_owner, left_to_its_owner_and_caught, left_to_its_owner_and_examined, left_to_a_weak_reference]
+PUBLISH = [closed, closed_after_catching, saved_because_of_an_exception, closed_by_a_generator, closed_by_its_owner,
+           closed_by_its_owner_after_catching, closed_by_its_owner_while_catching, saved_by_a_finalizer]
 
 
 # From Python 3.12 on, gzip itself complains when it is collected in a cycle, whatever its file is.
@@ -178,7 +247,7 @@ def test_only_a_close_that_is_meant_publishes(daos, folder, kind, caplog):
 def test_a_program_for_an_earlier_release_needs_no_close(daos, folder, kind, monkeypatch):
     for release, stored in (('3', True), ('d558e95', True), ('2', True), ('4', False)):
         monkeypatch.setenv('DAOS_COMPAT', release)
-        for program in (never_closed, fails_before_finally):
+        for program in (never_closed, fails_before_finally, left_to_its_owner):
             path = f'{folder}/{release}-{program.__name__}'
             with contextlib.suppress(MemoryError):
                 program(lambda: WRITERS[kind](daos, path))

@@ -67,25 +67,35 @@ def test_a_file_grows_just_before_its_move_removes_it(c):
     assert 'late' in c.run('/usr/bin/python3', '-c', program, check=True).out
 
 
-@pytest.mark.known_defect('finalizer-closes-python-file')
-def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
-    program = '''if True:
-        import contextlib, fsspec
+def survives_the_finalizer(c, label, call):
+    program = f'''if True:
+        import concurrent.futures, contextlib, fsspec, gc
         fs = fsspec.filesystem('daos')
         class Writer:
             def __del__(self):
                 self.file.close()
         def save():
             writer = Writer()
-            writer.file = fs.open('tank/finalized/f', 'wb')
+            writer.file = fs.open('tank/{label}/f', 'wb')
             writer.file.write(b'half')
             raise MemoryError
-        fs.pipe('tank/finalized/f', b'good')
-        with contextlib.suppress(MemoryError):
-            save()
-        print(fs.cat('tank/finalized/f'))'''
-    c.daos('cont', 'create', 'tank', 'finalized', '--type', 'POSIX', check=True)
-    expect_right('good' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the good file is replaced')
+        fs.pipe('tank/{label}/f', b'good')
+        {call}'''
+    c.daos('cont', 'create', 'tank', label, '--type', 'POSIX', check=True)
+    c.run('/usr/bin/python3', '-c', program)
+    reader = f"import fsspec; print(fsspec.filesystem('daos').cat('tank/{label}/f'))"
+    return 'good' in c.run('/usr/bin/python3', '-c', reader, check=True).out
+
+
+def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
+    assert survives_the_finalizer(c, 'finalized', 'with contextlib.suppress(MemoryError): save()')
+    assert survives_the_finalizer(c, 'uncaught', 'save()')
+
+
+@pytest.mark.known_defect('finalizer-closes-python-file')
+def test_a_kept_exception_leaves_a_half_written_file_to_a_finalizer(c):
+    call = 'with concurrent.futures.ThreadPoolExecutor() as threads: threads.submit(save).exception()\n        gc.collect()'
+    expect_right(survives_the_finalizer(c, 'kept', call), 'the good file is replaced')
 
 
 def test_python_reports_a_link_to_a_directory(c):

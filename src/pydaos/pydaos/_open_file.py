@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 
 from ._driver import Attrs, Buffer, Handle, Stat
-from ._unwinding import exception_given_to_fsspec, handled_exception, is_unwinding, understands_bytecode
+from ._unwinding import exception_given_to_fsspec, handled_exception, is_freeing_exception, is_unwinding, understands_bytecode
 
 Opener = Callable[[], tuple[Handle, Stat]]
 _log = logging.getLogger('pydaos')
@@ -70,6 +70,7 @@ class FileWriter:
         self._failure = OSError(errno.EBADF, 'The file cannot be written: it was discarded, the client has stopped, or another '
                                 'process opened it', name)
         self._older_exception = handled_exception()  # a program may well save its state because of an exception
+        self._is_of_finalizer = is_freeing_exception()  # or in a finalizer
         self.needs_explicit_close = os.environ.get('DAOS_COMPAT') not in _EVERY_CLOSE_PUBLISHED
 
     def _open_handle(self) -> Handle:
@@ -131,6 +132,9 @@ class FileWriter:
         """For close(): discards the file if the call is the clean-up for an exception that has ended its writing."""
         if self.needs_explicit_close and (kind := exception_given_to_fsspec()):
             self._discard_and_tell(f'{kind.__name__} ended its writing')
+            return True
+        if self.needs_explicit_close and not self._is_of_finalizer and is_freeing_exception():
+            self._discard_and_tell('an exception left it to the finalizer of another object')
             return True
         cause = handled_exception()
         if cause is None or cause is self._older_exception or not self.needs_explicit_close:

@@ -34,6 +34,25 @@ def exception_given_to_fsspec() -> type[BaseException] | None:
     return None
 
 
+def is_freeing_exception() -> bool:
+    """Is a finalizer running because an `except` or `with` block has ended, and only its exception had kept the object alive?"""
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and not _frees_exception(frame):
+        frame = frame.f_back
+    return frame is not None
+
+
+def _frees_exception(frame: FrameType) -> bool:
+    """These instructions call nothing but finalizers. `except ... as e` ends with `e = None; del e`."""
+    current = dis.opname[frame.f_code.co_code[frame.f_lasti]]
+    if not current.startswith('STORE_'):
+        return current == 'POP_EXCEPT'
+    code = [instruction for instruction in dis.get_instructions(frame.f_code) if instruction.opname != 'EXTENDED_ARG']
+    now = sum(instruction.offset < frame.f_lasti for instruction in code)
+    around = [instruction.opname for instruction in code[max(now - 2, 0):now + 2]]
+    return around == ['POP_EXCEPT', 'LOAD_CONST', current, current.replace('STORE_', 'DELETE_')]
+
+
 def is_unwinding(exception: BaseException) -> bool:
     """Is the handled `exception` leaving a `with` block, or will its `finally` or `except` block raise on every path?"""
     try:
