@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -21,6 +20,16 @@
 
 #define VERDICT_NR 64
 #define SLOT_NR    1024
+
+#ifndef SYS_listmount
+#define SYS_listmount 458 /* Linux 6.8, as STATX_MNT_ID_UNIQUE */
+#endif
+
+/** The first version of the kernel's struct mnt_id_req, which older headers lack. */
+struct listmount_request {
+	uint32_t bytes, spare;
+	uint64_t mount_id, after_id;
+};
 
 enum verdict { VERDICT_NONE, VERDICT_OTHER, VERDICT_OURS, VERDICT_KIND_NR };
 
@@ -74,46 +83,37 @@ il_dir_is_candidate(int fd, const struct statx *stx)
 	return rc == 0;
 }
 
-/** Then a name in it may stand for something that the engines do not know. */
-static bool
-may_be_mounted_on(int fd)
+/**
+ * A name that something is mounted on stands for what the engines do not know. Nothing announces a new mount to a library that has
+ * no thread and no descriptor, so each lookup asks. Returns what keeps calls on names with the mount; NULL: nothing.
+ */
+static const char *
+inner_mounts_check(uint64_t mount_id)
 {
-	struct statx       stx;
-	unsigned long long above;
-	FILE              *file;
-	char              *line = NULL;
-	size_t             room = 0;
-	bool               found = false;
+	struct listmount_request request = {.bytes = sizeof(request), .mount_id = mount_id};
+	uint64_t                 inner;
+	long                     nr = syscall(SYS_listmount, &request, &inner, 1ul, 0u);
 
-	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_MNT_ID, &stx) != 0)
-		return true;
-	file = fopen("/proc/self/mountinfo", "re");
-	if (file == NULL)
-		return true;
-	while (!found && getline(&line, &room, file) > 0)
-		found = sscanf(line, "%*u %llu", &above) != 1 || above == stx.stx_mnt_id;
-	free(line);
-	fclose(file);
-	return found;
+	if (nr < 0)
+		return "listmount(2) fails";
+	return nr > 0 ? "another file system is mounted inside the mount" : NULL;
 }
 
 /** Returns what keeps calls on names with the mount; NULL: nothing. */
 static const char *
-mount_join(struct mount *m, int fd, const struct dfuse_bypass_dir *where)
+mount_join(struct mount *m, const struct dfuse_bypass_dir *where)
 {
 	struct stat user_ns;
 
 	if (stat("/proc/self/ns/user", &user_ns) != 0 || user_ns.st_ino != where->user_ns)
 		return "dfuse runs in another user namespace";
-	if (may_be_mounted_on(fd))
-		return "another file system is mounted inside the mount";
 	m->marks = il_marks_get(where->marks_id, where->marks_token);
 	return m->marks == NULL ? "dfuse runs in another IPC namespace" : NULL;
 }
 
 /** With the lock held. */
 static const struct dfuse_bypass_marks *
-marks_of(uint64_t mount_id, int fd, const struct dfuse_bypass_dir *where)
+marks_of(uint64_t mount_id, const struct dfuse_bypass_dir *where)
 {
 	struct mount *m = mounts;
 	const char   *why;
@@ -126,7 +126,7 @@ marks_of(uint64_t mount_id, int fd, const struct dfuse_bypass_dir *where)
 			return NULL;
 		*m = (struct mount){.next = mounts, .id = mount_id};
 		mounts = m;
-		why = mount_join(m, fd, where);
+		why = mount_join(m, where);
 		if (why != NULL)
 			il_report_fault("lookups are not intercepted", why);
 	}
@@ -154,7 +154,7 @@ dir_connect(struct il_dir *dir, int fd, struct dfuse_bypass_dir *where)
 	if (dir_ask(fd, DFUSE_IOCTL_BYPASS_DIR, where) != 0 || where->file.magic != DFUSE_BYPASS_MAGIC)
 		return true;
 	pthread_mutex_lock(&lock);
-	dir->marks = marks_of(dir->mount_id, fd, where);
+	dir->marks = marks_of(dir->mount_id, where);
 	pthread_mutex_unlock(&lock);
 	dir->ino_mask = where->ino_mask;
 	dir->was_marked = dir->marks != NULL && where->file.desc_bytes == 0;
@@ -199,7 +199,14 @@ il_dir_get(int fd, const struct statx *stx, bool *ret_marked)
 {
 	struct il_dir **slot = &slots[((stx->stx_ino + stx->stx_mnt_id * 31) * 0x9e3779b97f4a7c15ULL >> 32) % SLOT_NR];
 	struct il_dir  *dir, *old;
+	const char     *why = inner_mounts_check(stx->stx_mnt_id);
 
+	if (why != NULL) {
+		il_report_fault("lookups are not intercepted", why);
+		verdict_set(stx->stx_mnt_id, VERDICT_OTHER);
+		*ret_marked = false;
+		return NULL;
+	}
 	pthread_mutex_lock(&lock);
 	dir = *slot;
 	if (stands_for(dir, stx))

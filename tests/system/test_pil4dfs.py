@@ -149,7 +149,6 @@ def test_a_file_that_is_mounted_on() -> None:
         system().run('umount', used / 'file', check=True)
 
 
-@pytest.mark.known_defect('interception-misses-a-file-mount')
 def test_a_file_that_is_mounted_on_later() -> None:
     made, used = folder('covered-later')
     (system().dir / 'cover').write_text('more than five')
@@ -159,7 +158,7 @@ def test_a_file_that_is_mounted_on_later() -> None:
         subprocess.run(['mount', '--bind', '{system().dir}/cover', 'file'], check=True, env={{**os.environ, 'LD_PRELOAD': ''}})
         print(os.stat('file').st_size)''')
     system().run('umount', used / 'file', check=True)
-    cluster.expect_right(r.out == '14\n', f'the covering file has the size {r.out}')
+    assert r.out == '14\n' and looked_up(r)[-1] == 1, r
 
 
 def test_another_container_in_the_same_place() -> None:
