@@ -7,6 +7,7 @@
 
 #include "console/console_open.h"
 #include "console/console_ops.h"
+#include "dfs/session/dfs_stalled.h"
 
 #define BATCH 64
 
@@ -50,6 +51,12 @@ con_run_snap_list(struct con_req *r)
 	return rc;
 }
 
+static int
+warning_add(void *warnings, const dfs_client_t *client, const char *text)
+{
+	return json_array_append_new(warnings, json_string(text)) == 0 ? 0 : ENOMEM;
+}
+
 /** ?pool&cont, {"name"} */
 int
 con_run_snap_create(struct con_req *r)
@@ -65,6 +72,10 @@ con_run_snap_create(struct con_req *r)
 	if (rc == 0) {
 		rc = daos_cont_create_snap(p.coh, &epoch, (char *)name, NULL);
 		rc = rc == 0 ? 0 : con_fail_der(r, name, rc);
+	}
+	if (rc == 0) {
+		r->out = json_pack("{s:[]}", "warnings");
+		stalled_each(p.coh, warning_add, json_object_get(r->out, "warnings"));
 	}
 	con_close(&p);
 	return rc;

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dfs/session/dfs_stalled.h"
+
 int
 pydaos_fs_moment(struct pydaos_mount *fs, const char *text, struct daos_moment *ret_moment)
 {
@@ -58,4 +60,25 @@ int
 pydaos_diff_close(dfs_diff_t *diff)
 {
 	return dfs_diff_close(diff);
+}
+
+static int
+warning_write(void *out, const dfs_client_t *client, const char *text)
+{
+	return fprintf(out, "%s\n", text) > 0 ? 0 : ENOMEM;
+}
+
+int
+pydaos_fs_stalled(struct pydaos_mount *fs, char **ret_buf, uint64_t *ret_bytes)
+{
+	size_t bytes = 0;
+	FILE  *out = open_memstream(ret_buf, &bytes);
+	int    rc;
+
+	if (out == NULL)
+		return ENOMEM;
+	stalled_each(fs->coh, warning_write, out);
+	rc = fclose(out) == 0 ? 0 : ENOMEM;
+	*ret_bytes = bytes;
+	return rc;
 }

@@ -18,3 +18,5 @@ int pydaos_diff_open(struct pydaos_mount *fs, uint64_t from, int follows, dfs_di
 /** The caller frees *ret_buf, which has the changes, also after an error. */
 int pydaos_diff_next(dfs_diff_t *diff, uint64_t to, char **ret_buf, uint64_t *ret_bytes);
 int pydaos_diff_close(dfs_diff_t *diff);
+/** Gives a line for each client whose files the present state may lack. The caller frees *ret_buf, also after an error. */
+int pydaos_fs_stalled(struct pydaos_mount *fs, char **ret_buf, uint64_t *ret_bytes);

@@ -4,6 +4,7 @@ import concurrent.futures, contextlib, ctypes, errno, fcntl, os, pathlib, random
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
+from test_console import PASSWORD, ConsoleCluster, Visitor
 from wrong_clock import WrongClocks
 
 LEASE_S = 4
@@ -491,21 +492,40 @@ def test_a_snapshot_names_the_mount_whose_closed_files_it_may_lack():
         assert all(f'process {client["pid"]} on host {client["host"]}' in done.err for client in clients), done
         return [(client['pid'], client['host'], client['state']) for client in clients]
 
-    with Cluster() as c:
+    def warnings():
+        """Those of the web console, of Python, and of a list of changes."""
+        status, answer = ann.ask('POST', '/api/snapshots?pool=tank&cont=home', {'name': str(time.time_ns())})
+        assert status == 200, answer
+        program = 'import pydaos; pydaos.diff("tank", "home", "whole")'
+        return [' '.join(answer['warnings']),
+                c.run('/usr/bin/python3', '-c', program, env={'PYTHONPATH': str(cluster.build / 'python')}, check=True).err,
+                c.daos('fs', 'diff', 'tank', 'home', '--from=whole', check=True).err]
+
+    with ConsoleCluster() as c:
         start(c)
+        ann = Visitor(c)
+        assert ann.login(user='ann', password=PASSWORD)[0] == 200
+        c.dmg('pool', 'update-acl', 'tank', '-e', 'A::ann@:rw', check=True)
+        c.daos('cont', 'update-acl', 'tank', 'home', '-e', 'A::ann@:rwt', check=True)
         one, other = without_timer(c), plain(c)
         daemon, host = daemon_of(one), c.daos('-j', 'fs', 'clients', 'tank', 'home').json['response']['clients'][0]['host']
         (other / 'dir').mkdir()  # the recall of a lease keeps the next one of its directory away
         (one / 'dir/early').write_text('text')
         assert named('create-snap', '--snap=whole') == [] and (other / '.snapshots/whole/dir/early').exists()
+        assert warnings() == [''] * 3
         (one / 'closed').write_text('text')
         os.kill(daemon, signal.SIGSTOP)
         try:
             assert named('create-snap') == [(daemon, host, 'silent')]
             assert [client[:2] for client in named('backup', f'--to={c.dir}/backups')] == [(daemon, host)]
+            assert [f'process {daemon} on host {host}' in text for text in warnings()] == [True] * 3
+            c.start('follower', 'daos', 'cont', 'backup', 'tank', 'home', '--follow', '--to=daos://tank/copy', '--interval=1')
+            wait_until('the follower warns', lambda: f'process {daemon} on host {host}' in c.console('follower'))
         finally:
             os.kill(daemon, signal.SIGCONT)
         sync(one)
+        wait_until('the follower is content', lambda: c.console('follower').endswith('the copy follows the source\n'))
+        assert c.console('follower').count(f'process {daemon}') == 1
         # The mount could as well have returned between a snapshot and the question about it.
         assert [client[:2] for client in named('create-snap')] == [(daemon, host)]
 

@@ -2,15 +2,17 @@
 // The snapshots of a container.
 import {el, action, date, say, table} from './dom.js';
 import {post, query, recent, remove} from './api.js';
-import {ask} from './dialog.js';
+import {ask, tell} from './dialog.js';
 
 export async function snapshots(place, again) {
 	const {snapshots: list = [], error} = await recent('/api/snapshots', place).catch(e => ({error: e.message}));
 	const name = snapshot => snapshot.name || `0x${snapshot.epoch}`;
 	const create = () => ask('New snapshot', [{label: 'Name', name: 'name', required: true, autocomplete: 'off'}], 'Create',
 		async values => {
-			await post(`/api/snapshots?${query(place)}`, values);
+			const {warnings} = await post(`/api/snapshots?${query(place)}`, values);
 			say(`Snapshot ${values.name} is taken`);
+			if (warnings.length > 0)
+				tell(`Snapshot ${values.name} may lack files`, ...warnings.map(text => el('p', {}, `Warning: ${text}.`)));
 			again();
 		});
 	const destroy = s => ask(`Destroy snapshot ${name(s)}?`, [el('p', {}, 'This cannot be undone.')], 'Destroy', async () => {

@@ -10,6 +10,7 @@
 #include "base/util.h"
 #include "cli/cli_text.h"
 #include "control/daos/daos_fs_cmd.h"
+#include "dfs/session/dfs_stalled.h"
 
 #define ID_DIGITS 16
 #define SHOWN_NR  3 /* locked files in the table; the JSON has all */
@@ -49,30 +50,19 @@ client_add(void *clients, const dfs_client_t *client)
 	return json_array_append_new(clients, row) == 0 ? 0 : ENOMEM;
 }
 
-static void
-stalled_warn(const json_t *client)
+static int
+stalled_warn(void *clients, const dfs_client_t *client, const char *text)
 {
-	bool has_returned = strcmp(json_string_value(json_object_get(client, "state")), status_names[DFS_CLIENT_ACTIVE]) == 0;
-
-	fprintf(stderr,
-		"Warning: the latest files of process %" JSON_INTEGER_FORMAT " on host %s (%s) may be missing, because %s\n",
-		json_integer_value(json_object_get(client, "pid")), json_string_value(json_object_get(client, "host")),
-		json_string_value(json_object_get(client, "program")),
-		has_returned ? "it could not store them in time. Repeat the command in a minute"
-			     : "it does not respond. Repeat the command when it is back; see `daos filesystem clients`");
+	fprintf(stderr, "Warning: %s\n", text);
+	return client == NULL ? 0 : client_add(clients, client);
 }
 
 json_t *
 fs_warn_of_stalled(daos_handle_t coh)
 {
 	json_t *clients = json_array();
-	int     rc = dfs_clients_list_stalled(coh, client_add, clients);
 
-	if (rc != 0 && rc != ENOTSUP)
-		fprintf(stderr, "Warning: the latest files of a stalled mount may be missing; cannot ask the clients: %s\n",
-			strerror(rc));
-	for (size_t i = 0; i < json_array_size(clients); i++)
-		stalled_warn(json_array_get(clients, i));
+	stalled_each(coh, stalled_warn, clients);
 	if (json_array_size(clients) > 0)
 		return clients;
 	json_decref(clients);

@@ -198,6 +198,8 @@ diff_run(struct cli *cli, daos_epoch_t from, daos_epoch_t to)
 	if (err != 0)
 		return failure_explain(cli, err);
 	rc = follows ? changes_follow(cli, diff, is_interrupted) : step_print(cli, diff, to);
+	if (rc == CLI_OK && !follows && to == DFS_DIFF_NOW)
+		json_decref(fs_warn_of_stalled(s->coh));
 	if (dfs_diff_close(diff) != 0)
 		fprintf(stderr, "daos: a snapshot diff-... of container %s is left; remove it with `daos container destroy-snap`\n",
 			s->cont);

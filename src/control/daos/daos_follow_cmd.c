@@ -17,6 +17,7 @@
 #include "base/errno_map.h"
 #include "base/hlc.h"
 #include "cli/cli_number.h"
+#include "container/cont_session.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_follow_metrics.h"
@@ -28,6 +29,7 @@
 #include "control/daos/daos_settings.h"
 #include "control/daos/daos_table.h"
 #include "control/daos/daos_workers.h"
+#include "dfs/session/dfs_stalled.h"
 
 #define INTERVAL_S  2u
 #define PAUSE_MAX_S 10u
@@ -49,6 +51,7 @@ struct follower {
 	struct link      *link;
 	struct record_buf batch;
 	struct linked     linked; /**< of the present transfer */
+	char              stalled[WHY_BYTES]; /**< the warnings about its snapshot, or "" */
 
 	bool                  gives_up;
 	char                  why[WHY_BYTES], printed[WHY_BYTES];
@@ -340,6 +343,34 @@ check_label(struct follower *f, const json_t *settings)
 }
 
 static int
+stalled_note(void *arg, const dfs_client_t *client)
+{
+	struct follower *f = arg;
+	size_t           used = strlen(f->stalled);
+	char             text[STALLED_TEXT_BYTES];
+
+	if (client->dc_state == DFS_CLIENT_ACTIVE ||
+	    (client->dc_state == DFS_CLIENT_SILENT && client->dc_silent_s < CONT_SESSION_QUIET_NS / NSEC_PER_SEC))
+		return 0;
+	stalled_name(client, text, "it does not respond");
+	snprintf(f->stalled + used, sizeof(f->stalled) - used, "%s%s", used == 0 ? "Warning: " : "; ", text);
+	return 0;
+}
+
+/** dfs_clients_list_stalled() also questions the clients. Every few seconds, that would get each mount fenced that pauses. */
+static void
+find_stalled(struct follower *f)
+{
+	int err;
+
+	f->stalled[0] = '\0';
+	err = dfs_clients_list(f->coh, stalled_note, f);
+	if (err != 0 && err != ENOTSUP)
+		snprintf(f->stalled, sizeof(f->stalled),
+			 "Warning: the latest files of a stalled mount may be missing; cannot list the clients: %s", strerror(err));
+}
+
+static int
 transfer_once(struct follower *f)
 {
 	json_t      *commit, *settings = json_object();
@@ -349,6 +380,8 @@ transfer_once(struct follower *f)
 
 	if (rc == -DER_NOSPACE)
 		rc = fail_with(f, rc, "cannot take a snapshot of the source: its max_snapshot must leave two for the follower");
+	if (rc == 0)
+		find_stalled(f);
 	if (rc == 0) /* after the snapshot, so that the settings cover all its object IDs */
 		rc = settings_read(f->coh, settings, &layout) ?: check_label(f, settings) ?: check_losses(f, epoch);
 	if (rc == 0)
@@ -385,7 +418,7 @@ run_connection(struct follower *f)
 		f->wants_full = false;
 		rc = series_prune(f->coh, f->series, f->metrics.copied_epoch);
 		f->metrics.transfer_nr++;
-		log_line(f, "the copy follows the source", "");
+		log_line(f, f->stalled[0] != '\0' ? f->stalled : "the copy follows the source", "");
 		sleep(f->interval_s);
 	}
 	return rc;

@@ -69,7 +69,10 @@ def diff(pool: str, cont: str, since: str | datetime.datetime, until: str | date
     first, last = _epoch(mount, since), _NOW if until is None else _epoch(mount, until)
     if last != _NOW and last < first:
         raise ValueError(f"'{since}' is later than '{until}'")
-    return list(_unpack(mount.driver.diff_next(mount.driver.diff_open(mount, first, False), last)))
+    packed = mount.driver.diff_next(mount.driver.diff_open(mount, first, False), last)
+    for warning in mount.driver.fs_stalled(mount) if last == _NOW else []:
+        warnings.warn(warning, stacklevel=2)
+    return list(_unpack(packed))
 
 
 def _changes_from(cursor: Handle) -> Generator[Change, None, None]:

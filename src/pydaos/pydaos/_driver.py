@@ -419,6 +419,14 @@ class Driver:
         check(decode(found.message), rc)
         return Moment(found.epoch, decode(found.name), decode(found.message))
 
+    def fs_stalled(self, fs: Handle) -> list[str]:
+        """Returns a warning for each client whose files the present state may lack."""
+        buf, size = c_void_p(), c_uint64()
+        rc = self._call('fs_stalled', fs.value, byref(buf), byref(size))
+        lines = self._take_buffer(buf, size)
+        _check_errno(rc)
+        return decode(lines).splitlines()
+
     def diff_open(self, fs: Handle, epoch: int, follows: bool) -> Handle:
         cursor = c_void_p()
         _check_errno(self._call('diff_open', fs.value, epoch, follows, byref(cursor)))

@@ -93,6 +93,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'fs_remove_if': (_ptr, _str, _u64, POINTER(NativeStat)),
     'fs_rmdir': (_ptr, _str),
     'fs_moment': (_ptr, _str, POINTER(NativeMoment)),
+    'fs_stalled': (_ptr, POINTER(_ptr), POINTER(_u64)),
     'diff_open': (_ptr, _u64, c_int, POINTER(_ptr)),
     'diff_next': (_ptr, _u64, POINTER(_ptr), POINTER(_u64)),
     'diff_close': (_ptr,),
