@@ -193,11 +193,129 @@ def test_a_repair_by_root_keeps_the_owner(c):
     assert {(path.stat().st_uid, path.stat().st_gid) for path in (part, place / 'lock', place / 'latest')} == {(1234, 5678)}
 
 
-@pytest.mark.known_defect('large-damage-ends-a-chain')
+# ---- restore --salvage ----
+
+def tree(top):
+    return {f'/{path.relative_to(top)}': (path.read_bytes(), path.stat().st_mtime_ns) for path in top.rglob('*') if path.is_file()}
+
+
+def salvage(c, place, label, env=None):
+    """Returns the result, {path: kind} of what it has left out, and the files of the new container."""
+    r = c.daos('-j', 'cont', 'restore', 'tank', label, '--from', place, '--salvage', env=env)
+    rows = r.json['response'].get('left_out', [])
+    assert r.rc == bool(rows), r
+    m = c.mount(cont=label, name=label, env=env)
+    files = tree(m)
+    c.umount(m)
+    return r, {row.get('path') or row['object']: row['kind'] for row in rows}, files
+
+
+def ruin(part, text):
+    """Damages the block with `text`, and all of the parity but its checksums."""
+    overwrite(part, part.read_bytes().index(text), b'rot')
+    parity = part.with_name(part.name + '.parity')
+    overwrite(parity, 1000, bytes(parity.stat().st_size - 1000))
+
+
+def padded(text):
+    """No block with `text` has bytes of another file."""
+    return bytes(20_000) + text + bytes(20_000)
+
+
 def test_large_damage_in_one_file_spares_the_others(c):
-    place = chain(c, 'nightly')
-    overwrite(place / '000001/data.000000', 400_000, bytes(200_000))
-    is_noticed = backup(c, 'nightly')['since'] == 0
-    c.daos('cont', 'restore', 'tank', 'morning', '--from', place)
-    has_file = c.daos('fs', 'get-attr', 'tank', 'morning', '--dfs-path', '/2').rc == 0
-    expect_right(is_noticed or has_file, 'a backup that has succeeded restores nothing')
+    place = chain(c, 'nightly', large_mib=2)
+    m = c.mount(cont='nightly', name='nightly')
+    os.link(m / 'large', m / 'link')
+    backup(c, 'nightly')
+    wanted = tree(m)
+    c.umount(m)
+    r, left_out, files = salvage(c, place, 'whole')
+    assert left_out == {} and files == wanted
+    overwrite(place / '000001/data.000000', 1_400_000, bytes(200_000))
+    r = c.daos('cont', 'restore', 'tank', 'morning', '--from', place)
+    assert r.rc == 1 and '--salvage' in r.err and 'morning' not in c.daos('cont', 'list', 'tank').out, r
+    r, left_out, files = salvage(c, place, 'morning')
+    assert left_out == {'/large': 'file', '/link': 'file'} and 'Left out: /large\n' in r.err and '000001/data.000000' in r.err, r
+    assert files == {name: wanted[name] for name in ('/0', '/1', '/2')}
+    c.daos('fs', 'check', 'tank', 'morning', '--flags=relink', check=True)
+    assert tree(c.mount(cont='morning', name='morning')) == files
+
+
+def test_a_salvage_follows_damaged_files_through_the_increments(c):
+    c.cont('tank', 'changing')
+    m, place = c.mount(cont='changing', name='changing'), c.dir / 'changing.backups'
+    for name in 'renamed', 'removed', 'patched', 'stale', 'intact':
+        (m / name).write_bytes(padded(f'first {name}'.encode()))
+    backup(c, 'changing')
+    (m / 'renamed').rename(m / 'new name')
+    (m / 'removed').unlink()
+    overwrite(m / 'patched', 0, b'patch')
+    (m / 'stale').write_bytes(padded(b'second stale'))
+    (m / 'later').write_bytes(padded(b'second later'))
+    backup(c, 'changing')
+    wanted = tree(m)
+    c.umount(m)
+    for name in b'renamed', b'removed', b'patched':
+        ruin(place / '000001/data.000000', b'first ' + name)
+    ruin(place / '000002/data.000000', b'second stale')
+    r, left_out, files = salvage(c, place, 'changed')
+    assert left_out == dict.fromkeys(['/new name', '/patched', '/stale'], 'file')
+    assert files == {name: wanted[name] for name in ('/intact', '/later')}
+    for path in place.glob('000002/changed.*'):
+        path.unlink()
+    r = c.daos('cont', 'restore', 'tank', 'unindexed', '--from', place, '--salvage')
+    assert r.rc == 1 and '--number 1' in r.err and 'unindexed' not in c.daos('cont', 'list', 'tank').out, r
+
+
+def test_a_salvage_keeps_the_files_of_a_damaged_directory_and_of_a_damaged_table(c):
+    c.cont('tank', 'names')
+    m, place = c.mount(cont='names', name='names'), c.dir / 'names.backups'
+    (m / 'dir').mkdir()
+    for name in 'dir/inner', 'linked', 'plain':
+        (m / name).write_text(name)
+        os.setxattr(m / name, 'user.mark', padded(f'entry of {name}'.encode()))
+    os.link(m / 'linked', m / 'link')
+    backup(c, 'names')
+    c.umount(m)
+    for name in b'dir/inner', b'linked':
+        ruin(place / '000001/data.000000', b'entry of ' + name)
+    r = c.daos('cont', 'restore', 'tank', 'nameless', '--from', place, '--salvage')
+    assert r.rc == 1 and all(text in r.err for text in ('the names in /dir\n', ': /link\n', ': /linked\n', 'relink')), r
+    c.daos('fs', 'check', 'tank', 'nameless', '--flags=relink', check=True)
+    m = c.mount(cont='nameless', name='nameless')
+    assert sorted(data for data, _ in tree(m).values()) == [b'dir/inner', b'linked', b'plain']
+
+
+def test_a_salvage_trusts_no_checksums_of_another_file(c):
+    place, other = chain(c, 'ours'), chain(c, 'theirs')
+    overwrite(other / '000001/data.000000', 400_000, bytes(200_000))
+    for path in other.glob('000001/data.*'):
+        shutil.copy(path, place / '000001')
+    r = c.daos('cont', 'restore', 'tank', 'mixed', '--from', place, '--salvage')
+    assert r.rc == 1 and 'superblock' in r.err and 'mixed' not in c.daos('cont', 'list', 'tank').out, r
+
+
+def test_a_salvage_without_a_file_of_an_encrypted_backup_and_without_its_times(c):
+    env = secret(c, 'key')
+    place = chain(c, 'sealed', '--properties', 'encryption:aes-gcm256', large_mib=33, env=env)
+    overwrite(place / '000001/data.000001', 0, bytes(MIB))
+    for path in place.glob('000001/times.*'):
+        path.unlink()
+    r, left_out, files = salvage(c, place, 'unsealed', env)
+    assert left_out == {'/large': 'file', '/': 'times'} and sorted(files) == ['/0', '/1', '/2'], r
+
+
+def test_a_lost_list_of_changed_objects_costs_no_backup(c):
+    place = chain(c, 'listless')
+    for path in place.glob('000002/changed.*'):
+        path.unlink()
+    assert verify(c, place) == (1, {'000002/changed.000000': 'lost'}, [])
+    assert salvage(c, place, 'listless-again')[1] == {}
+
+
+@pytest.mark.known_defect('large-damage-ends-a-chain')
+def test_large_damage_to_the_superblock_spares_the_files(c):
+    place = chain(c, 'headless')
+    ruin(place / '000001/data.000000', b'DFS_MAGIC')
+    c.daos('cont', 'restore', 'tank', 'headless-again', '--from', place, '--salvage')
+    expect_right(c.daos('fs', 'get-attr', 'tank', 'headless-again', '--dfs-path', '/2').rc == 0, 'the backup restores nothing')

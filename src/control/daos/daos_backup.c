@@ -14,7 +14,7 @@ _Static_assert(sizeof(struct backup_object) == 40 && sizeof(struct file_time) ==
 
 #define CHECKSUM "checksum"
 
-const char *const backup_stream_kinds[] = {"data", "objects", "times", NULL};
+const char *const backup_stream_kinds[] = {"data", "objects", "times", BACKUP_CHANGED, NULL};
 
 uint64_t
 backup_number(const json_t *desc, const char *member)
@@ -124,7 +124,8 @@ backup_has_valid_streams(const json_t *desc)
 	if (!stream_is_valid(json_object_get(desc, "data")))
 		return false;
 	if (json_object_get(desc, "objects") == NULL)
-		return backup_number(desc, "since") != 0;
+		return backup_number(desc, "since") != 0 &&
+		       (json_object_get(desc, BACKUP_CHANGED) == NULL || stream_is_valid(json_object_get(desc, BACKUP_CHANGED)));
 	return stream_is_valid(json_object_get(desc, "objects")) && stream_is_valid(json_object_get(desc, "times"));
 }
 

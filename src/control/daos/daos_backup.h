@@ -5,6 +5,7 @@
 #include <daos.h>
 #include <jansson.h>
 
+#include "control/daos/daos_left_out.h"
 #include "control/daos/daos_linked.h"
 #include "control/daos/daos_stream.h"
 
@@ -13,7 +14,10 @@ enum backup_format {
 	BACKUP_FORMAT_EXTENDED,  /**< It holds changes, or is encrypted. */
 };
 
-/** An element of the stream "objects". */
+/** The stream that lists the objects of an incremental backup. Only a salvage needs it, and earlier releases wrote none. */
+#define BACKUP_CHANGED "changed"
+
+/** An element of the streams "objects" and BACKUP_CHANGED. */
 struct backup_object {
 	uint64_t hi, lo;
 	uint64_t off, bytes; /**< in the stream "data" of @backup */
@@ -65,6 +69,8 @@ struct backup_stats {
 	const char *doubt;       /**< backup_doubt() */
 	json_t       *stalled;     /**< fs_warn_of_stalled(); owned */
 	struct linked linked;      /**< linked_clear() */
+
+	struct left_out left_out; /**< of a restore; left_out_clear() */
 };
 
 struct backup_args {
@@ -86,6 +92,7 @@ struct restore_args {
 	uint32_t      nr;    /**< 0: the latest backup */
 	const char   *label; /**< NULL: the label of the original */
 	uint32_t      worker_nr;
+	bool          salvages; /**< leave out what is damaged beyond repair, instead of failing */
 };
 
 /** Creates a container from a backup. @ret_name gets its UUID. */

@@ -155,18 +155,24 @@ static int
 report_restore(struct cli *cli, const char *label, const char *uuid, const struct backup_stats *stats)
 {
 	json_t *links = linked_warn(&stats->linked, "The backup lacks its files. If it is lost too, restore it and link it again");
+	char    lack[DAOS_PROP_MAX_LABEL_BUF_LEN + 64];
 
 	if (stats->doubt != NULL)
 		fprintf(stderr, "Warning: backup %u %s\n", stats->nr, stats->doubt);
 	if (stats->later != 0)
 		fprintf(stderr, "Warning: the file \"latest\" names backup %u, but backup %u exists too. --number chooses it\n",
 			stats->nr, stats->later);
-	if (cli->json)
-		return daos_cli_json(cli, json_pack("{s:s, s:i, s:I, s:o*}", "container_uuid", uuid, "number", stats->nr, "objects",
-						    (json_int_t)stats->obj_nr, "linked_containers", links));
-	json_decref(links);
-	printf("container %s has the %llu objects of backup %u\n", label ?: uuid, (unsigned long long)stats->obj_nr, stats->nr);
-	return CLI_OK;
+	if (stats->left_out.may_hide_files)
+		fprintf(stderr,
+			"Note: `daos filesystem check --flags relink` moves the intact files without a name to /lost+found\n");
+	if (!cli->json && stats->left_out.rows == NULL)
+		printf("container %s has the %llu objects of backup %u\n", label ?: uuid, (unsigned long long)stats->obj_nr,
+		       stats->nr);
+	snprintf(lack, sizeof(lack), "container %s has only the intact parts of backup %u", label ?: uuid, stats->nr);
+	return daos_cli_verdict(cli,
+				json_pack("{s:s, s:i, s:I, s:o*, s:O*}", "container_uuid", uuid, "number", stats->nr, "objects",
+					  (json_int_t)stats->obj_nr, "linked_containers", links, "left_out", stats->left_out.rows),
+				stats->left_out.rows != NULL ? lack : NULL);
 }
 
 int
@@ -190,10 +196,12 @@ cont_run_restore(struct cli *cli)
 		const char         *label = cli_arg(cli, s->arg_first);
 		struct restore_args args = {.poh = s->poh, .store = store, .nr = nr, .label = label, .worker_nr = worker_nr};
 
+		args.salvages = cli_has(cli, "salvage");
 		err = backup_restore(&args, name, &stats, why);
 		warn_of_recovered(store);
 		rc = err != 0 ? fail(cli, "restore to pool", s->pool, err, why) : report_restore(cli, label, name, &stats);
 		linked_clear(&stats.linked);
+		left_out_clear(&stats.left_out);
 	}
 	daos_cli_close(cli);
 	store_close(store);

@@ -366,9 +366,9 @@ end_object(struct writing *w)
 	return w->object.backup == 0 || stream_out_add(&w->objects, &w->object, sizeof(w->object)) ? 0 : -DER_IO;
 }
 
-/** A full backup has the IDs of its objects in a stream of their own. */
+/** A full backup has the IDs of its objects only in their list. */
 static int
-store_record_of_full(void *arg, const struct record *record)
+store_and_list_record(void *arg, const struct record *record)
 {
 	struct writing *w = arg;
 	int             rc;
@@ -378,7 +378,16 @@ store_record_of_full(void *arg, const struct record *record)
 	rc = end_object(w);
 	w->object = (struct backup_object){.hi = record->head.idx, .lo = record->head.nr, .off = w->data.bytes};
 	w->object.backup = w->stats->nr;
-	return rc != 0 ? rc : linked_note(&w->stats->linked, record);
+	if (rc != 0)
+		return rc;
+	return w->stats->since != 0 ? store_record(w, record) : linked_note(&w->stats->linked, record);
+}
+
+static int
+write_objects(struct writing *w, const char *list_kind, struct export_args *export, struct export_counts *ret_counts)
+{
+	export->sink = store_and_list_record;
+	return open_stream(w, list_kind, &w->objects) ?: export_run(export, ret_counts) ?: end_object(w) ?: end_stream(w, list_kind, &w->objects);
 }
 
 static int
@@ -402,27 +411,19 @@ write_full(struct writing *w, struct export_args *export, struct export_counts *
 {
 	int rc = write_all_times(w); /* first, because a later change can make a time less exact */
 
-	export->sink = store_record_of_full;
-	if (rc == 0)
-		rc = open_stream(w, "objects", &w->objects);
-	if (rc == 0)
-		rc = export_run(export, ret_counts);
-	if (rc == 0)
-		rc = end_object(w);
-	return rc != 0 ? rc : end_stream(w, "objects", &w->objects);
+	return rc != 0 ? rc : write_objects(w, "objects", export, ret_counts);
 }
 
 static int
 write_changes(struct writing *w, struct export_args *export, struct export_counts *ret_counts)
 {
-	export->sink = store_record;
 	export->delta = &w->delta;
 	export->base = backup_number(w->last, "epoch");
 	export->with_times = w->has_files;
 	w->stats->obj_nr = backup_number(w->last, "object_count");
 	if (json_object_set_new(w->desc, "base_epoch", json_integer((json_int_t) export->base)) != 0)
 		return -DER_NOMEM;
-	return export_run(export, ret_counts);
+	return write_objects(w, BACKUP_CHANGED, export, ret_counts);
 }
 
 /** A further failure would make more groups count as empty, in files that the backup includes. */

@@ -822,6 +822,7 @@ static const struct cli_opt promote_opts[] = {
 static const struct cli_opt restore_opts[] = {
 	{"from", 'f', CLI_VALUE, "LOCATION", "folder or s3://BUCKET/PREFIX that holds the backups", .required = true},
 	{"number", 'n', CLI_VALUE, "N", "number of the backup to restore (default: the latest)"},
+	{"salvage", 0, CLI_FLAG, NULL, "leave out the files that are damaged beyond repair, and name them", .whole = true},
 	{"workers", 0, CLI_VALUE, "N", "number of parallel requests (default: 8)"},
 	ENDPOINT_OPT,
 	{"pool", 0, CLI_VALUE, "POOL", "pool (older form of the argument)", .hidden = true},

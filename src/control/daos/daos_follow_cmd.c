@@ -50,7 +50,7 @@ struct follower {
 	pid_t             receiver;
 	struct link      *link;
 	struct record_buf batch;
-	struct linked     linked; /**< of the present transfer */
+	struct linked     linked;             /**< of the present transfer */
 	char              stalled[WHY_BYTES]; /**< the warnings about its snapshot, or "" */
 
 	bool                  gives_up;

@@ -9,7 +9,7 @@
 #include "base/util.h"
 
 /* These numbers and ISA-L's Cauchy matrix are part of the stored format. */
-#define DATA_NR         240
+#define DATA_NR         PARITY_DATA_NR
 #define PARITY_NR       10
 #define BLOCK_NR        (DATA_NR + PARITY_NR)
 #define BLOCK_BYTES_MIN 512u
@@ -149,4 +149,50 @@ parity_repair(const void *parity, size_t parity_bytes, const void *data, size_t 
 	}
 	free(s);
 	return is_solved ? PARITY_REPAIRED : PARITY_USELESS;
+}
+
+/** A CRC is linear, so those of the blocks give that of the padded file. @zeros is one block. */
+static bool
+table_fits(const uint32_t crcs[DATA_NR], const uint8_t *zeros, size_t block_bytes, size_t bytes, uint32_t crc)
+{
+	uint32_t of_zeros = d_crc32c(0, zeros, block_bytes), sum = 0;
+
+	for (int i = 0; i < DATA_NR; i++)
+		sum = d_crc32c(sum, zeros, block_bytes) ^ of_zeros ^ crcs[i];
+	for (size_t padding = DATA_NR * block_bytes - bytes; padding > 0; padding -= MIN_OF(padding, block_bytes))
+		crc = d_crc32c(crc, zeros, MIN_OF(padding, block_bytes));
+	return sum == crc;
+}
+
+bool
+parity_map_make(const void *parity, size_t parity_bytes, const void *data, size_t bytes, uint32_t crc, struct parity_map *ret_map)
+{
+	uint32_t       crcs[DATA_NR];
+	struct stripe *s;
+
+	*ret_map = (struct parity_map){0};
+	if (parity_bytes < sizeof(crcs))
+		return true;
+	s = stripe_new(block_bytes_for(bytes), data, bytes);
+	if (s == NULL)
+		return false;
+	memcpy(crcs, parity, sizeof(crcs));
+	if (table_fits(crcs, s->blocks[DATA_NR], s->block_bytes, bytes, crc))
+		ret_map->block_bytes = s->block_bytes;
+	for (int i = 0; ret_map->block_bytes != 0 && i < DATA_NR; i++)
+		ret_map->is_intact[i] = d_crc32c(0, s->blocks[i], s->block_bytes) == crcs[i];
+	free(s->bytes);
+	free(s);
+	return true;
+}
+
+bool
+parity_map_is_intact(const struct parity_map *map, size_t off, size_t bytes)
+{
+	if (map->block_bytes == 0)
+		return false;
+	for (size_t i = off / map->block_bytes; i * map->block_bytes < off + bytes; i++)
+		if (!map->is_intact[i])
+			return false;
+	return true;
 }

@@ -5,7 +5,11 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+#define PARITY_DATA_NR 240
 
 /** The caller frees the result. NULL: there is no memory. */
 void *parity_make(const void *data, size_t bytes, size_t *ret_bytes);
@@ -17,3 +21,18 @@ enum parity_result { PARITY_NO_MEMORY, PARITY_USELESS, PARITY_REPAIRED };
  */
 enum parity_result parity_repair(const void *parity, size_t parity_bytes, const void *data, size_t bytes, void **ret_data,
 				 size_t *ret_bytes);
+
+/** Zeroed: all of the file is damaged. */
+struct parity_map {
+	size_t block_bytes;
+	bool   is_intact[PARITY_DATA_NR];
+};
+
+/**
+ * Finds the intact blocks of a file that should have the checksum @crc. @data has the right length of that file.
+ * It finds none unless the checksums in @parity add up to @crc. false: there is no memory
+ */
+bool parity_map_make(const void *parity, size_t parity_bytes, const void *data, size_t bytes, uint32_t crc,
+		     struct parity_map *ret_map);
+/** The range must lie within the file. */
+bool parity_map_is_intact(const struct parity_map *map, size_t off, size_t bytes);

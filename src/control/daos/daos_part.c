@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/crc32c.h"
-#include "control/daos/daos_parity.h"
 
 #define PARITY_NAME_BYTES (sizeof(((struct part *)0)->name) + sizeof(PART_PARITY_SUFFIX))
 
@@ -133,6 +132,27 @@ part_get(struct store *store, const struct part *part, void **ret_data, size_t *
 		json_object_set_new(store_recovered(store), part->name, json_true());
 	}
 	return state;
+}
+
+bool
+part_salvage(struct store *store, const struct part *part, enum part_state state, void **ret_data, struct parity_map *ret_map,
+	     char *why, size_t why_bytes)
+{
+	struct remains file = read_remains(store, part->name, why, why_bytes);
+	struct remains parity = read_parity(store, part->name, why, why_bytes);
+	bool is_read = file.found != STORE_FAILED && parity.found != STORE_FAILED && (state != PART_FAILED || file.has_gaps);
+
+	*ret_data = calloc(1, part->bytes);
+	if (*ret_data != NULL && file.data != NULL)
+		memcpy(*ret_data, file.data, MIN_OF(file.bytes, part->bytes));
+	if (is_read &&
+	    (*ret_data == NULL || !parity_map_make(parity.data, parity.bytes, *ret_data, part->bytes, part->crc, ret_map))) {
+		(void)lacks_memory(why, why_bytes);
+		is_read = false;
+	}
+	free(file.data);
+	free(parity.data);
+	return is_read;
 }
 
 enum part_state

@@ -3,6 +3,7 @@
  * Creates a container from a backup. It writes the last full backup, then the changes of each later one, and finally the
  * modification times.
  */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,10 +69,16 @@ open_backup(struct restoring *r, uint64_t backup)
 		snprintf(r->why, BACKUP_WHY, "backup %u is encrypted, and " SECRET_IS_WRONG, nr);
 	else if (rc == -DER_IO)
 		snprintf(r->why, BACKUP_WHY, "backup %u is damaged: its key is invalid", nr);
-	return rc == 0 && !open_stream(r, "data", &r->data) ? -DER_IO : rc;
+	if (rc == 0 && !open_stream(r, "data", &r->data))
+		rc = -DER_IO;
+	r->data.salvages = r->args->salvages;
+	return rc;
 }
 
-/** Reads a stream of the open backup that is a list of structs of @size bytes. The caller frees it, also after an error. */
+/**
+ * Reads a stream of the open backup that is a list of structs of @size bytes. The caller frees it, also after an error.
+ * Errors: CSUM it is damaged, and the restore salvages | IO | NOMEM
+ */
 static int
 read_list(struct restoring *r, const char *kind, size_t size, void **ret_list, size_t *ret_nr)
 {
@@ -83,7 +90,7 @@ read_list(struct restoring *r, const char *kind, size_t size, void **ret_list, s
 	if (rc == 0 && *ret_list == NULL)
 		rc = -DER_NOMEM;
 	if (rc == 0 && !stream_in_read(&in, 0, *ret_list, in.bytes))
-		rc = -DER_IO;
+		rc = in.has_met_damage && r->args->salvages ? -DER_CSUM : -DER_IO;
 	stream_in_close(&in);
 	return rc;
 }
@@ -93,6 +100,10 @@ restore_record(void *arg, const struct record *record)
 {
 	struct restoring *r = arg;
 
+	if (record->head.type == RECORD_PUNCH_OBJECT)
+		left_out_forget(&r->stats->left_out, r->importer.oid);
+	if (record->head.type != RECORD_OBJECT && left_out_has(&r->stats->left_out, r->importer.oid))
+		return 0;
 	return import_record(&r->importer, record) ?: linked_note(&r->stats->linked, record);
 }
 
@@ -134,25 +145,24 @@ by_place(const void *a, const void *b)
 
 /** In an incremental backup of an earlier release, the list also refers to the data of other backups. */
 static int
-restore_objects(struct restoring *r)
+restore_objects(struct restoring *r, struct backup_object *objects, size_t nr)
 {
-	struct backup_object *objects;
-	size_t                nr;
-	int                   rc = read_list(r, "objects", sizeof(*objects), (void **)&objects, &nr);
+	int rc = 0;
 
-	if (rc == 0 && nr > 0)
+	if (nr > 0)
 		qsort(objects, nr, sizeof(*objects), by_place);
 	for (size_t i = 0; rc == 0 && i < nr; i++) {
 		const struct backup_object *o = &objects[i];
 		daos_obj_id_t               oid = {.hi = o->hi, .lo = o->lo};
 
 		r->stats->linked.oid = oid;
-		rc = open_backup(r, o->backup) ?: import_object(&r->importer, oid);
-		if (rc == 0)
-			rc = restore_records(r, o->off, o->bytes);
+		r->data.has_met_damage = false;
+		rc = open_backup(r, o->backup) ?: import_object(&r->importer, oid) ?: restore_records(r, o->off, o->bytes);
+		if (r->data.has_met_damage && r->args->salvages) {
+			r->why[0] = '\0';
+			rc = left_out_add(&r->stats->left_out, oid);
+		}
 	}
-	r->stats->obj_nr = nr;
-	free(objects);
 	return rc;
 }
 
@@ -166,6 +176,48 @@ note_all_times(struct restoring *r)
 	for (size_t i = 0; rc == 0 && i < nr; i++)
 		rc = time_notes_add(&r->importer.notes, TIME_OF_ENTRY, times[i]);
 	free(times);
+	if (rc != -DER_CSUM)
+		return rc;
+	r->why[0] = '\0';
+	return left_out_note_times(&r->stats->left_out);
+}
+
+static int
+restore_full(struct restoring *r)
+{
+	struct backup_object *objects = NULL;
+	size_t                nr = 0;
+	int                   rc = note_all_times(r) ?: read_list(r, "objects", sizeof(*objects), (void **)&objects, &nr);
+
+	if (rc == 0)
+		rc = restore_objects(r, objects, nr);
+	r->stats->obj_nr = nr;
+	free(objects);
+	return rc == -DER_CSUM ? -DER_IO : rc;
+}
+
+/** Without their list, nothing tells which objects the damaged records belong to. */
+static int
+restore_changes(struct restoring *r)
+{
+	struct backup_object *objects = NULL;
+	size_t                nr = 0, used;
+	int                   rc = -DER_CSUM;
+
+	if (r->args->salvages && json_object_get(r->desc, BACKUP_CHANGED) != NULL)
+		rc = read_list(r, BACKUP_CHANGED, sizeof(*objects), (void **)&objects, &nr);
+	if (rc == -DER_CSUM) {
+		r->why[0] = '\0';
+		rc = restore_records(r, 0, r->data.bytes);
+		used = strlen(r->why);
+		if (r->data.has_met_damage && r->args->salvages)
+			snprintf(r->why + used, BACKUP_WHY - used,
+				 ", and that backup has no list of its objects. Restore the one before it with --number %" PRIu64,
+				 backup_number(r->desc, "since"));
+	} else if (rc == 0) {
+		rc = restore_objects(r, objects, nr);
+	}
+	free(objects);
 	return rc;
 }
 
@@ -179,10 +231,8 @@ restore_one_backup(struct restoring *r, const json_t *desc)
 	r->stats->obj_nr = backup_number(desc, "object_count");
 	if (rc == 0)
 		rc = import_begin(&r->importer);
-	if (rc == 0 && has_changes)
-		rc = restore_records(r, 0, r->data.bytes);
-	else if (rc == 0)
-		rc = note_all_times(r) ?: restore_objects(r);
+	if (rc == 0)
+		rc = has_changes ? restore_changes(r) : restore_full(r);
 	rc = import_end(&r->importer, rc);
 	if (rc == -DER_PROTO)
 		snprintf(r->why, BACKUP_WHY, "backup %u is damaged: its data has an invalid record", (uint32_t)r->nr);
@@ -239,6 +289,22 @@ create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_
 	return rc;
 }
 
+static int
+remove_damaged(struct restoring *r, daos_handle_t coh)
+{
+	struct daos_prop_entry layout = {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE};
+	int                    rc = daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &layout}, NULL);
+
+	if (rc == 0)
+		rc = left_out_remove(&r->stats->left_out, r->args->poh, coh, layout.dpe_val == DAOS_PROP_CO_LAYOUT_POSIX);
+	if (rc == -DER_DATA_LOSS)
+		snprintf(
+			r->why, BACKUP_WHY,
+			"the backup is damaged: the superblock of the file system is lost. Restore a backup that does not need the "
+			"damaged file; `daos container verify-backup` lists them");
+	return rc;
+}
+
 /** Closes @coh. */
 static int
 fill_container(struct restoring *r, daos_handle_t coh, const json_t *chain)
@@ -248,6 +314,10 @@ fill_container(struct restoring *r, daos_handle_t coh, const json_t *chain)
 	r->importer = (struct importer){.coh = coh, .worker_nr = r->args->worker_nr};
 	for (size_t i = json_array_size(chain); rc == 0 && i > 0; i--)
 		rc = restore_one_backup(r, json_array_get(chain, i - 1));
+	if (r->data.has_met_damage && rc != 0 && !r->args->salvages)
+		snprintf(r->why + strlen(r->why), BACKUP_WHY - strlen(r->why), ". --salvage restores the intact files");
+	if (rc == 0 && r->args->salvages)
+		rc = remove_damaged(r, coh);
 	if (rc == 0 && json_is_true(json_object_get(json_array_get(chain, 0), "incomplete")))
 		salvage_settle_copy(r->args->poh, coh);
 	if (rc == 0)

@@ -8,6 +8,8 @@
 
 #include "base/crc32c.h"
 
+#define DIFFERS "differs from what was written"
+
 /* ---- out ---- */
 
 bool
@@ -126,6 +128,31 @@ stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const 
 }
 
 static bool
+damage_explain(struct stream_in *i, size_t nr, const char *how)
+{
+	snprintf(i->why, i->why_bytes, "the backup is damaged: file %06u/%s.%06zu %s", i->backup, i->kind, nr, how);
+	i->has_met_damage = true;
+	return false;
+}
+
+/** The cipher authenticates only a whole file, so no block of an encrypted one is used. */
+static bool
+load_remains(struct stream_in *i, const struct part *part, enum part_state state)
+{
+	void *data;
+	bool  is_read = part_salvage(i->store, part, state, &data, &i->map, i->why, i->why_bytes);
+
+	i->piece = data;
+	if (i->key->is_set)
+		i->map = (struct parity_map){0};
+	if (!is_read)
+		return false;
+	fprintf(stderr, "Warning: the file %s is damaged beyond repair\n", part->name);
+	i->why[0] = '\0';
+	return true;
+}
+
+static bool
 load(struct stream_in *i, size_t nr)
 {
 	struct part     part;
@@ -137,16 +164,18 @@ load(struct stream_in *i, size_t nr)
 		return true;
 	part = stream_part(i->backup, i->kind, i->desc, i->key->is_set, nr);
 	state = part_get(i->store, &part, &data, &bytes, i->why, i->why_bytes);
-	if (state == PART_FAILED)
-		return false;
-	if (data == NULL || (i->key->is_set && !backup_decrypt(i->key, part.name, data, bytes - BACKUP_TRAILER_BYTES))) {
-		snprintf(i->why, i->why_bytes, "the backup is damaged: file %s %s", part.name,
-			 state == PART_MISSING ? "is missing" : "differs from what was written");
-		free(data);
-		return false;
-	}
 	free(i->piece);
 	i->piece = data;
+	i->piece_nr = SIZE_MAX;
+	i->is_piece_damaged =
+		data == NULL || (i->key->is_set && !backup_decrypt(i->key, part.name, data, bytes - BACKUP_TRAILER_BYTES));
+	if (i->is_piece_damaged && i->salvages) {
+		free(data);
+		if (!load_remains(i, &part, state))
+			return false;
+	} else if (i->is_piece_damaged) {
+		return state != PART_FAILED && damage_explain(i, nr, state == PART_MISSING ? "is missing" : DIFFERS);
+	}
 	i->piece_nr = nr;
 	return true;
 }
@@ -154,6 +183,7 @@ load(struct stream_in *i, size_t nr)
 bool
 stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes)
 {
+	i->has_met_damage = false;
 	if (off > i->bytes || bytes > i->bytes - off) {
 		snprintf(i->why, i->why_bytes, "the backup is damaged: %06u/%s ends before byte %" PRIu64, i->backup, i->kind,
 			 off + bytes);
@@ -164,6 +194,8 @@ stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes)
 
 		if (!load(i, off / STREAM_PIECE_BYTES))
 			return false;
+		if (i->is_piece_damaged && !parity_map_is_intact(&i->map, at, nr))
+			return damage_explain(i, i->piece_nr, DIFFERS);
 		memcpy(buf, i->piece + at, nr);
 		buf = (char *)buf + nr;
 		off += nr;

@@ -41,6 +41,11 @@ struct stream_in {
 	char         *why;
 	size_t        why_bytes;
 
+	bool              salvages;       /**< The reader sets this, to get the intact blocks of damaged files. */
+	bool              has_met_damage; /**< That is why the last read has failed. */
+	bool              is_piece_damaged;
+	struct parity_map map; /**< of a damaged piece */
+
 	const struct backup_key *key; /**< borrowed */
 };
 

@@ -17,9 +17,10 @@ struct verifying {
 	bool          repairs;
 	uint64_t      file_nr, bytes;
 	size_t        finding_nrs[FINDING_NR];
-	json_t       *damaged;    /**< [{file, state, reason}] */
-	json_t       *backups;    /**< [{number, restorable, warning}] */
-	json_t       *restorable; /**< {number as text: the backup's description} */
+	size_t        dispensable_nr; /**< lost or unreadable files that a restore does not need */
+	json_t       *damaged;        /**< [{file, state, reason}] */
+	json_t       *backups;        /**< [{number, restorable, warning}] */
+	json_t       *restorable;     /**< {number as text: the backup's description} */
 	char          why[BACKUP_WHY];
 };
 
@@ -85,11 +86,18 @@ verify_part(struct verifying *v, const struct part *part, bool has_parity)
 	return goes_on;
 }
 
+static size_t
+unusable_nr(const struct verifying *v)
+{
+	return v->finding_nrs[FINDING_UNREADABLE] + v->finding_nrs[FINDING_LOST] - v->dispensable_nr;
+}
+
 static bool
 verify_streams(struct verifying *v, uint32_t nr, const json_t *desc)
 {
 	for (const char *const *kind = backup_stream_kinds; *kind != NULL; kind++) {
 		const json_t *stream = json_object_get(desc, *kind);
+		size_t        earlier_nr = unusable_nr(v);
 
 		for (size_t i = 0; i < stream_part_nr(stream); i++) {
 			struct part part = stream_part(nr, *kind, stream, json_object_get(desc, "key") != NULL, i);
@@ -97,6 +105,8 @@ verify_streams(struct verifying *v, uint32_t nr, const json_t *desc)
 			if (!verify_part(v, &part, backup_has_parity(desc)))
 				return false;
 		}
+		if (strcmp(*kind, BACKUP_CHANGED) == 0)
+			v->dispensable_nr += unusable_nr(v) - earlier_nr;
 	}
 	return true;
 }
@@ -113,12 +123,6 @@ has_restorable_base(const struct verifying *v, const json_t *desc)
 	snprintf(since, sizeof(since), "%llu", (unsigned long long)backup_number(desc, "since"));
 	base = json_object_get(v->restorable, since);
 	return base != NULL && (json_object_get(desc, "objects") != NULL || backup_is_base_of(base, desc));
-}
-
-static size_t
-unusable_nr(const struct verifying *v)
-{
-	return v->finding_nrs[FINDING_UNREADABLE] + v->finding_nrs[FINDING_LOST];
 }
 
 /** Numbers have gaps, so a missing backup counts only if it @is_needed. */
@@ -232,6 +236,8 @@ report_findings(struct cli *cli, const struct verifying *v, bool is_done)
 		damage = "files cannot be read. Remove the cause, or take a new backup with --full";
 	else if (json_object_size(v->restorable) < json_array_size(v->backups))
 		damage = "a backup is damaged beyond repair, or lacks its base. Take a new one with --full";
+	else if (v->finding_nrs[FINDING_LOST] > 0)
+		damage = "a file is lost that only `restore --salvage` needs. Check the disk, and take a new backup with --full";
 	else if (v->finding_nrs[FINDING_REPAIRABLE] > 0)
 		damage = "files are damaged. Check the disk or the server, and repeat the command with --repair";
 	return daos_cli_verdict(cli,

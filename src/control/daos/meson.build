@@ -3,7 +3,7 @@ backup_sources = files('daos_backup_key.c', 'daos_backup_write.c', 'daos_copy_ti
   'daos_follow_cmd.c', 'daos_follow_metrics.c', 'daos_import.c', 'daos_link.c', 'daos_promote_cmd.c', 'daos_receive_cmd.c',
   'daos_record.c', 'daos_salvage.c', 'daos_series.c', 'daos_standby.c', 'daos_workers.c',
   'daos_backup_number.c', 'daos_bucket.c', 'daos_copy_acl.c', 'daos_linked.c', 'daos_listing.c', 'daos_parity.c', 'daos_part.c',
-  'daos_verify_cmd.c')
+  'daos_left_out.c', 'daos_verify_cmd.c')
 backup_dep = declare_dependency(sources: backup_sources, dependencies: [sealer_dep, http_dep, expat_dep],
   compile_args: microhttpd_dep.found() ? ['-DHAS_MICROHTTPD'] : [])
 executable('daos', 'daos_main.c', 'daos_pool_cmd.c', 'daos_cont_cmd.c', 'daos_cont_user.c',
