@@ -3,15 +3,24 @@ project('daos', 'c',
   version: '2.8.0+4',
   license: 'BSD-2-Clause-Patent',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=gnu11', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
+  # gnu2x is C23 with GNU extensions. Debian 12's meson lacks the name gnu23.
+  default_options: ['c_std=gnu2x', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
                     'b_ndebug=false'])
 
 cc = meson.get_compiler('c')
+compiler_minimum = {'gcc': '16', 'clang': '22'}
+if cc.get_id() not in compiler_minimum or cc.version().version_compare('<' + compiler_minimum[cc.get_id()])
+  error('DAOS needs GCC 16 or clang 22, or a later release, but the compiler is @0@ @1@. `make` installs and chooses one, or name it in CC.'.format(
+    cc.get_id(), cc.version()))
+endif
 fs = import('fs')
 add_project_arguments(cc.get_supported_arguments([
   '-D_GNU_SOURCE', '-fno-omit-frame-pointer', '-fno-strict-aliasing', '-Wno-missing-field-initializers',
   '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wundef', '-Wno-sign-compare', '-Wno-unused-parameter',
   '-Wvla', '-Wno-format-truncation']), language: 'c')
+# Without this, GCC leaves old bytes in padding and behind the first member of a union, even after `= {0}`.
+# Such structures go to disks and peers, and are hashed and compared as bytes. clang clears them by default.
+add_project_arguments(cc.get_id() == 'gcc' ? ['-fzero-init-padding-bits=all'] : [], language: 'c')
 # Object files do not name the checkout, so that ccache can give them to other checkouts too.
 add_project_arguments('-fdebug-prefix-map=' + meson.current_build_dir() + '=build', language: 'c')
 # Nothing replaces our functions when they are loaded, so the compiler may inline those of one file into each other.
@@ -19,11 +28,6 @@ add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'),
 
 if get_option('buildtype') == 'debugoptimized' and not get_option('debug_variables')
   add_project_arguments('-g1', language: 'c')
-endif
-
-# The code tests this macro of gcc, which clang 14 lacks.
-if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
-  add_project_arguments('-D__SANITIZE_ADDRESS__=1', language: 'c')
 endif
 
 # A build with a sanitizer compiles much faster without optimization. So only the libraries in which tests spend most time get it.

@@ -33,6 +33,7 @@ class BuildWithLibraries(build_py):  # type: ignore[misc]
         with tempfile.TemporaryDirectory() as scratch:
             build = pathlib.Path(os.environ.get('PYDAOS_BUILD', scratch)).resolve()
             if not (build / 'build.ninja').exists():
+                os.environ.setdefault('CC', subprocess.check_output(['sh', TOP / 'scripts/compiler'], text=True).strip())
                 run_or_explain('meson', 'setup', '-Dtests=false', '-Dwerror=false', build, TOP)
             run_or_explain('ninja', '-C', build, *LIBRARIES)
             for library in LIBRARIES:

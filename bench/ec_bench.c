@@ -18,7 +18,7 @@
 #define UPDATE_NR    30u /**< of a turn: the machine's speed changes within a second */
 #define TURN_NR      100u
 
-static _Alignas(4096) char data[UPDATE_BYTES], parity[UPDATE_BYTES];
+static alignas(4096) char data[UPDATE_BYTES], parity[UPDATE_BYTES];
 
 static uint64_t
 ours(const struct obj_ec *ec, uint64_t *csums)

@@ -17,7 +17,6 @@
 #include <lmdb.h>
 #include <pthread.h>
 #include <rocksdb/c.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

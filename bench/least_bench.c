@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -28,7 +27,7 @@
 #define LOAD_NR       1000
 
 struct counter {
-	_Alignas(64) _Atomic uint32_t nr;
+	alignas(64) _Atomic uint32_t nr;
 };
 
 struct member {

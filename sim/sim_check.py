@@ -156,12 +156,12 @@ def find(bugs):
 
 
 tests_itself = sys.argv[1:] == ['itself']
-for dir, cc in (('sim', None), ('sim-clang', 'clang'))[:1 + tests_itself]:
+for dir, cc in (('sim', None), ('sim-clang', 'clang-22'))[:1 + tests_itself]:
     code, out = sim('build', dir=dir, cc=cc, timeout=None)
     if not say(code == 0, f'simulation builds with {cc or "the default compiler"}', out[-2000:]):
         sys.exit(1)
 if tests_itself:
-    first, other = hashes('first'), hashes('clang', dir='sim-clang', cc='clang')
+    first, other = hashes('first'), hashes('clang', dir='sim-clang', cc='clang-22')
     say(first and first == other, 'a seed is the same run when clang compiled it', f'{first} {other}')
     find(planted)
     sys.exit(failed > 0)

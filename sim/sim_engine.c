@@ -111,7 +111,7 @@ disk_create(struct sim_engine *se, uint64_t bytes)
 	return disk;
 }
 
-__typeof__(engine_devs_find) __real_engine_devs_find, __wrap_engine_devs_find;
+typeof(engine_devs_find) __real_engine_devs_find, __wrap_engine_devs_find;
 
 /** Simulated disks have no paths that the engine could search. */
 int

@@ -140,10 +140,10 @@ message_deliver(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *r
 
 /* ---- redirected calls ---- */
 
-__typeof__(vos_dtx_end)      __real_vos_dtx_end, __wrap_vos_dtx_end;
-__typeof__(pl_obj_layout)    __real_pl_obj_layout, __wrap_pl_obj_layout;
-__typeof__(pl_dims)          __real_pl_dims, __wrap_pl_dims;
-__typeof__(pl_first_draw_of) __real_pl_first_draw_of, __wrap_pl_first_draw_of;
+typeof(vos_dtx_end)      __real_vos_dtx_end, __wrap_vos_dtx_end;
+typeof(pl_obj_layout)    __real_pl_obj_layout, __wrap_pl_obj_layout;
+typeof(pl_dims)          __real_pl_dims, __wrap_pl_dims;
+typeof(pl_first_draw_of) __real_pl_first_draw_of, __wrap_pl_first_draw_of;
 
 MAY_YIELD int
 __wrap_vos_dtx_end(struct vos_dtx *dtx, enum vos_dtx_how how)

@@ -2,7 +2,6 @@
 /** A small POSIX tree in memory, with which the workload `turns' compares the results of libdfs. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 

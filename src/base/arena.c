@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "base/arena.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,7 +69,7 @@ d_arena_calloc(struct d_arena *arena, size_t nr, size_t bytes)
 	size_t total;
 	void  *ptr;
 
-	if (__builtin_mul_overflow(nr, bytes, &total))
+	if (ckd_mul(&total, nr, bytes))
 		return NULL;
 	ptr = d_arena_alloc(arena, total);
 	return ptr == NULL ? NULL : memset(ptr, 0, total);

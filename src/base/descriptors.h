@@ -2,8 +2,6 @@
 /** The limit on open file descriptors. A process needs one descriptor for each connection. */
 #pragma once
 
-#include <stdbool.h>
-
 /** Raises the soft limit to the hard limit. Only daemons call this: a program that uses select() depends on its low limit. */
 void d_descriptors_raise_limit(void);
 

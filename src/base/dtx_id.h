@@ -2,7 +2,6 @@
 /** Name of a distributed transaction: chosen by who begins it, known to all who take part. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <uuid/uuid.h>
@@ -11,7 +10,7 @@ struct dtx_id {
 	uint64_t hlc;  /**< when it began: ids are ordered by it first */
 	uuid_t   uuid; /**< of who began it */
 };
-_Static_assert(sizeof(struct dtx_id) == 24, "durable, and sent");
+static_assert(sizeof(struct dtx_id) == 24, "durable, and sent");
 
 #define DF_DTI "%016lx." DF_UUID
 #define DP_DTI(id) (unsigned long)(id)->hlc, DP_UUID((id)->uuid)

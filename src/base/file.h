@@ -2,8 +2,6 @@
 /** Names of files: keeping them through a loss of power, and not mistaking a failure for their absence. */
 #pragma once
 
-#include <stdbool.h>
-
 /**
  * fsync() of a new or renamed file keeps what is in it; its name is kept by the directory, which
  * this writes out. Returns 0 or an errno.

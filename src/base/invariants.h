@@ -8,8 +8,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 /* Set before main() from the environment. The simulation sets it directly. */
 extern bool d_invariants_enabled;
 

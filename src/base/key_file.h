@@ -2,7 +2,6 @@
 /** The rule for the mode of a file with a private key. */
 #pragma once
 
-#include <stdbool.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

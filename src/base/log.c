@@ -82,7 +82,7 @@ static struct {
 	.subsys = UINT32_MAX,
 };
 
-_Static_assert(LOG_FAC_NR <= 32, "the subsystem mask has a bit a facility");
+static_assert(LOG_FAC_NR <= 32, "the subsystem mask has a bit a facility");
 
 void
 d_log_watch(void (*changed)(const struct log_state *state))
@@ -428,7 +428,7 @@ static int
 log_prefix(char *line, size_t line_bytes, enum log_fac fac, enum log_prio prio, const char *file,
 	   int line_no, const char *func)
 {
-	static _Thread_local pid_t tid;
+	static thread_local pid_t  tid;
 	struct timespec            now;
 	struct tm                  tm;
 	int                        len;

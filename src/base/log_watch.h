@@ -2,8 +2,6 @@
 /** For who shows the log's state to programs. */
 #pragma once
 
-#include <stdbool.h>
-
 struct log_state {
 	bool        open;
 	int         stderr_level; /**< enum log_prio: from here on a line goes to stderr too */

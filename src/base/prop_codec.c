@@ -14,7 +14,7 @@
 #include "base/prop_table.h"
 #include "base/rank_list.h"
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "stored structs are little endian");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "stored structs are little endian");
 
 #define LIST_HEAD_BYTES 8
 #define LEN_NOT_SET     UINT32_MAX

@@ -125,7 +125,7 @@ static const struct prop_desc pool_props[] = {
 	    .form = PROP_FORM_SECONDS,
 	    RANGE(DAOS_PROP_PO_SVC_OPS_ENTRY_AGE_MIN, DAOS_PROP_PO_SVC_OPS_ENTRY_AGE_MAX, DAOS_PROP_PO_SVC_OPS_ENTRY_AGE_DEFAULT)),
 };
-_Static_assert(ARRAY_NR(pool_props) == DAOS_PROP_PO_NUM, "a pool property is missing");
+static_assert(ARRAY_NR(pool_props) == DAOS_PROP_PO_NUM, "a pool property is missing");
 
 static const struct prop_desc cont_props[] = {
 	STR(DAOS_PROP_CO_LABEL, "label", "Label", DAOS_PROP_CO_LABEL_DEFAULT),
@@ -190,9 +190,8 @@ static const struct prop_desc cont_extras[] = {
 	NUM(DAOS_PROP_CO_HISTORY_LOCK, "history_lock", "History Lock", WORDS(lock_words, 0)),
 };
 #pragma GCC diagnostic pop
-_Static_assert(ARRAY_NR(pool_extras) <= PROP_EXTRA_NR_MAX && ARRAY_NR(cont_extras) <= PROP_EXTRA_NR_MAX,
-	       "lists have room for them");
-_Static_assert(ARRAY_NR(cont_props) == DAOS_PROP_CO_NUM, "a container property is missing");
+static_assert(ARRAY_NR(pool_extras) <= PROP_EXTRA_NR_MAX && ARRAY_NR(cont_extras) <= PROP_EXTRA_NR_MAX, "lists have room for them");
+static_assert(ARRAY_NR(cont_props) == DAOS_PROP_CO_NUM, "a container property is missing");
 
 const struct prop_desc *
 prop_table(enum prop_scope scope, uint32_t *ret_nr)

@@ -5,8 +5,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #define D_COMPAT_VARIABLE "DAOS_COMPAT"
 #define D_COMPAT_INVALID  D_COMPAT_VARIABLE " names no release. Set it to 1, 2, 3 or 4, or unset it"
 

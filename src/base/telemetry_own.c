@@ -21,8 +21,8 @@ static const uint64_t bounds[D_TM_BUCKET_NR - 1] = {
 	1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 20000, 50000,
 	100000, 200000, 500000, 1000000, 2000000, 5000000, 10000000};
 
-_Static_assert(offsetof(struct d_tm_node, desc) % sizeof(uint64_t) == 0, "counts are aligned");
-_Static_assert(sizeof(struct d_tm_node) - offsetof(struct d_tm_node, desc) >= D_TM_BUCKET_NR * sizeof(uint64_t), "counts fit");
+static_assert(offsetof(struct d_tm_node, desc) % sizeof(uint64_t) == 0, "counts are aligned");
+static_assert(sizeof(struct d_tm_node) - offsetof(struct d_tm_node, desc) >= D_TM_BUCKET_NR * sizeof(uint64_t), "counts fit");
 
 static _Atomic uint64_t *
 counts_of(const struct d_tm_node *node)

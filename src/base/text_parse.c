@@ -4,6 +4,7 @@
 #include "base/text_parse.h"
 
 #include <daos_errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,7 +67,7 @@ take_whole(const char **at, uint64_t *ret_number)
 	if (!is_digit(*p))
 		return false;
 	for (; is_digit(*p); p++)
-		if (__builtin_mul_overflow(number, 10, &number) || __builtin_add_overflow(number, *p - '0', &number))
+		if (ckd_mul(&number, number, 10) || ckd_add(&number, number, *p - '0'))
 			return false;
 	*at = p;
 	*ret_number = number;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <daos_types.h>
-#include <stdbool.h>
 
 typedef struct {
 	daos_obj_id_t id_pub;   /**< the object */

@@ -10,7 +10,6 @@
 
 #include <stddef.h>
 #include <stdint.h>
-#include <stdbool.h>
 
 #ifndef MAY_YIELD /* the check gives it a name to look for */
 #define MAY_YIELD

@@ -2,7 +2,6 @@
 /** UUIDs on the path of each request. libuuid copies byte by byte, and unpacks the fields of both UUIDs to compare them. */
 #pragma once
 
-#include <stdbool.h>
 #include <string.h>
 #include <uuid/uuid.h>
 

@@ -8,8 +8,8 @@
 const char *
 d_uuid_str(const unsigned char uuid[16])
 {
-	static _Thread_local char     ring[RING_NR][UUID_STR_BYTES];
-	static _Thread_local unsigned next;
+	static thread_local char      ring[RING_NR][UUID_STR_BYTES];
+	static thread_local unsigned  next;
 	static const char             hex[] = "0123456789abcdef";
 	char                         *text = ring[next++ % RING_NR];
 	char                         *p = text;

@@ -2,8 +2,6 @@
 /** The version of the API that the programs offer, and the number of their release. */
 #pragma once
 
-#include <stdbool.h>
-
 #include <daos_version.h>
 
 #define D_VERSION_STR(x)  D_VERSION_STR_(x)

@@ -10,7 +10,7 @@
 #include "bio/bio_df.h"
 
 #define COPY_BYTES (BIO_DESCRIPTION_MAX + BIO_BLOCK_BYTES)
-_Static_assert(BIO_DESCRIPTION_OFF(0) + COPY_BYTES <= BIO_SUPER_COPY_OFF, "a copy ends before the next structure");
+static_assert(BIO_DESCRIPTION_OFF(0) + COPY_BYTES <= BIO_SUPER_COPY_OFF, "a copy ends before the next structure");
 
 struct place {
 	int                        fd;

@@ -40,7 +40,7 @@ struct bio_signature_df {
 	unsigned char uuid[16];
 	uint8_t       padding[BIO_BLOCK_BYTES - 642];
 };
-_Static_assert(sizeof(struct bio_signature_df) == BIO_BLOCK_BYTES, "durable layout");
+static_assert(sizeof(struct bio_signature_df) == BIO_BLOCK_BYTES, "durable layout");
 
 /** The partition table of a master boot record, which some disks have instead of the signature until an engine starts on them. */
 struct __attribute__((packed)) bio_label_df {
@@ -66,7 +66,7 @@ struct bio_super_df {
 	struct bio_label_df label;
 	uint8_t             padding[BIO_BLOCK_BYTES - 512];
 };
-_Static_assert(sizeof(struct bio_super_df) == BIO_BLOCK_BYTES, "durable layout");
+static_assert(sizeof(struct bio_super_df) == BIO_BLOCK_BYTES, "durable layout");
 
 enum bio_super_state { BIO_SUPER_GOOD, BIO_SUPER_BAD, BIO_SUPER_OTHER_VERSION };
 enum bio_super_state bio_super_judge(const struct bio_super_df *df); /* bio_probe.c, as the next */
@@ -94,7 +94,7 @@ struct bio_entry_df {
 	uint32_t             reserved;
 	struct bio_extent_df extents[BIO_EXTENT_NR]; /**< unused ones are zero */
 };
-_Static_assert(sizeof(struct bio_entry_df) == 256, "durable layout");
+static_assert(sizeof(struct bio_entry_df) == 256, "durable layout");
 
 #define BIO_ENTRY_MAX ((BIO_CLUSTER_BYTES - BIO_BLOCK_BYTES) / sizeof(struct bio_entry_df))
 
@@ -123,4 +123,4 @@ struct bio_table_df {
 	uint8_t              reserved[BIO_BLOCK_BYTES - 44 - sizeof(struct bio_roster_df)];
 	struct bio_entry_df entries[BIO_ENTRY_MAX];
 };
-_Static_assert(sizeof(struct bio_table_df) == BIO_CLUSTER_BYTES, "durable layout");
+static_assert(sizeof(struct bio_table_df) == BIO_CLUSTER_BYTES, "durable layout");

@@ -154,7 +154,7 @@ crt_rpc_print(const crt_rpc_t *rpc, bool in, char *buf, size_t buf_bytes)
 const char *
 crt_rpc_text(const struct crt_rpc_priv *rpc, bool in)
 {
-	static _Thread_local char text[PRINT_LOG_BYTES];
+	static thread_local char text[PRINT_LOG_BYTES];
 
 	return crt_rpc_print(&rpc->pub, in, text, sizeof(text)) == 0 ? text : "";
 }

@@ -34,7 +34,7 @@
 
 #define CRT_MUTE_POLL_NR 16
 
-static _Thread_local char thread_token; /* its address stands for the thread */
+static thread_local char thread_token; /* its address stands for the thread */
 
 /** A sleeping context knows its thread, and listens to the network. The caller holds the lock. */
 static void

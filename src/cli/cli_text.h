@@ -2,7 +2,6 @@
 /** Text that people type and read: sizes, rank sets, tables, times. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

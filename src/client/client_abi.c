@@ -12,11 +12,11 @@
 #undef daos_cont_destroy
 #undef daos_obj_generate_oid
 
-__typeof__(daos_pool_connect2)     daos_pool_connect;
-__typeof__(daos_cont_create2)      daos_cont_create;
-__typeof__(daos_cont_open2)        daos_cont_open;
-__typeof__(daos_cont_destroy2)     daos_cont_destroy;
-__typeof__(daos_obj_generate_oid2) daos_obj_generate_oid;
+typeof(daos_pool_connect2)     daos_pool_connect;
+typeof(daos_cont_create2)      daos_cont_create;
+typeof(daos_cont_open2)        daos_cont_open;
+typeof(daos_cont_destroy2)     daos_cont_destroy;
+typeof(daos_obj_generate_oid2) daos_obj_generate_oid;
 
 int daos_version_get(int *major, int *minor, int *fix);
 int daos_tx_local2global(daos_handle_t th, d_iov_t *glob);

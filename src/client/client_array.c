@@ -40,7 +40,7 @@ struct array_attr_df {
 	uint64_t cell_bytes;
 	uint64_t chunk_cells;
 };
-_Static_assert(sizeof(struct array_attr_df) == 24, "durable");
+static_assert(sizeof(struct array_attr_df) == 24, "durable");
 
 /* ---- handles ---- */
 

@@ -6,6 +6,7 @@
  */
 #define D_LOGFAC LOG_FAC_CLIENT
 #include <daos_api.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include "base/iov.h"
 #include "client/client_internal.h"
@@ -199,7 +200,7 @@ row_fetch(struct local_row *r)
 	uint64_t                   total = 0, bytes;
 
 	for (uint32_t i = 0; i < r->row.nr; i++)
-		if (__builtin_mul_overflow(r->sizes[i], records_of(&run->iods[i]), &bytes) || bytes > ROW_BYTES_MAX ||
+		if (ckd_mul(&bytes, r->sizes[i], records_of(&run->iods[i])) || bytes > ROW_BYTES_MAX ||
 		    (total += bytes) > ROW_BYTES_MAX)
 			return -DER_REC2BIG;
 	free(r->buf);

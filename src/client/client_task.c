@@ -200,7 +200,7 @@ static const struct client_op client_ops[DAOS_OPC_MAX] = {
 };
 
 #define CLIENT_OP_FITS(opc, func, args)                                                            \
-	_Static_assert(sizeof(args) <= DC_TASK_ARGS_BYTES_MAX, #args " does not fit into a task");
+	static_assert(sizeof(args) <= DC_TASK_ARGS_BYTES_MAX, #args " does not fit into a task");
 CLIENT_OPS(CLIENT_OP_FITS)
 #undef CLIENT_OP_FITS
 

@@ -9,7 +9,6 @@
 
 #include <jansson.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/util.h"

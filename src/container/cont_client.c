@@ -53,13 +53,13 @@ dc_cont_put(struct dc_cont *cont)
 
 /* ---- requests ---- */
 
-_Static_assert(offsetof(struct cont_close_in, cont) == offsetof(struct cont_in_head, cont) &&
-		       offsetof(struct cont_query_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
-		       offsetof(struct cont_prop_set_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
-		       offsetof(struct cont_attr_op_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
-		       offsetof(struct cont_alloc_oids_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
-		       offsetof(struct cont_snap_op_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl),
-	       "cont_svc_call()");
+static_assert(offsetof(struct cont_close_in, cont) == offsetof(struct cont_in_head, cont) &&
+		      offsetof(struct cont_query_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
+		      offsetof(struct cont_prop_set_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
+		      offsetof(struct cont_attr_op_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
+		      offsetof(struct cont_alloc_oids_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl) &&
+		      offsetof(struct cont_snap_op_in, cont_hdl) == offsetof(struct cont_in_head, cont_hdl),
+	      "cont_svc_call()");
 
 int
 cont_svc_call(tse_task_t *task, struct dc_cont *cont, uint32_t idx, void *in, size_t in_bytes, dc_rpc_done_t done, void *arg)

@@ -24,11 +24,11 @@ struct cont_desc {
 	struct seal_conf seal; /**< only with CONT_SEALED_MAGIC. The key is wrapped: each process needs the owner's secret */
 
 	/** Only with CAPAS_HAS_SHAPE. The padding before it belongs to a sealed description. */
-	_Alignas(uint64_t) char shape[DAOS_POOL_SHAPE_BYTES];
+	alignas(uint64_t) char shape[DAOS_POOL_SHAPE_BYTES];
 };
 #define CONT_DESC_PLAIN_BYTES  offsetof(struct cont_desc, seal)
 #define CONT_DESC_SEALED_BYTES offsetof(struct cont_desc, shape)
-_Static_assert(sizeof(struct dc_cont_props) % sizeof(uint64_t) == 0, "numbers only");
+static_assert(sizeof(struct dc_cont_props) % sizeof(uint64_t) == 0, "numbers only");
 
 int
 dc_cont_share(struct client *cl, daos_handle_t coh, d_iov_t *glob)

@@ -23,4 +23,4 @@ struct cont_copy_df {
 	uint8_t  source[16];   /**< the UUID of the source container */
 	uint8_t  follower[16]; /**< a random ID of the follower's process */
 };
-_Static_assert(sizeof(struct cont_copy_df) == 56, "stored");
+static_assert(sizeof(struct cont_copy_df) == 56, "stored");

@@ -36,7 +36,7 @@ struct cont_df {
 	uint64_t mtime;    /**< last change of metadata or close, HLC */
 	uint64_t ctime;    /**< creation, HLC */
 };
-_Static_assert(sizeof(struct cont_df) == 32, "stored");
+static_assert(sizeof(struct cont_df) == 32, "stored");
 
 struct cont_hdl_df {
 	uint8_t  cont[16];
@@ -44,7 +44,7 @@ struct cont_hdl_df {
 	uint64_t flags; /**< DAOS_COO_* */
 	uint64_t capas; /**< SEC_CONT_CAPA_* */
 };
-_Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
+static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 /** In cont_hdl_df.capas: its rights to data have changed since the open, so an engine's copy may be out of date. */
 #define CONT_HDL_REVISED (1ull << 63)
 /* In cont_hdl_df.flags. */

@@ -2,7 +2,6 @@
 /** Selects the container handles that an engine has to drop. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uuid/uuid.h>
 

@@ -13,9 +13,9 @@
 #define CONT_SESSION_KEEP_NS   (86400 * NSEC_PER_SEC) /**< The open files of a silent session are kept for so long. */
 /** Others wait for a silent session, so its timeout has a limit. A handle that cannot write gets at most the default. */
 #define CONT_SESSION_TIMEOUT_S_MAX 1024
-_Static_assert(CONT_SESSION_HOLD_NS < CONT_SESSION_QUIET_NS, "a waiting renewal is no silence");
-_Static_assert(CONT_SESSION_QUIET_NS < CONT_SESSION_CALL_S * NSEC_PER_SEC, "a renewal does not time out");
-_Static_assert(CONT_SESSION_CALL_S * NSEC_PER_SEC < CONT_SESSION_NOTICE_NS, "after an outage, a client tries again in time");
+static_assert(CONT_SESSION_HOLD_NS < CONT_SESSION_QUIET_NS, "a waiting renewal is no silence");
+static_assert(CONT_SESSION_QUIET_NS < CONT_SESSION_CALL_S * NSEC_PER_SEC, "a renewal does not time out");
+static_assert(CONT_SESSION_CALL_S * NSEC_PER_SEC < CONT_SESSION_NOTICE_NS, "after an outage, a client tries again in time");
 
 #define CONT_SESSION_ASK_NR_MAX  1024u      /**< files in one CONT_SESSION_ASK */
 #define CONT_SESSION_FILE_NR_MAX (1u << 20) /**< open files of a session, and files with its locks */

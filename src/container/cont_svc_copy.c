@@ -10,7 +10,7 @@ struct reader_df {
 	uint8_t  hdl[16];
 	uint64_t snapshot;
 };
-_Static_assert(sizeof(struct reader_df) == 24, "stored");
+static_assert(sizeof(struct reader_df) == 24, "stored");
 
 /** Errors: NONEXIST the container is not a copy */
 MAY_YIELD static int

@@ -21,7 +21,7 @@ struct creation_df {
 	char     label[128];
 	uint64_t svc_epoch; /**< Each recovery of the service begins another one. */
 };
-_Static_assert(sizeof(struct creation_df) == 160 && DAOS_PROP_LABEL_MAX_LEN < 128, "stored");
+static_assert(sizeof(struct creation_df) == 160 && DAOS_PROP_LABEL_MAX_LEN < 128, "stored");
 
 typedef MAY_YIELD int (*creation_cb_t)(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df, void *arg);
 

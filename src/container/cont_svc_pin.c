@@ -31,7 +31,7 @@ struct pin_df {
 	uint64_t until;  /**< HLC */
 	uint64_t action; /**< CONT_PIN_READ or CONT_PIN_COMPARE */
 };
-_Static_assert(sizeof(struct pin_df) == 48, "stored");
+static_assert(sizeof(struct pin_df) == 48, "stored");
 
 struct pins {
 	struct pin_df *v; /**< has space for one more */

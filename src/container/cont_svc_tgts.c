@@ -22,9 +22,9 @@ struct cast {
 	uint32_t missed_nr; /**< ranks that have failed, also those out of service */
 };
 
-_Static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
-		       offsetof(struct cont_tgt_limits_out, rc) == 0,
-	       "cast_done()");
+static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
+		      offsetof(struct cont_tgt_limits_out, rc) == 0,
+	      "cast_done()");
 
 static int
 cast_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)

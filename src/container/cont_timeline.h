@@ -27,7 +27,7 @@ struct cont_timeline {
 	struct vos_rollback rollbacks[];
 };
 #define CONT_TIMELINE_HEAD_NR 16U
-_Static_assert(sizeof(struct cont_timeline) == CONT_TIMELINE_HEAD_NR * sizeof(uint64_t), "stored");
+static_assert(sizeof(struct cont_timeline) == CONT_TIMELINE_HEAD_NR * sizeof(uint64_t), "stored");
 
 /** No words at all stand for a container without a history and without rollbacks. */
 bool cont_timeline_is_valid(const uint64_t *words, uint32_t nr);

@@ -23,4 +23,4 @@ struct cont_unfinished_df {
 	uint64_t target; /**< rollback: the snapshot that it restores */
 	uint64_t undo;   /**< rollback: a snapshot of the state before it began; 0: none was taken */
 };
-_Static_assert(sizeof(struct cont_unfinished_df) == 24, "stored");
+static_assert(sizeof(struct cont_unfinished_df) == 24, "stored");

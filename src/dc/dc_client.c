@@ -380,7 +380,7 @@ dc_hdl_delete(struct client *cl, daos_handle_t hdl, uint8_t htype)
 static pthread_mutex_t	       default_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct client	      *default_client;
 static uint32_t		       default_ref;
-static __thread struct client *thread_client;
+static thread_local struct client *thread_client;
 
 struct client *
 client_current(void)

@@ -456,7 +456,7 @@ struct dc_thread {
 	uint64_t client_id;
 	uint32_t idx;
 };
-static __thread struct dc_thread dc_thread; /* where this thread's waiting calls run */
+static thread_local struct dc_thread dc_thread; /* where this thread's waiting calls run */
 
 static int
 sync_ctx_get(struct client *cl, uint32_t idx, struct dc_ctx **ret_dctx)

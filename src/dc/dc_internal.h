@@ -151,7 +151,7 @@ struct dc_task_rec {
 	bool              wait;    /* a waiting call */
 	bool              ended;
 	bool              aborted;
-	_Alignas(8) char args[DC_TASK_ARGS_BYTES_MAX];
+	alignas(8) char args[DC_TASK_ARGS_BYTES_MAX];
 };
 struct dc_task_rec *dc_task_rec(tse_task_t *task);
 /** Cancel what the task waits for, as far as it is known. Under its context's lock. */
@@ -183,7 +183,7 @@ struct dc_evx {
 	d_list_t         link; /* of the queue, or of the parent */
 	d_list_t         children;
 };
-_Static_assert(sizeof(struct dc_evx) <= sizeof(((daos_event_t *)0)->ev_private),
+static_assert(sizeof(struct dc_evx) <= sizeof(((daos_event_t *)0)->ev_private),
 	       "an event is too small");
 
 struct dc_eq {

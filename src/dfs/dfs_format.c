@@ -11,7 +11,7 @@ static const uint8_t field_bytes[DFS_F_NR] = {
 };
 
 #define FIELD_SUM(name, bytes) +(bytes)
-_Static_assert((0 DFS_INODE_FIELDS(FIELD_SUM)) == DFS_INODE_BYTES, "durable");
+static_assert((0 DFS_INODE_FIELDS(FIELD_SUM)) == DFS_INODE_BYTES, "durable");
 #undef FIELD_SUM
 
 void

@@ -35,9 +35,11 @@ if client_ready
   libdaos_map = custom_target('libdaos.map', output: 'libdaos.map', depfile: 'libdaos.map.d',
     command: [find_program('python3'), exports, 'map', meson.project_source_root() / 'include', '@OUTPUT@', '@DEPFILE@',
               cc.cmd_array()])
+  # libdaos_embed shares the list, so it has names that libdaos lacks. lld refuses that by default.
+  allow_undefined = cc.get_supported_link_arguments('-Wl,--undefined-version')
   libdaos = shared_library('daos', version: '2', soversion: '2',
     link_whole: [dfs_lib, gurt_lib, libcart_lib, client_lib] + client_whole, dependencies: client_deps,
-    link_args: ['-Wl,--version-script,' + libdaos_map.full_path(), '-Wl,-Bsymbolic-functions'],
+    link_args: ['-Wl,--version-script,' + libdaos_map.full_path(), '-Wl,-Bsymbolic-functions', allow_undefined],
     link_depends: libdaos_map, install: true)
   libdaos_dep = declare_dependency(link_with: libdaos)
   # Files, paths and what <gurt/...> declares are in it, too. The other libraries are for programs that name them: -ldfs

@@ -269,7 +269,8 @@ dfuse_inode_of(struct dfuse *d, fuse_ino_t ino)
 {
 	if (ino & 1)
 		return ino == FUSE_ROOT_ID ? d->root : dfuse_export_inode(d, ino);
-	return d->restart != NULL ? dfuse_saved_inode(d, ino) : (struct dfuse_inode *)(uintptr_t)ino;
+	return d->restart != NULL ? dfuse_saved_inode(d, ino)
+				  : (struct dfuse_inode *)(uintptr_t)ino; /* NOLINT(performance-no-int-to-ptr) */
 }
 
 static inline fuse_ino_t

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <dfuse_ioctl.h>
-#include <stdbool.h>
 
 #define DFUSE_BYPASS_MAGIC 0xda0511b1U /* another one when a meaning changes */
 

@@ -10,7 +10,7 @@ dtx_refs_align(crt_rpc_t *rpc, d_iov_t *refs)
 {
 	void *aligned;
 
-	if ((uintptr_t)refs->iov_buf % _Alignof(struct dtx_ref) == 0)
+	if ((uintptr_t)refs->iov_buf % alignof(struct dtx_ref) == 0)
 		return 0;
 	aligned = crt_req_alloc(rpc, refs->iov_len);
 	if (aligned == NULL)

@@ -45,7 +45,7 @@ struct dtx_ref {
 	uint32_t      state; /**< enum dtx_ref_state, in answers */
 	uint32_t      fills; /**< in questions: whoever is asked gets the data of the group, and may not have all of it yet */
 };
-_Static_assert(sizeof(struct dtx_ref) == 56, "sent");
+static_assert(sizeof(struct dtx_ref) == 56, "sent");
 
 /** As in struct dtx_receipts. */
 #define DTX_RECEIPTS(F) F(uint64_t, given) F(uint64_t, held)

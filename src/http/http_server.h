@@ -3,7 +3,6 @@
 #pragma once
 
 #include <microhttpd.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

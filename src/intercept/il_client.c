@@ -19,7 +19,7 @@ static atomic_int             state;
 static const struct il_store *store;
 static unsigned               life;
 static pid_t                  owner; /* tells children of vfork() and clone(), for which no handler runs */
-static __thread bool          inside __attribute__((tls_model("initial-exec")));
+static thread_local bool      inside __attribute__((tls_model("initial-exec")));
 
 /* Faults, and what ends a program that waits for an engine. */
 static const int urgent_signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP, SIGSYS, SIGINT, SIGTERM, SIGQUIT, SIGHUP};

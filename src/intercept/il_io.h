@@ -2,7 +2,6 @@
 /** Reads and writes that go past the kernel, and leave it as if they had not. */
 #pragma once
 
-#include <stdbool.h>
 #include <sys/uio.h>
 
 #define IL_AT_POSITION ((off_t)-1)

@@ -2,7 +2,6 @@
 /** Which memory of the program may be given to the client. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /** Bring its pages in. False: a bad address, or a mapped file; the kernel deals with both. @param filled  it will be written */

@@ -47,9 +47,9 @@ struct lookup {
 	bool                 is_there; /* and no attributes were wanted */
 };
 
-static __thread unsigned call_nr __attribute__((tls_model("initial-exec")));
-static __thread unsigned credit_nr __attribute__((tls_model("initial-exec")));
-static __thread unsigned pause_nr __attribute__((tls_model("initial-exec")));
+static thread_local unsigned call_nr __attribute__((tls_model("initial-exec")));
+static thread_local unsigned credit_nr __attribute__((tls_model("initial-exec")));
+static thread_local unsigned pause_nr __attribute__((tls_model("initial-exec")));
 static atomic_uint       miss_nr, miss_life;
 static _Atomic uint64_t  recent[RECENT_NR];
 

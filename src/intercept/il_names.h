@@ -2,7 +2,6 @@
 /** Looking a name up past the kernel, where that would have to ask the mount. */
 #pragma once
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 /**

@@ -2,7 +2,6 @@
 /** The environment variables (docs/use/interception.md), as they were when the program started; and what the kernel is like. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct il_options {

@@ -2,7 +2,6 @@
 /** What D_IL_REPORT prints on standard error. Without it these do nothing. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 void il_report_file(void);

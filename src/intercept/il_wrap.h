@@ -6,7 +6,7 @@
 #include <dlfcn.h>
 #include <sys/types.h>
 
-_Static_assert(sizeof(long) == sizeof(off64_t), "a function and its twin with 64 in the name take the same arguments");
+static_assert(sizeof(long) == sizeof(off64_t), "a function and its twin with 64 in the name take the same arguments");
 
 /**
  * Begins the definition of what programs get for @name. Within it IL_NEXT(name) is the function that they would have got.
@@ -23,8 +23,8 @@ _Static_assert(sizeof(long) == sizeof(off64_t), "a function and its twin with 64
 
 #define IL_HAS_NEXT(name) (il_next_##name != NULL)
 #define IL_NEXT(name)                                                                              \
-	((__typeof__(&il_wrap_##name))(IL_HAS_NEXT(name) ? (void)0 : il_find_##name(), il_next_##name))
+	((typeof(&il_wrap_##name))(IL_HAS_NEXT(name) ? (void)0 : il_find_##name(), il_next_##name))
 
 /** @name is another name of @wrapped. */
 #define IL_ALIAS(name, wrapped)                                                                    \
-	__attribute__((visibility("default"), alias(#wrapped))) __typeof__(il_wrap_##wrapped) il_wrap_##name __asm__(#name)
+	__attribute__((visibility("default"), alias(#wrapped))) typeof(il_wrap_##wrapped) il_wrap_##name __asm__(#name)

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdio_ext.h>
 #include <wchar.h>
@@ -73,7 +74,7 @@ stream_io(FILE *stream, bool write, const void *buf, size_t size, size_t nr, siz
 	size_t bytes;
 	int    fd, saved_errno, cancel_state;
 
-	if (__builtin_mul_overflow(size, nr, &bytes) || bytes < IL_LARGE_BYTES)
+	if (ckd_mul(&bytes, size, nr) || bytes < IL_LARGE_BYTES)
 		return false;
 	saved_errno = errno;
 	fd = fileno(stream);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include "intercept/il_names.h"
 
-_Static_assert(sizeof(struct stat) == sizeof(struct stat64), "a function and its twin with 64 in the name fill the same struct");
+static_assert(sizeof(struct stat) == sizeof(struct stat64), "a function and its twin with 64 in the name fill the same struct");
 
 /** The function @name, with the parameters that follow, returns `rc` if it is @taken, and else passes @args on. */
 #define LOOKUP(name, args, taken, ...)                                                             \

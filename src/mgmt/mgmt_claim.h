@@ -6,7 +6,6 @@
 #pragma once
 
 #include <gurt/types.h>
-#include <stdbool.h>
 
 /** Every host of a pool with at most so many hosts has a replica or a copy of the pool's service. */
 #define POOL_SVC_COPY_HOSTS_MAX 5

@@ -18,7 +18,7 @@ struct net_slab {
 static void
 slab_add(struct net_ep *e)
 {
-	struct net_slab *slab = aligned_alloc(_Alignof(struct net_slab), sizeof(*slab));
+	struct net_slab *slab = aligned_alloc(alignof(struct net_slab), sizeof(*slab));
 
 	if (slab == NULL)
 		return;

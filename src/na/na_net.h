@@ -67,7 +67,7 @@ net_ep_of(struct na_ep *ep)
 static inline struct net_peer *
 net_peer_of(na_addr_t addr)
 {
-	return (struct net_peer *)(uintptr_t)addr;
+	return (struct net_peer *)(uintptr_t)addr; /* NOLINT(performance-no-int-to-ptr) */
 }
 
 static inline struct net_msg *

@@ -27,7 +27,7 @@ struct copy {
 	uint64_t probe_ns; /* when the peer is probed next */
 	uint64_t quiet_ns; /* the pause before that probe */
 };
-_Static_assert(sizeof(struct copy) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
+static_assert(sizeof(struct copy) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
 
 /* ---- the initiator ---- */
 

@@ -98,7 +98,7 @@ ofi_ep_of(struct na_ep *ep)
 static inline struct ofi_addr *
 ofi_addr_of(na_addr_t addr)
 {
-	return (struct ofi_addr *)(uintptr_t)addr;
+	return (struct ofi_addr *)(uintptr_t)addr; /* NOLINT(performance-no-int-to-ptr) */
 }
 
 static inline struct ofi_rma_op *

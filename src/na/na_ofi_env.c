@@ -44,7 +44,7 @@ static const struct env_var {
 	{"IPATH_NO_BACKTRACE=1"},
 	{"HFI_NO_BACKTRACE=1"},
 };
-_Static_assert(NA_MSG_BYTES_MAX == 16384, "as above");
+static_assert(NA_MSG_BYTES_MAX == 16384, "as above");
 
 /** Arrays that were `environ` for a moment: who was reading one then may still be. */
 struct env_array {

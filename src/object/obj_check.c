@@ -2,6 +2,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_check.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/iov.h"
@@ -161,9 +162,9 @@ obj_iod_bytes(const daos_iod_t *iod, uint64_t *ret_bytes)
 		return 0;
 	}
 	for (uint32_t i = 0; i < iod->iod_nr; i++)
-		if (__builtin_add_overflow(rec_nr, iod->iod_recxs[i].rx_nr, &rec_nr))
+		if (ckd_add(&rec_nr, rec_nr, iod->iod_recxs[i].rx_nr))
 			return -DER_OVERFLOW;
-	if (__builtin_mul_overflow(rec_nr, iod->iod_size, &bytes))
+	if (ckd_mul(&bytes, rec_nr, iod->iod_size))
 		return -DER_OVERFLOW;
 	*ret_bytes = bytes;
 	return 0;
@@ -179,7 +180,7 @@ obj_iods_bytes(uint32_t nr, const daos_iod_t *iods, uint64_t *ret_bytes)
 
 		if (rc != 0)
 			return rc;
-		if (__builtin_add_overflow(total, bytes, &total))
+		if (ckd_add(&total, total, bytes))
 			return -DER_OVERFLOW;
 	}
 	*ret_bytes = total;

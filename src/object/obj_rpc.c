@@ -40,7 +40,7 @@ obj_opc_in_bytes(uint32_t idx)
 
 /** The fields from `oid` to `settled` have no padding, so they travel as they lie in memory. */
 #define HDR_NUMBER_BYTES (offsetof(struct obj_hdr, draft) - offsetof(struct obj_hdr, oid))
-_Static_assert(HDR_NUMBER_BYTES == 24 + 4 + 4 + 8 + 8 + 24 + 8, "the header of a released message");
+static_assert(HDR_NUMBER_BYTES == 24 + 4 + 4 + 8 + 8 + 24 + 8, "the header of a released message");
 
 int
 crt_proc_obj_hdr(struct crt_proc *p, struct obj_hdr *h)

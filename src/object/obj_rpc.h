@@ -62,7 +62,7 @@ enum obj_opc {
 #undef OBJ_OPC_ENUMERATOR
 	OBJ_OPC_NR
 };
-_Static_assert(OBJ_OPC_UPDATE == 0 && OBJ_OPC_FETCH == 1 && OBJ_OPC_QUERY_KEY == 9,
+static_assert(OBJ_OPC_UPDATE == 0 && OBJ_OPC_FETCH == 1 && OBJ_OPC_QUERY_KEY == 9,
 	       "the indexes of public DAOS");
 /** CART tag of a rank's target. */
 #define OBJ_TAG_OF_TGT(tgt_idx) (2 + (tgt_idx))

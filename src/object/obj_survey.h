@@ -7,6 +7,7 @@
 #pragma once
 
 #include <daos_task.h>
+#include <stdckdint.h>
 #include "base/util.h"
 
 #define OBJ_SURVEY_NR_MAX 2048u      /**< dkeys, and separately named arrays, in one request */
@@ -60,5 +61,5 @@ obj_survey_value_bytes(const daos_iod_t *iod, uint64_t size)
 
 	for (uint32_t i = 0; iod->iod_type == DAOS_IOD_ARRAY && i < iod->iod_nr; i++)
 		record_nr += iod->iod_recxs[i].rx_nr;
-	return __builtin_mul_overflow(size, record_nr, &bytes) ? UINT64_MAX : bytes;
+	return ckd_mul(&bytes, size, record_nr) ? UINT64_MAX : bytes;
 }

@@ -53,7 +53,7 @@ static const struct named_class named[] = {
     GROUPS_EC(EC_4P3G) GROUPS_EC(EC_8P1G) GROUPS_EC(EC_8P2G) GROUPS_EC(EC_8P3G)
     GROUPS_EC(EC_16P1G) GROUPS_EC(EC_16P2G) GROUPS_EC(EC_16P3G)
 };
-_Static_assert(ARRAY_NR(named) == 143, "the public object classes");
+static_assert(ARRAY_NR(named) == 143, "the public object classes");
 
 #define RP_REPLICAS_MAX 64 /**< of RP_XSF */
 

@@ -2,7 +2,6 @@
 /** What the kernel says about another thread of this process. These functions take no lock, and allocate nothing. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct plat_thread_look {

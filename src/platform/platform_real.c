@@ -24,7 +24,7 @@ struct plat_thread {
 	bool      may_linger;
 };
 
-static __thread bool self_may_linger;
+static thread_local bool self_may_linger;
 
 static uint64_t
 clock_read_ns(clockid_t clock)

@@ -472,7 +472,7 @@ thread_entry(transfer_t t)
 	thread->fn(thread->arg);
 	thread->state = PT_ENDED;
 	leave();
-	__builtin_unreachable();
+	unreachable();
 }
 
 static struct psim_thread *
@@ -805,7 +805,7 @@ psim_crash_self(void)
 	w.doomed_nr++;
 	w.current->state = PT_WAITING;
 	leave();
-	__builtin_unreachable();
+	unreachable();
 }
 
 static void

@@ -18,6 +18,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <malloc.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -49,7 +50,7 @@ struct block {
 	void    *caller;
 	struct block *next; /* freed */
 };
-_Static_assert(sizeof(struct block) == 32, "blocks keep malloc's alignment");
+static_assert(sizeof(struct block) == 32, "blocks keep malloc's alignment");
 
 struct map_free {
 	struct map_free *next;
@@ -182,7 +183,7 @@ calloc(size_t nr, size_t bytes)
 {
 	size_t total;
 
-	if (__builtin_mul_overflow(nr, bytes, &total)) {
+	if (ckd_mul(&total, nr, bytes)) {
 		errno = ENOMEM;
 		return NULL;
 	}

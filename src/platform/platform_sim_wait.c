@@ -373,7 +373,7 @@ struct sim_mutex {
 	uint32_t recursive;
 	uint32_t waiter_nr;
 };
-_Static_assert(sizeof(struct sim_mutex) <= sizeof(pthread_mutex_t), "our mutex lies in pthread's");
+static_assert(sizeof(struct sim_mutex) <= sizeof(pthread_mutex_t), "our mutex lies in pthread's");
 
 int __wrap_pthread_mutex_init(pthread_mutex_t *m, const pthread_mutexattr_t *attr);
 int __wrap_pthread_mutex_destroy(pthread_mutex_t *m);

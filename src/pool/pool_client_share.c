@@ -34,7 +34,7 @@ struct pool_desc {
 	char     sys[POOL_DESC_SYS_BYTES];
 	uint32_t svc_nr, map_bytes;
 };
-_Static_assert(sizeof(struct pool_desc) == 88 && POOL_DESC_SYS_BYTES > DAOS_SYS_NAME_MAX, "travels");
+static_assert(sizeof(struct pool_desc) == 88 && POOL_DESC_SYS_BYTES > DAOS_SYS_NAME_MAX, "travels");
 
 struct losses_head {
 	uint64_t magic, bytes;

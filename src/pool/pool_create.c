@@ -53,9 +53,9 @@ cast_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 	return rc;
 }
 
-_Static_assert(offsetof(struct pool_tgt_create_out, rc) == 0 && offsetof(struct pool_svc_create_out, rc) == 0 &&
-		   offsetof(struct pool_tgt_destroy_out, rc) == 0 && offsetof(struct pool_svc_stop_out, rc) == 0,
-	       "cast_done()");
+static_assert(offsetof(struct pool_tgt_create_out, rc) == 0 && offsetof(struct pool_svc_create_out, rc) == 0 &&
+		      offsetof(struct pool_tgt_destroy_out, rc) == 0 && offsetof(struct pool_svc_stop_out, rc) == 0,
+	      "cast_done()");
 
 /** @ok: is told the ranks that succeeded; may be NULL */
 MAY_YIELD static int

@@ -26,7 +26,7 @@ struct pool_layout_df {
 	uint32_t magic;
 	uint32_t version;
 };
-_Static_assert(sizeof(struct pool_layout_df) == 8, "stored");
+static_assert(sizeof(struct pool_layout_df) == 8, "stored");
 
 struct pool_hdl_df {
 	uint64_t flags;      /**< DAOS_PC_* */
@@ -34,7 +34,7 @@ struct pool_hdl_df {
 	uint32_t cred_bytes; /**< of the credential that follows */
 	uint32_t reserved;
 };
-_Static_assert(sizeof(struct pool_hdl_df) == 24, "stored");
+static_assert(sizeof(struct pool_hdl_df) == 24, "stored");
 
 enum pool_record_flag {
 	POOL_RECORD_WITNESSED =
@@ -55,7 +55,7 @@ struct pool_record_df {
 	uint32_t            reserved;
 	struct pool_rank_df ranks[]; /**< By position in the map. Ranks that were added later may be missing. */
 };
-_Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df) == 16, "stored");
+static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df) == 16, "stored");
 
 #define POOL_KEY_DRAINS  "drains"
 #define POOL_KEY_REBUILD "rebuild"

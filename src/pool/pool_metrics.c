@@ -42,7 +42,7 @@ struct pool_tgt_metrics {
 	struct d_tm_node *moved_out, *moved_in;
 	struct d_tm_node *scrub[ARRAY_NR(scrub_metrics)];
 };
-_Static_assert(DS_POOL_OP_UPDATE == 0 && DS_POOL_OP_FETCH == 1, "indexes of bytes and latency");
+static_assert(DS_POOL_OP_UPDATE == 0 && DS_POOL_OP_FETCH == 1, "indexes of bytes and latency");
 
 const char *
 ds_pool_op_name(enum ds_pool_op op)

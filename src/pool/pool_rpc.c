@@ -26,7 +26,7 @@ crt_proc_pool_attrs(struct crt_proc *p, struct pool_attrs *a)
 	return rc;
 }
 
-_Static_assert(sizeof(struct daos_pool_space) == 88, "sent as it is: no holes");
+static_assert(sizeof(struct daos_pool_space) == 88, "sent as it is: no holes");
 
 int
 crt_proc_pool_space(struct crt_proc *p, struct daos_pool_space *space)
@@ -34,7 +34,7 @@ crt_proc_pool_space(struct crt_proc *p, struct daos_pool_space *space)
 	return crt_proc_raw(p, space, sizeof(*space));
 }
 
-_Static_assert(sizeof(struct pool_status) == 48, "sent as it is: no holes");
+static_assert(sizeof(struct pool_status) == 48, "sent as it is: no holes");
 
 int
 crt_proc_pool_status(struct crt_proc *p, struct pool_status *status)

@@ -89,9 +89,9 @@ struct pool_in_head {
 
 /** CRT_RPC_DEFINE for a request to the leader: it and its reply begin with these heads. */
 #define POOL_SVC_RPC_DEFINE(name, IN, OUT)                                                         \
-	_Static_assert(offsetof(struct name##_in, pool) == 0 &&                                    \
+	static_assert(offsetof(struct name##_in, pool) == 0 &&                                    \
 			   offsetof(struct name##_in, op_who) == offsetof(struct pool_in_head, op_who), "in head"); \
-	_Static_assert(offsetof(struct name##_out, rc) == 0 &&                                     \
+	static_assert(offsetof(struct name##_out, rc) == 0 &&                                     \
 			   offsetof(struct name##_out, time) == offsetof(struct pool_out_head, time), "out head"); \
 	CRT_RPC_DEFINE(name, IN, OUT)
 
@@ -198,7 +198,7 @@ enum pool_map_change {
 	POOL_MAP_ACCEPT_HIDDEN, /**< Like ACCEPT_LOSS, but old copies give errors. */
 	POOL_MAP_CHANGE_NR
 };
-_Static_assert(POOL_MAP_ACCEPT_HIDDEN == 15, "daos_server sends this number");
+static_assert(POOL_MAP_ACCEPT_HIDDEN == 15, "daos_server sends this number");
 static inline bool
 pool_change_accepts_loss(uint32_t change)
 {

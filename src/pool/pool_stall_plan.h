@@ -14,7 +14,7 @@ struct pool_path {
 	struct pool_end from, to;
 	uint32_t        state; /**< enum crt_path_state */
 };
-_Static_assert(sizeof(struct pool_path) == 20, "sent and stored");
+static_assert(sizeof(struct pool_path) == 20, "sent and stored");
 
 static inline bool
 pool_end_equal(struct pool_end a, struct pool_end b)

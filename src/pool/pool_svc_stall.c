@@ -54,7 +54,7 @@ struct cause_df {
 	d_rank_t         rank;
 	struct pool_path path;
 };
-_Static_assert(sizeof(struct cause_df) == 24, "stored");
+static_assert(sizeof(struct cause_df) == 24, "stored");
 
 /** Only the ULT removes trials, and changes causes. */
 struct pool_stalls {

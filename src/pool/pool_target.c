@@ -431,7 +431,7 @@ pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop)
 	struct apply apply = {.pool = pool, .prop = prop};
 
 	D_ASSERT_SYS_XS();
-	_Static_assert(ARRAY_NR(shard_props) == ARRAY_NR(pool->sp_shard_props), "each property has a value");
+	static_assert(ARRAY_NR(shard_props) == ARRAY_NR(pool->sp_shard_props), "each property has a value");
 	for (uint32_t i = 0; i < ARRAY_NR(shard_props); i++)
 		pool->sp_shard_props[i] =
 			prop_list_num(prop, shard_props[i], pool->sp_has_props ? pool->sp_shard_props[i] : UINT64_MAX);

@@ -27,7 +27,7 @@ struct grow_request_df {
 	uint32_t tgt_nr;
 	uint32_t crc; /**< CRC-32C of the members above */
 };
-_Static_assert(sizeof(struct grow_request_df) == 40, "durable layout");
+static_assert(sizeof(struct grow_request_df) == 40, "durable layout");
 
 struct growth {
 	struct engine          *eng;

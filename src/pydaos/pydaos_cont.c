@@ -9,7 +9,7 @@
 
 #define NAMES_LO 1 /* number of the object with the names; daos_cont_alloc_oids() gives others */
 
-_Static_assert(sizeof(struct pydaos_entry) == 64, "it is stored");
+static_assert(sizeof(struct pydaos_entry) == 64, "it is stored");
 
 /** The container's type and the object its names are in. */
 static int

@@ -31,7 +31,7 @@ struct rdb_head_df {
 	uint32_t crc;      /**< of what follows, and of the fields before with 0 here */
 	uint64_t bytes;    /**< of what follows */
 };
-_Static_assert(sizeof(struct rdb_head_df) == 24, "durable layout");
+static_assert(sizeof(struct rdb_head_df) == 24, "durable layout");
 
 struct rdb_op {
 	enum rdb_op_kind  kind;

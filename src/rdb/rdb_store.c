@@ -42,7 +42,7 @@ struct store_root_df {
 	umem_off_t    snap, work;
 	uint64_t      log_bytes;
 };
-_Static_assert(sizeof(struct store_root_df) == 104, "durable layout");
+static_assert(sizeof(struct store_root_df) == 104, "durable layout");
 
 struct store_entry_df {
 	umem_off_t next, prev;
@@ -51,7 +51,7 @@ struct store_entry_df {
 	uint16_t   type, reserved;
 	char       data[];
 };
-_Static_assert(sizeof(struct store_entry_df) == 32, "durable layout");
+static_assert(sizeof(struct store_entry_df) == 32, "durable layout");
 
 struct store_snap_df {
 	uint64_t   index, term, conf_index;
@@ -62,14 +62,14 @@ struct store_snap_df {
 	uint64_t   server_ids[RDB_REPLICA_MAX];
 	uint32_t   server_roles[RDB_REPLICA_MAX];
 };
-_Static_assert(sizeof(struct store_snap_df) == 56 + 12 * RDB_REPLICA_MAX, "durable layout");
+static_assert(sizeof(struct store_snap_df) == 56 + 12 * RDB_REPLICA_MAX, "durable layout");
 
 struct store_chunk_df {
 	umem_off_t next;
 	uint64_t   len;
 	char       data[];
 };
-_Static_assert(sizeof(struct store_chunk_df) == 16, "durable layout");
+static_assert(sizeof(struct store_chunk_df) == 16, "durable layout");
 
 struct rdb_store {
 	struct umem          *heap;

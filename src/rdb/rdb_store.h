@@ -14,7 +14,7 @@ struct rdb_snap_meta {
 	struct raft_conf conf;
 };
 #define RDB_REPLICA_MAX RAFT_SERVER_MAX
-_Static_assert(RDB_REPLICA_MAX == RDB_REPLICA_NR_MAX, "rdb.h");
+static_assert(RDB_REPLICA_MAX == RDB_REPLICA_NR_MAX, "rdb.h");
 
 /** Blobs, heap, and the first entry: the configuration; without one (@conf_len 0) the log is empty. EXIST | NOSPACE. */
 MAY_YIELD int  rdb_store_create(const struct vos_store *vs, const uuid_t uuid, uint64_t bytes, const void *conf,

@@ -5,9 +5,9 @@
 #include "rebuild/rebuild_svc.h"
 #include "rebuild/rebuild_target.h"
 
-_Static_assert(offsetof(struct rebuild_list_in, epoch) == offsetof(struct rebuild_head, epoch), "the head");
-_Static_assert(offsetof(struct rebuild_digest_in, epoch) == offsetof(struct rebuild_head, epoch), "the head");
-_Static_assert(offsetof(struct rebuild_offer_in, epoch) == offsetof(struct rebuild_head, epoch), "the head");
+static_assert(offsetof(struct rebuild_list_in, epoch) == offsetof(struct rebuild_head, epoch), "the head");
+static_assert(offsetof(struct rebuild_digest_in, epoch) == offsetof(struct rebuild_head, epoch), "the head");
+static_assert(offsetof(struct rebuild_offer_in, epoch) == offsetof(struct rebuild_head, epoch), "the head");
 CRT_RPC_DEFINE(rebuild_list, REBUILD_LIST_IN, REBUILD_LIST_OUT)
 CRT_RPC_DEFINE(rebuild_digest, REBUILD_DIGEST_IN, REBUILD_DIGEST_OUT)
 CRT_RPC_DEFINE(rebuild_offer, REBUILD_OFFER_IN, REBUILD_OFFER_OUT)

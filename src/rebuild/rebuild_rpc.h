@@ -31,7 +31,7 @@ struct rebuild_entry {
 	uint16_t is_own; /**< The entry describes a shard that the receiving target has. It is sent only to that target itself. */
 	uint64_t newest; /**< The epoch of the object's newest change. */
 };
-_Static_assert(sizeof(struct rebuild_entry) == 64, "sent");
+static_assert(sizeof(struct rebuild_entry) == 64, "sent");
 
 /** How the requests of a copy begin. @version and @epoch name the round of copying. */
 struct rebuild_head {

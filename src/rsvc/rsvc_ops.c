@@ -46,7 +46,7 @@ struct ops_head_df {
 	uint32_t nr;    /**< records */
 	uint32_t reserved;
 };
-_Static_assert(sizeof(struct ops_head_df) == 16, "stored");
+static_assert(sizeof(struct ops_head_df) == 16, "stored");
 
 struct op_df {
 	uint32_t opc;
@@ -54,13 +54,13 @@ struct op_df {
 	uint32_t begun;
 	uint32_t reply_bytes; /**< that follow */
 };
-_Static_assert(sizeof(struct op_df) == 16, "stored");
+static_assert(sizeof(struct op_df) == 16, "stored");
 
 struct op_key {
 	uint64_t time; /**< big endian */
 	uint8_t  who[16];
 };
-_Static_assert(sizeof(struct op_key) == 24, "stored");
+static_assert(sizeof(struct op_key) == 24, "stored");
 
 static d_iov_t
 name(const char *text)
@@ -155,7 +155,7 @@ rsvc_ops_reset(struct rdb_tx *tx, uint64_t now)
 
 /* ---- records ---- */
 
-_Static_assert(sizeof(struct op_df) + RSVC_OP_REPLY_MAX == RSVC_OP_RECORD_MAX, "room for the longest");
+static_assert(sizeof(struct op_df) + RSVC_OP_REPLY_MAX == RSVC_OP_RECORD_MAX, "room for the longest");
 
 void
 rsvc_op_record_encode(const struct rsvc_op_record *rec, void *buf, size_t *ret_bytes)

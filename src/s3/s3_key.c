@@ -6,7 +6,7 @@
 #define SELF_LEN   (sizeof(S3_NAME_SELF) - 1)
 #define ESCAPE_LEN (sizeof(S3_NAME_ESCAPE) - 1)
 
-_Static_assert(ESCAPE_LEN + S3_CHUNK_MAX <= S3_NAME_MAX, "a chunk fits into a name");
+static_assert(ESCAPE_LEN + S3_CHUNK_MAX <= S3_NAME_MAX, "a chunk fits into a name");
 
 enum s3_code
 s3_key_validate(const char *key)

@@ -14,8 +14,8 @@ struct s3_keeper {
 };
 
 /**
- * Closes idle buckets, tends their stored events, removes what broken requests left, and every @interval_s applies the rules of all buckets.
- * Returns 0 or an errno.
+ * Closes idle buckets, tends their stored events, removes what broken requests left, and every @interval_s applies the rules
+ * of all buckets. Returns 0 or an errno.
  */
 int  s3_keeper_start(struct s3_keeper *k, struct s3_gateway *gw, uint32_t interval_s);
 void s3_keeper_stop(struct s3_keeper *k);

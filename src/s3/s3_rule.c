@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "s3/s3_rule.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -154,7 +155,7 @@ s3_rule_expiry(const struct s3_rule *rule, time_t stored, time_t *ret_when)
 		*ret_when = rule->expire_date;
 		return true;
 	}
-	return rule->expire_days > 0 && !__builtin_add_overflow(stored, (time_t)rule->expire_days * DAY_S, ret_when);
+	return rule->expire_days > 0 && !ckd_add(ret_when, stored, (time_t)rule->expire_days * DAY_S);
 }
 
 bool

@@ -286,7 +286,7 @@ hmac(const void *key, size_t key_len, const char *text, size_t len, uint8_t ret[
 static void
 make_key(const char *secret, const char *scope, uint8_t ret_key[S3_SHA256_BYTES])
 {
-	static __thread struct {
+	static thread_local struct {
 		char    input[300]; /**< "AWS4", the secret, a NUL, and the scope */
 		uint8_t key[S3_SHA256_BYTES];
 	} last;

@@ -51,7 +51,7 @@ static const struct sum_type {
 	[DAOS_PROP_CO_CSUM_SHA256] = {32, .digest = EVP_sha256},
 	[DAOS_PROP_CO_CSUM_SHA512] = {SUM_BYTES_MAX, .digest = EVP_sha512},
 };
-_Static_assert(sizeof(struct seal) + sizeof(struct seal_nonce) + SEAL_TAG_BYTES + SUM_BYTES_MAX == SEAL_BYTES_MAX, "the longest");
+static_assert(sizeof(struct seal) + sizeof(struct seal_nonce) + SEAL_TAG_BYTES + SUM_BYTES_MAX == SEAL_BYTES_MAX, "the longest");
 
 bool
 seal_cipher_is_gcm(uint32_t cipher)

@@ -34,7 +34,7 @@ struct seal {
 	uint8_t  bytes;
 	uint8_t  tail[];
 } __attribute__((packed));
-_Static_assert(sizeof(struct seal) == 32, "stored and sent");
+static_assert(sizeof(struct seal) == 32, "stored and sent");
 
 /** The payload of a note. All payloads of a stripe follow each other, and are cut into cells of equal length. */
 struct seal_note {
@@ -43,7 +43,7 @@ struct seal_note {
 	uint32_t off; /**< of the payload, among those of the stripe */
 	uint8_t  seal[];
 } __attribute__((packed));
-_Static_assert(sizeof(struct seal_note) == 16, "stored and sent");
+static_assert(sizeof(struct seal_note) == 16, "stored and sent");
 #define SEAL_CODEC_NOTE      255u
 #define SEAL_NOTE_SEAL_BYTES 36u /**< of a note's own seal */
 

@@ -17,7 +17,7 @@ struct seal_conf {
 	uint8_t  srv_verify;                  /**< engines verify parcels before they store them */
 	uint8_t  wrapped[SEAL_WRAPPED_BYTES]; /**< with a cipher: the container's key, wrapped by its owner's. Only this changes */
 };
-_Static_assert(sizeof(struct seal_conf) == 52, "stored and sent");
+static_assert(sizeof(struct seal_conf) == 52, "stored and sent");
 
 /** What the properties of a new container ask for, without a key. False: no seals. @prop may be NULL. */
 bool seal_conf_of_props(const daos_prop_t *prop, struct seal_conf *ret_conf);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos_perf: the program and its options. Manual: docs/man/daos_perf.1. */
 #include <getopt.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -192,7 +193,7 @@ check_options(void)
 		tool_misused("specify the commands, such as -R 'U;p F;p V'");
 	if (opts.cont.cont != NULL && opts.cont.pool == NULL)
 		tool_misused("-X %s: its pool is missing; specify it with -u", opts.cont.cont);
-	if (__builtin_mul_overflow(opts.obj_nr * opts.dkey_nr, opts.akey_nr, &nr) || __builtin_mul_overflow(nr, opts.recx_nr, &nr))
+	if (ckd_mul(&nr, opts.obj_nr * opts.dkey_nr, opts.akey_nr) || ckd_mul(&nr, nr, opts.recx_nr))
 		tool_misused("-o, -d, -a, -n: their product is too large");
 	opts.class_id = class_of(opts.class_name);
 	if (!perf_commands_ok(&opts))

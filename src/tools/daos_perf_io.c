@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** What the commands of daos_perf do: up to -C calls under way, each with a buffer of one stride. */
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -185,7 +186,7 @@ transfer(struct perf_io *io, const struct perf_cmd *cmd, struct perf_sum *sum, b
 	uint64_t                     op_nr = cmd->iteration_nr, begin_ns = plat_now_ns();
 	int                          rc;
 
-	if (__builtin_mul_overflow(op_nr, o->obj_nr * o->dkey_nr * o->akey_nr * o->recx_nr, &op_nr))
+	if (ckd_mul(&op_nr, op_nr, o->obj_nr * o->dkey_nr * o->akey_nr * o->recx_nr))
 		return -DER_OVERFLOW;
 	io->cmd = cmd;
 	io->sum = sum;

@@ -26,7 +26,7 @@ tool_say(const char *fmt, ...)
 	va_end(args);
 }
 
-_Noreturn void
+[[noreturn]] void
 tool_misused(const char *fmt, ...)
 {
 	va_list args;

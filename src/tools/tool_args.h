@@ -7,7 +7,7 @@
 /** "obj_ctl: TEXT", to stderr. */
 void tool_say(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /** Say it, name --help, and end with status 2. */
-_Noreturn void tool_misused(const char *fmt, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void tool_misused(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /**
  * A number from @min to @max: decimal, 0x..., with k, m, g for powers of 1000 or K, M, G for powers of 1024 after it.
  * @param end  what follows it; NULL: nothing may

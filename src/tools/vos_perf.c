@@ -86,7 +86,7 @@ static const char usage[] =
 	"  -S, --seed=N           seed for the random order (1)\n"
 	"  -j, --json             print one line of JSON per phase\n";
 
-static _Noreturn void
+[[noreturn]] static void
 complain(const char *what, const char *value)
 {
 	fprintf(stderr, "vos_perf: %s: %s\n%s", what, value, usage);

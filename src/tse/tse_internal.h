@@ -70,9 +70,9 @@ struct tse_sched_priv {
 	bool                 completing;
 };
 
-_Static_assert(sizeof(struct tse_task_priv) <= TSE_PRIV_SIZE, "a task's private space");
-_Static_assert(sizeof(struct tse_sched_priv) <= 48 * sizeof(uint64_t), "a scheduler's private space");
-_Static_assert(sizeof(tse_task_t) == TSE_TASK_SIZE, "the size programs were compiled with");
+static_assert(sizeof(struct tse_task_priv) <= TSE_PRIV_SIZE, "a task's private space");
+static_assert(sizeof(struct tse_sched_priv) <= 48 * sizeof(uint64_t), "a scheduler's private space");
+static_assert(sizeof(tse_task_t) == TSE_TASK_SIZE, "the size programs were compiled with");
 
 static inline struct tse_task_priv *
 tse_task_priv(tse_task_t *task)

@@ -124,7 +124,7 @@ ult_jump_enter(void *data)
 	struct ult_ctx *to  = ult_run(ult);
 
 	ult_ctx_switch(&ult->ctx, to, true);
-	__builtin_unreachable();
+	unreachable();
 }
 
 MAY_YIELD void *

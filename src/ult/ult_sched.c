@@ -45,7 +45,7 @@
 #define TURN_NR_MIN   (PLAT_SPIN_PAYS ? 32u : 1u)
 #define IDLE_CYCLE_NR 8 /* idle cycles between looks at the clock */
 
-static _Thread_local struct ult_xs *xs_self;
+static thread_local struct ult_xs *xs_self;
 
 struct ult_xs *
 ult_xs_self(void)

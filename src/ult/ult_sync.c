@@ -71,9 +71,9 @@ ult_spin_unlock(uint32_t *lock)
 static void *
 self_token(void)
 {
-	static _Atomic uintptr_t       thread_nr;
-	static _Thread_local uintptr_t thread_token;
-	struct ult                    *ult = ult_self();
+	static _Atomic uintptr_t      thread_nr;
+	static thread_local uintptr_t thread_token;
+	struct ult                   *ult = ult_self();
 
 	if (ult != NULL)
 		return ult;

@@ -26,7 +26,7 @@ struct umem_heap_df {
 	unsigned char uuid[16];
 	uint64_t      reserved[2];
 };
-_Static_assert(sizeof(struct umem_heap_df) == 64, "durable layout");
+static_assert(sizeof(struct umem_heap_df) == 64, "durable layout");
 
 enum umem_chunk_kind {
 	UMEM_CHUNK_NONE = 0,  /**< free, or not the first chunk of what it belongs to */
@@ -44,7 +44,7 @@ struct umem_chunk_df {
 	uint16_t count;     /**< slots or granules in use, plus one; 0: a RUN that has not been counted */
 	uint32_t chunk_nr;
 };
-_Static_assert(sizeof(struct umem_chunk_df) == 8, "durable layout");
+static_assert(sizeof(struct umem_chunk_df) == 8, "durable layout");
 
 static inline uint64_t
 heap_table_bytes(uint64_t heap_bytes)
@@ -64,4 +64,4 @@ struct umem_tray_df {
 	uint64_t used[4];
 	uint64_t first[4]; /**< of an allocation */
 };
-_Static_assert(sizeof(struct umem_tray_df) == 64, "durable layout");
+static_assert(sizeof(struct umem_tray_df) == 64, "durable layout");

@@ -37,7 +37,7 @@ struct umem {
 	_Atomic uint64_t   guests; /**< umem_guest.c */
 };
 
-_Static_assert(offsetof(struct umem, base) == offsetof(struct umem_front, base) &&
+static_assert(offsetof(struct umem, base) == offsetof(struct umem_front, base) &&
 		       offsetof(struct umem, plain_bytes) == offsetof(struct umem_front, plain_bytes),
 	       "a heap begins with its front");
 

@@ -34,7 +34,7 @@ struct wal_hdr_df {
 	uint64_t      reach_vpos; /**< no batch begins at or behind it; 0: not known */
 	uint8_t       reserved[BIO_BLOCK_BYTES - 104];
 };
-_Static_assert(sizeof(struct wal_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
+static_assert(sizeof(struct wal_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
 
 /** Begins at a block; one write and one flush. */
 struct wal_batch_df {
@@ -51,14 +51,14 @@ struct wal_batch_df {
 	uint32_t unplaced_nr; /**< what so many of the last transactions, to this batch's end, carried may not be in place */
 };
 #define WAL_BATCH_DATA 1u /**< a record notes data */
-_Static_assert(sizeof(struct wal_batch_df) == 64, "durable layout");
+static_assert(sizeof(struct wal_batch_df) == 64, "durable layout");
 
 /** A transaction; its number is that of the batch's first and its place behind it. */
 struct wal_rec_df {
 	uint32_t len_bytes; /**< of the entries that follow */
 	uint32_t entry_nr;
 };
-_Static_assert(sizeof(struct wal_rec_df) == 8, "durable layout");
+static_assert(sizeof(struct wal_rec_df) == 8, "durable layout");
 
 /**
  * An entry begins with a word: offset << 18 | length << 2 | kind. A length of 0: it did not fit, and is the next word.
@@ -77,7 +77,7 @@ struct wal_data_df {
 	uint32_t flags;
 };
 #define WAL_DATA_CARRIED 1u
-_Static_assert(sizeof(struct wal_data_df) == 8, "durable layout");
+static_assert(sizeof(struct wal_data_df) == 8, "durable layout");
 
 /* ---- checkpoint ---- */
 
@@ -105,14 +105,14 @@ struct meta_hdr_df {
 	uint64_t      fixed_chunk_nr; /**< as the heap was formatted */
 	uint8_t       reserved[BIO_BLOCK_BYTES - 96];
 };
-_Static_assert(sizeof(struct meta_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
+static_assert(sizeof(struct meta_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
 
 /** Entry of the page table, by page number. */
 struct meta_page_df {
 	uint32_t crc;   /**< of the page; 0 when it is nowhere */
 	uint32_t check; /**< CRC-32C of (format_id, page number, crc, is it somewhere) ^ (slot ^ page number) * META_SLOT_MIX */
 };
-_Static_assert(sizeof(struct meta_page_df) == 8, "durable layout");
+static_assert(sizeof(struct meta_page_df) == 8, "durable layout");
 
 #define META_STRIPE_MAGIC 0x6570697274536164ULL
 #define META_STRIPE_SLOTS 128U
@@ -129,7 +129,7 @@ struct meta_stripe_df {
 	uint32_t stripe;
 	uint32_t crc; /**< of the bytes before it */
 };
-_Static_assert(sizeof(struct meta_stripe_df) == 568, "durable layout");
+static_assert(sizeof(struct meta_stripe_df) == 568, "durable layout");
 
 #define META_V3_PAGE_BYTES  16384U
 #define META_V3_ROUND_MAX   256U
@@ -148,4 +148,4 @@ struct meta_v3_round_df {
 	} pages[META_V3_ROUND_MAX];
 	uint8_t reserved[BIO_BLOCK_BYTES - 32 - META_V3_ROUND_MAX * 8];
 };
-_Static_assert(sizeof(struct meta_v3_round_df) == BIO_BLOCK_BYTES, "durable layout");
+static_assert(sizeof(struct meta_v3_round_df) == BIO_BLOCK_BYTES, "durable layout");

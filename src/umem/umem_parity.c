@@ -16,7 +16,7 @@
 
 #define GF_TABLE_BYTES 32U /**< ISA-L expands each coefficient to this size. */
 
-_Static_assert(META_STRIPE_SLOTS + META_PARITY_NR <= 256, "the code works on bytes");
+static_assert(META_STRIPE_SLOTS + META_PARITY_NR <= 256, "the code works on bytes");
 
 /** The coefficients form a Cauchy matrix, so each square part of it has an inverse. */
 static uint8_t

@@ -75,7 +75,7 @@ entry_decode(const struct umem_table *t, uint32_t page, struct meta_page_df entr
 	*ret_place = (struct table_place){slot + 1, entry.crc};
 	return slot < t->slot_nr;
 }
-_Static_assert(META_SLOT_MIX *META_SLOT_UNMIX == 1, "one undoes the other");
+static_assert(META_SLOT_MIX * META_SLOT_UNMIX == 1, "one undoes the other");
 
 static void
 block_encode(const struct umem_table *t, uint32_t block, void *buf)

@@ -28,7 +28,7 @@
 #define FULL_NR      (HEAP_TRAY_CHUNK_GRANULES / 32) /**< with less it is not filed at all */
 #define SPARE_PARTS  8U                              /**< the heap has chunks to spare while one part of them in so many is free */
 #define TRY_MAX      2U                              /**< chunks searched in vain before a new one is taken */
-_Static_assert(HEAP_TRAY_CHUNK_GRANULES == TRAYS * (GRANULES - HDR_GRANULES), "what a chunk holds");
+static_assert(HEAP_TRAY_CHUNK_GRANULES == TRAYS * (GRANULES - HDR_GRANULES), "what a chunk holds");
 
 static uint64_t
 tray_off(uint32_t chunk, uint32_t idx)

@@ -479,8 +479,7 @@ cont_set_epochs(struct vos_cont *cont, daos_epoch_t hae, daos_epoch_t floor)
 	}
 	return rc;
 }
-_Static_assert(offsetof(struct vos_cont_df, floor) == offsetof(struct vos_cont_df, hae) + 8,
-	       "neighbours");
+static_assert(offsetof(struct vos_cont_df, floor) == offsetof(struct vos_cont_df, hae) + 8, "neighbours");
 
 /** Finds the readers, and how far back the walk has to look. */
 static int

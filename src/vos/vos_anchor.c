@@ -25,7 +25,7 @@ struct iter_anchor {
 	uint64_t hash; /**< of the whole key, seeded */
 	uint8_t  key[ANCHOR_KEY_MAX];
 };
-_Static_assert(sizeof(struct iter_anchor) <= DAOS_ANCHOR_BUF_MAX, "anchor buffer");
+static_assert(sizeof(struct iter_anchor) <= DAOS_ANCHOR_BUF_MAX, "anchor buffer");
 
 /* ---- keys ---- */
 

@@ -36,7 +36,7 @@ struct vos_btree_node_df {
 	uint8_t  reserved[3];
 	uint8_t  ents[];
 };
-_Static_assert(sizeof(struct vos_btree_node_df) == 8, "durable layout");
+static_assert(sizeof(struct vos_btree_node_df) == 8, "durable layout");
 
 #define VOS_BTREE_DEPTH_MAX 20
 

@@ -23,7 +23,7 @@ struct vos_btree_df {
 	uint32_t   nr;    /**< entries in the leaves */
 	uint32_t   depth; /**< levels; 0: empty, no root */
 };
-_Static_assert(sizeof(struct vos_btree_df) == 16, "durable layout");
+static_assert(sizeof(struct vos_btree_df) == 16, "durable layout");
 
 /** Root object of the heap. */
 struct vos_pool_df {
@@ -50,14 +50,14 @@ struct vos_pool_df {
 	struct vos_btree_df peers;       /**< peer -> vos_peer_df */
 };
 #define VOS_POOL_BYTES_V3 offsetof(struct vos_pool_df, epoch_max)
-_Static_assert(sizeof(struct vos_pool_df) == 192 && VOS_POOL_BYTES_V3 == 112, "durable layout");
+static_assert(sizeof(struct vos_pool_df) == 192 && VOS_POOL_BYTES_V3 == 112, "durable layout");
 
 /** See vos_peers.h. */
 struct vos_peer_df {
 	uint64_t peer;
 	uint64_t epoch;
 };
-_Static_assert(sizeof(struct vos_peer_df) == 16, "durable layout");
+static_assert(sizeof(struct vos_peer_df) == 16, "durable layout");
 
 struct vos_cont_df {
 	unsigned char       uuid[16];
@@ -71,7 +71,7 @@ struct vos_cont_df {
 	struct vos_btree_df dtx_prepared;  /**< dtx_id -> vos_dtx_df */
 	struct vos_btree_df dtx_committed; /**< dtx_id -> epoch */
 };
-_Static_assert(sizeof(struct vos_cont_df) == 96, "durable layout");
+static_assert(sizeof(struct vos_cont_df) == 96, "durable layout");
 
 /** A punch: everything below at or before (epoch, seq) is gone for who reads at or after epoch. */
 struct vos_punch_df {
@@ -79,7 +79,7 @@ struct vos_punch_df {
 	uint32_t seq;
 	uint32_t reserved;
 };
-_Static_assert(sizeof(struct vos_punch_df) == 16, "durable layout");
+static_assert(sizeof(struct vos_punch_df) == 16, "durable layout");
 
 /** Incarnation log of an object or key: the punches that end its lives, and its newest change. */
 struct vos_inc_df {
@@ -95,15 +95,15 @@ struct vos_inc_df {
 		};
 	};
 };
-_Static_assert(sizeof(struct vos_inc_df) == 32, "durable layout");
-_Static_assert(offsetof(struct vos_inc_df, quiet) == offsetof(struct vos_inc_df, punch.reserved), "one place for it");
+static_assert(sizeof(struct vos_inc_df) == 32, "durable layout");
+static_assert(offsetof(struct vos_inc_df, quiet) == offsetof(struct vos_inc_df, punch.reserved), "one place for it");
 
 struct vos_obj_df {
 	daos_unit_oid_t     oid;
 	struct vos_inc_df   inc;
 	struct vos_btree_df dkeys;
 };
-_Static_assert(sizeof(struct vos_obj_df) == 72, "durable layout");
+static_assert(sizeof(struct vos_obj_df) == 72, "durable layout");
 
 /** Where bytes are. */
 enum vos_media {
@@ -123,7 +123,7 @@ struct vos_pack_df {
 	uint64_t blk;
 	uint64_t bytes; /**< in use */
 };
-_Static_assert(sizeof(struct vos_pack_df) == 16, "durable layout");
+static_assert(sizeof(struct vos_pack_df) == 16, "durable layout");
 
 /** Bytes in the heap. */
 struct vos_blob_df {
@@ -131,7 +131,7 @@ struct vos_blob_df {
 	uint32_t bytes;
 	uint8_t  data[];
 };
-_Static_assert(sizeof(struct vos_blob_df) == 8, "durable layout");
+static_assert(sizeof(struct vos_blob_df) == 8, "durable layout");
 
 /** A parcel (vos_parcel.h): the bytes of a vos_blob_df. */
 struct vos_parcel_df {
@@ -140,7 +140,7 @@ struct vos_parcel_df {
 };
 #define VOS_PARCEL_IN_HEAP UINT64_MAX
 #define VOS_PARCEL_PACKED  (1ULL << 63) /**< the other bits of blk_off are a byte address, in packed blocks */
-_Static_assert(sizeof(struct vos_parcel_df) == 8, "durable layout");
+static_assert(sizeof(struct vos_parcel_df) == 8, "durable layout");
 
 /** A single value. */
 struct vos_sv_df {
@@ -150,7 +150,7 @@ struct vos_sv_df {
 	uint32_t seq;
 	uint32_t flags;
 };
-_Static_assert(sizeof(struct vos_sv_df) == 32, "durable layout");
+static_assert(sizeof(struct vos_sv_df) == 32, "durable layout");
 
 /** A piece of an array nobody has overwritten yet. */
 struct vos_live_df {
@@ -163,7 +163,7 @@ struct vos_live_df {
 	uint32_t delta; /**< HEAP: bytes from vos_blob_df.data to addr */
 	uint32_t flags;
 };
-_Static_assert(sizeof(struct vos_live_df) == 48, "durable layout");
+static_assert(sizeof(struct vos_live_df) == 48, "durable layout");
 
 /** A piece of an array that was overwritten at epoch @death. */
 struct vos_hist_df {
@@ -179,7 +179,7 @@ struct vos_hist_df {
 	uint32_t flags;
 	uint32_t reserved;
 };
-_Static_assert(sizeof(struct vos_hist_df) == 64, "durable layout");
+static_assert(sizeof(struct vos_hist_df) == 64, "durable layout");
 
 struct vos_sv_root_df {
 	struct vos_sv_df    cur;  /**< the newest */
@@ -192,8 +192,8 @@ struct vos_evt_df {
 	uint64_t            levels; /**< bit i: a piece of level i may be in hist (63: and above) */
 	uint64_t            gap_epoch; /**< readers before it may find past pieces where nothing is live */
 };
-_Static_assert(sizeof(struct vos_sv_root_df) == 48, "durable layout");
-_Static_assert(sizeof(struct vos_evt_df) == 48, "durable layout");
+static_assert(sizeof(struct vos_sv_root_df) == 48, "durable layout");
+static_assert(sizeof(struct vos_evt_df) == 48, "durable layout");
 
 enum vos_key_level { VOS_DKEY = 1, VOS_AKEY = 2 };
 enum vos_akey_type { VOS_AKEY_NONE = 0, VOS_AKEY_SINGLE = 1, VOS_AKEY_ARRAY = 2 };
@@ -216,33 +216,33 @@ struct vos_key_df {
 };
 #define VOS_DKEY_BYTES (offsetof(struct vos_key_df, akeys) + sizeof(struct vos_btree_df))
 #define VOS_AKEY_BYTES sizeof(struct vos_key_df)
-_Static_assert(VOS_DKEY_BYTES == 64 && VOS_AKEY_BYTES == 96, "durable layout");
+static_assert(VOS_DKEY_BYTES == 64 && VOS_AKEY_BYTES == 96, "durable layout");
 
 /** Entry of the dkey and akey trees. */
 struct vos_key_ent_df {
 	uint64_t   ord; /**< hash; integer; or first eight bytes, big-endian */
 	umem_off_t key; /**< vos_key_df */
 };
-_Static_assert(sizeof(struct vos_key_ent_df) == 16, "durable layout");
+static_assert(sizeof(struct vos_key_ent_df) == 16, "durable layout");
 
 struct vos_obj_ent_df {
 	daos_unit_oid_t oid;
 	umem_off_t      obj;
 };
-_Static_assert(sizeof(struct vos_obj_ent_df) == 32, "durable layout");
+static_assert(sizeof(struct vos_obj_ent_df) == 32, "durable layout");
 
 struct vos_cont_ent_df {
 	unsigned char uuid[16];
 	umem_off_t    cont;
 };
-_Static_assert(sizeof(struct vos_cont_ent_df) == 24, "durable layout");
+static_assert(sizeof(struct vos_cont_ent_df) == 24, "durable layout");
 
 /** Entry of both trees of transactions. */
 struct vos_dtx_ent_df {
 	struct dtx_id id;
 	uint64_t      value; /**< prepared: offset of vos_dtx_df; committed: epoch */
 };
-_Static_assert(sizeof(struct vos_dtx_ent_df) == 32, "durable layout");
+static_assert(sizeof(struct vos_dtx_ent_df) == 32, "durable layout");
 
 /** A prepared transaction. */
 struct vos_dtx_df {
@@ -254,7 +254,7 @@ struct vos_dtx_df {
 	uint32_t      note_bytes;
 	uint8_t       note[]; /**< whoever made it keeps there what ends it */
 };
-_Static_assert(sizeof(struct vos_dtx_df) == 56, "durable layout");
+static_assert(sizeof(struct vos_dtx_df) == 56, "durable layout");
 
 /** One operation. Behind it @body_bytes: the dkey, then @part_nr times part, akey, segments; each begins at 8. */
 enum vos_dtx_kind { VOS_DTX_UPDATE = 1, VOS_DTX_PUNCH = 2, VOS_DTX_UPDATE_QUIET = 3 /**< is not the object's newest change */ };
@@ -267,7 +267,7 @@ struct vos_dtx_op_df {
 	uint32_t        body_bytes;
 	uint8_t         body[];
 };
-_Static_assert(sizeof(struct vos_dtx_op_df) == 48, "durable layout");
+static_assert(sizeof(struct vos_dtx_op_df) == 48, "durable layout");
 
 struct vos_dtx_part_df {
 	uint32_t akey_bytes;
@@ -275,7 +275,7 @@ struct vos_dtx_part_df {
 	uint32_t seg_nr; /**< 0: punch of the akey */
 	uint32_t type;   /**< enum vos_akey_type */
 };
-_Static_assert(sizeof(struct vos_dtx_part_df) == 16, "durable layout");
+static_assert(sizeof(struct vos_dtx_part_df) == 16, "durable layout");
 
 struct vos_dtx_seg_df {
 	uint64_t lo;
@@ -285,7 +285,7 @@ struct vos_dtx_seg_df {
 	uint32_t media;
 	uint32_t reserved;
 };
-_Static_assert(sizeof(struct vos_dtx_seg_df) == 40, "durable layout");
+static_assert(sizeof(struct vos_dtx_seg_df) == 40, "durable layout");
 
 /** Something unlinked whose parts are still to be freed. */
 enum vos_gc_kind { VOS_GC_CONT = 1, VOS_GC_OBJ = 2, VOS_GC_KEY = 3 };
@@ -296,7 +296,7 @@ struct vos_gc_df {
 	uint32_t   kind;
 	uint32_t   reserved;
 };
-_Static_assert(sizeof(struct vos_gc_df) == 32, "durable layout");
+static_assert(sizeof(struct vos_gc_df) == 32, "durable layout");
 
 /** The whole root object. That of an older pool ends after @pool, and is enlarged when the pool is opened. */
 struct vos_root_df {
@@ -307,7 +307,7 @@ struct vos_root_df {
 	uint64_t            damage_lost;    /**< 1: @damaged_blocks has lost entries, and no scrub has ended since */
 	struct vos_btree_df damaged_blocks; /**< block / 64 -> vos_damaged_df */
 };
-_Static_assert(sizeof(struct vos_root_df) == 256, "durable layout");
+static_assert(sizeof(struct vos_root_df) == 256, "durable layout");
 
 /**
  * Under this key, the tree of peers has the offset of a vos_btree_df, whose entries are vos_spared_df. The root has no space for
@@ -323,7 +323,7 @@ struct vos_spared_df {
 	uint64_t      from[3]; /**< By enum vos_tier. */
 	uint64_t      ended;   /**< A bit for each tier that had no moments at the epoch in @from. */
 };
-_Static_assert(sizeof(struct vos_spared_df) == 64, "durable layout");
+static_assert(sizeof(struct vos_spared_df) == 64, "durable layout");
 
 struct vos_lost_ent_df {
 	unsigned char   cont[16];
@@ -331,7 +331,7 @@ struct vos_lost_ent_df {
 	umem_off_t      ranges; /**< [nr] of struct vos_lost_range (vos_lost.h) */
 	uint64_t        nr;
 };
-_Static_assert(sizeof(struct vos_lost_ent_df) == 56, "durable layout");
+static_assert(sizeof(struct vos_lost_ent_df) == 56, "durable layout");
 
 /** Bit i stands for block 64 * @word + i (vos_damage.c). */
 struct vos_damaged_df {
@@ -350,7 +350,7 @@ struct vos_change_index_df {
 	uint64_t            complete_after; /**< Changes up to this epoch may be missing. UINT64_MAX: the index is being removed. */
 	uint64_t            thin_from;      /**< Entries from this epoch on have not been thinned yet. */
 };
-_Static_assert(sizeof(struct vos_change_index_df) == 32, "durable layout");
+static_assert(sizeof(struct vos_change_index_df) == 32, "durable layout");
 
 enum vos_change_kind {
 	VOS_CHANGE_OBJECT = 1, /**< The object was punched. */
@@ -368,4 +368,4 @@ struct vos_change_df {
 	uint32_t        kind; /**< enum vos_change_kind */
 	uint32_t        prefix_bytes;
 };
-_Static_assert(sizeof(struct vos_change_df) == 64, "durable layout");
+static_assert(sizeof(struct vos_change_df) == 64, "durable layout");

@@ -639,7 +639,7 @@ garbage_walk(struct excision *ex)
 		rc = umem_loss_read(&ex->loss, gc.next, sizeof(gc), &gc) ?: garbage_item_walk(ex, &gc);
 	ex->is_in_garbage = false;
 	ex->lost.nr = range_nr;
-	_Static_assert(offsetof(struct vos_pool_df, gc_nr) == offsetof(struct vos_pool_df, gc_head) + 16, "head, tail and count");
+	static_assert(offsetof(struct vos_pool_df, gc_nr) == offsetof(struct vos_pool_df, gc_head) + 16, "head, tail and count");
 	return rc != -DER_DATA_LOSS ? rc
 				    : patch_add(ex, umem_off(ex->pool->umem, &df->gc_head), (uint64_t[3]){0}, sizeof(uint64_t[3]));
 }

@@ -49,7 +49,7 @@ struct vos_lost_range {
 
 	struct vos_remnant remnants[VOS_REMNANT_NR];
 };
-_Static_assert(sizeof(struct vos_lost_range) == 728, "stored and sent");
+static_assert(sizeof(struct vos_lost_range) == 728, "stored and sent");
 
 /** Is @remnant empty, or inside a remnant of @range? */
 bool vos_lost_has_remnant(const struct vos_lost_range *range, const struct vos_remnant *remnant);

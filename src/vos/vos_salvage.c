@@ -11,7 +11,7 @@
 
 #define CRC32C_POLYNOMIAL 0x82f63b78u /**< bit-reversed */
 
-_Static_assert(VOS_FRAGMENT_BYTES_MAX == BIO_BLOCK_BYTES, "a fragment may fill a block");
+static_assert(VOS_FRAGMENT_BYTES_MAX == BIO_BLOCK_BYTES, "a fragment may fill a block");
 
 static const char zeros[BIO_BLOCK_BYTES];
 

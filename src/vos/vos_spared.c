@@ -144,7 +144,7 @@ head_covers(const struct vos_spared_df *head, daos_epoch_t epoch)
 {
 	struct vos_moments moments;
 
-	_Static_assert(sizeof(moments.from) == sizeof(head->from), "the same tiers");
+	static_assert(sizeof(moments.from) == sizeof(head->from), "the same tiers");
 	memcpy(moments.from, head->from, sizeof(moments.from));
 	return epoch < head->until && !vos_moments_have(&moments, epoch);
 }

@@ -509,7 +509,7 @@ writes_start(struct vos_io *io, struct bio_group *group)
 	}
 }
 
-_Static_assert(BIO_BLOCK_BYTES == D_CRC32C_BLOCK_BYTES, "checksums of blocks add up");
+static_assert(BIO_BLOCK_BYTES == D_CRC32C_BLOCK_BYTES, "checksums of blocks add up");
 
 /** Of each segment for the log, and in the same pass of each block for the heap. Without memory those are computed later. */
 static int

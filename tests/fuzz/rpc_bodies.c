@@ -231,7 +231,7 @@ check(uint32_t svc, uint32_t idx, bool out, void *v)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
-	_Alignas(16) char            v[STRUCT_MAX] = {0}, v2[STRUCT_MAX] = {0};
+	alignas(16) char             v[STRUCT_MAX] = {0}, v2[STRUCT_MAX] = {0};
 	const struct crt_proto      *svc;
 	const struct crt_req_format *fmt;
 	struct crt_proc              p;

@@ -23,7 +23,7 @@
 #include "s3/s3_commit.h"
 #include "s3/s3_lock.h"
 
-#define WRAPPED(function) __typeof__(function) __real_##function, __wrap_##function
+#define WRAPPED(function) typeof(function) __real_##function, __wrap_##function
 WRAPPED(dfs_mount);
 WRAPPED(dfs_umount);
 WRAPPED(dfs_item_open);

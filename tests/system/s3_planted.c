@@ -22,7 +22,7 @@
 
 #define PAUSE_US 3000
 
-#define WRAPPED(function) __typeof__(function) __real_##function, __wrap_##function
+#define WRAPPED(function) typeof(function) __real_##function, __wrap_##function
 WRAPPED(dfs_item_open);
 WRAPPED(dfs_item_read_whole);
 WRAPPED(dfs_txn_create);
@@ -31,9 +31,9 @@ WRAPPED(dfs_dir_require);
 WRAPPED(dfs_record_establish);
 
 /* The gateway would notice an empty read when it checks the name once more, so that check sees the old file. */
-static _Thread_local bool          is_next_name_check_blind;
-static _Thread_local daos_obj_id_t blind_oid;
-static _Thread_local struct {
+static thread_local bool          is_next_name_check_blind;
+static thread_local daos_obj_id_t blind_oid;
+static thread_local struct {
 	dfs_obj_t                   *dir;
 	const struct dfs_item_attrs *attrs;
 	daos_obj_id_t                found;
@@ -69,7 +69,7 @@ __wrap_dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char
 		usleep(10 * PAUSE_US);
 	rc = __real_dfs_item_open(dfs, is_key && ignores_rivals() ? NULL : txn, dir, name, attrs, ret_item);
 	if (rc == 0)
-		last_lookup = (__typeof__(last_lookup)){dir, attrs, ret_item->entry.oid};
+		last_lookup = (typeof(last_lookup)){dir, attrs, ret_item->entry.oid};
 	return rc;
 }
 

@@ -5,7 +5,7 @@
 #include "cart/crt_internal.h"
 #include "compat/cart/core.h"
 
-_Static_assert((int)CORE_BULK_RW == (int)CRT_BULK_RW && (int)CORE_BULK_WO == (int)CRT_BULK_WO, "the same permissions");
+static_assert((int)CORE_BULK_RW == (int)CRT_BULK_RW && (int)CORE_BULK_WO == (int)CRT_BULK_WO, "the same permissions");
 
 int
 core_bulk_create(struct crt_ctx *ctx, const d_sg_list_t *sgl, int perm, struct crt_bulk **ret_bulk)

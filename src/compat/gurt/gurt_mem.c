@@ -6,7 +6,7 @@
 
 /* The callbacks that track allocations, or NULL. */
 static d_alloc_track_cb_t on_alloc, on_free;
-static __thread void     *track_arg;
+static thread_local void *track_arg;
 
 void
 d_set_alloc_track_cb(d_alloc_track_cb_t alloc_cb, d_alloc_track_cb_t free_cb, void *arg)

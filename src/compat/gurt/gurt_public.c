@@ -5,11 +5,11 @@
  */
 #include "compat/gurt/gurt_wrap.h"
 
-__typeof__(gurt_rank_list_dup)  d_rank_list_dup;
-__typeof__(gurt_rank_list_find) d_rank_list_find;
-__typeof__(gurt_rank_list_del)  d_rank_list_del;
-__typeof__(gurt_log_setmasks)   d_log_setmasks;
-__typeof__(gurt_log_getmasks)   d_log_getmasks;
+typeof(gurt_rank_list_dup)  d_rank_list_dup;
+typeof(gurt_rank_list_find) d_rank_list_find;
+typeof(gurt_rank_list_del)  d_rank_list_del;
+typeof(gurt_log_setmasks)   d_log_setmasks;
+typeof(gurt_log_getmasks)   d_log_getmasks;
 
 int
 d_rank_list_dup(d_rank_list_t **dst, const d_rank_list_t *src)

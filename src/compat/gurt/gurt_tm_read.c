@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include "base/telemetry.h"
 
-_Static_assert(GURT_TM_BUCKET_NR == D_TM_BUCKET_NR, "the same buckets");
+static_assert(GURT_TM_BUCKET_NR == D_TM_BUCKET_NR, "the same buckets");
 
 struct gurt_tm {
 	struct d_tm *tm;

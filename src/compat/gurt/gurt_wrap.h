@@ -2,7 +2,6 @@
 /** The functions of <gurt/...> whose names src/base also uses, declared under their linker names. */
 #pragma once
 
-#include <stdbool.h>
 #include <gurt/types.h>
 
 int  gurt_rank_list_dup(d_rank_list_t **dst, const d_rank_list_t *src);

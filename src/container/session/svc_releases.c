@@ -111,7 +111,7 @@ row_refuse_if_open(const d_iov_t *key, const d_iov_t *value, void *tx)
 {
 	struct cont_hdl_df hdl;
 
-	_Static_assert(offsetof(struct svc_session_df, hdl) == 0, "the value begins with the handle");
+	static_assert(offsetof(struct svc_session_df, hdl) == 0, "the value begins with the handle");
 	if (value->iov_len != sizeof(struct svc_session_df))
 		return -DER_DF_INVAL;
 	return cont_hdl_get(tx, value->iov_buf, &hdl) == -DER_NO_HDL ? 0 : -DER_NOTSUPPORTED;

@@ -44,7 +44,7 @@ struct svc_session_df {
 	struct cont_session_owner owner;
 	uint32_t                  epoch; /**< of the service when it stored the row; 0 in memory */
 };
-_Static_assert(sizeof(struct svc_session_df) == 284, "stored");
+static_assert(sizeof(struct svc_session_df) == 284, "stored");
 
 struct svc_session {
 	struct d_hash_node     node;

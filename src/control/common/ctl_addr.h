@@ -2,7 +2,6 @@
 /** Where servers are: "host", "host:port", "10.0.0.1:10001", "::1", "[fd00::1]:10001". */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /** Has the user asked, with DAOS_COMPAT or DAOS_JSON_LEGACY=1, for the forms that release 3480b63 printed? */
 bool ctl_json_is_legacy(void);

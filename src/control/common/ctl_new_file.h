@@ -2,7 +2,6 @@
 /** Writes a file under a temporary name, so that a failure leaves the present key, certificate or configuration as it is. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/types.h>
 

@@ -2,7 +2,6 @@
 /** Who is at the other end of a TLS connection, by the certificate that was shown. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "control/pki/ctl_pki.h"

@@ -2,8 +2,6 @@
 /** Starts the daemons of this host: through systemd if it runs, and otherwise in the background. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "control/common/ctl_why.h"
 
 enum ctl_service { CTL_SERVICE_SERVER, CTL_SERVICE_AGENT };

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cyaml/cyaml.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "control/config/ctl_yaml.h"

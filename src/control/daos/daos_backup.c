@@ -9,8 +9,8 @@
 #include "control/daos/daos_salvage.h"
 #include "control/daos/daos_times.h"
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
-_Static_assert(sizeof(struct backup_object) == 40 && sizeof(struct file_time) == 24, "no padding");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
+static_assert(sizeof(struct backup_object) == 40 && sizeof(struct file_time) == 24, "no padding");
 
 #define CHECKSUM "checksum"
 

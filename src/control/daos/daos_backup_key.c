@@ -10,7 +10,7 @@
 
 #define NONCE_BYTES 12
 #define TAG_BYTES   16
-_Static_assert(NONCE_BYTES + TAG_BYTES == BACKUP_TRAILER_BYTES, "the trailer");
+static_assert(NONCE_BYTES + TAG_BYTES == BACKUP_TRAILER_BYTES, "the trailer");
 
 static bool
 container_of_backup(const json_t *desc, uuid_t ret_uuid)

@@ -386,8 +386,11 @@ store_and_list_record(void *arg, const struct record *record)
 static int
 write_objects(struct writing *w, const char *list_kind, struct export_args *export, struct export_counts *ret_counts)
 {
+	int rc;
+
 	export->sink = store_and_list_record;
-	return open_stream(w, list_kind, &w->objects) ?: export_run(export, ret_counts) ?: end_object(w) ?: end_stream(w, list_kind, &w->objects);
+	rc = open_stream(w, list_kind, &w->objects) ?: export_run(export, ret_counts) ?: end_object(w);
+	return rc ?: end_stream(w, list_kind, &w->objects);
 }
 
 static int

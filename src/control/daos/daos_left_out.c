@@ -121,7 +121,8 @@ visit_name(struct removing *r, dfs_obj_t *dir, const char *name, const char *pat
 	dfs_obj_t  *obj;
 	int         rc = dfs_lookup_rel(r->dfs, dir, name, O_RDWR | O_NOFOLLOW, &obj, NULL, &st);
 
-	if (rc == EIO && r->out->may_hide_files) /* The entry of this hard link was in a lost table, so the repair removes the name. */
+	if (rc == EIO &&
+	    r->out->may_hide_files) /* The entry of this hard link was in a lost table, so the repair removes the name. */
 		return daos_der2errno(report_path(r->out, LOSS_FILE, path)) ?: dfs_obj_fix_type(r->dfs, dir, name);
 	if (rc != 0)
 		return rc;

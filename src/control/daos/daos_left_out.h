@@ -9,8 +9,8 @@
 
 /** Zeroed: empty. */
 struct left_out {
-	json_t *objects;         /**< Its keys are the bytes of the IDs of objects that lack records. */
-	json_t *rows;            /**< [{kind, path or object}], or NULL if nothing was left out */
+	json_t *objects;        /**< Its keys are the bytes of the IDs of objects that lack records. */
+	json_t *rows;           /**< [{kind, path or object}], or NULL if nothing was left out */
 	bool    may_hide_files; /**< A directory or a table is lost, so intact files may have no name. */
 };
 

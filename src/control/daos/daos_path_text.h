@@ -3,7 +3,6 @@
 #pragma once
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /** Control characters and the backslash become \ooo, and with @is_ascii all bytes above 127, too. The caller frees the result. */
 char *path_escape(const char *path, bool is_ascii);

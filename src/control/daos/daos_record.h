@@ -31,7 +31,7 @@ struct record_head {
 	uint64_t rec_bytes; /**< the size of an element of the data; 0: there is no data */
 	uint64_t idx, nr;   /**< the elements */
 };
-_Static_assert(sizeof(struct record_head) == 40, "stored");
+static_assert(sizeof(struct record_head) == 40, "stored");
 
 /** All pointers lead into the encoded bytes. */
 struct record {

@@ -2,7 +2,6 @@
 /** Names of disks that stay the same over boots, unlike /dev/sda and /dev/nvme0n1. udev makes them. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define CTL_DISKS_BY_ID   "/dev/disk/by-id"   /**< by serial number: a name follows its disk */

@@ -3,7 +3,6 @@
 
 #include <daos_errno.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

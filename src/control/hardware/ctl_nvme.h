@@ -2,7 +2,6 @@
 /** From the PCI address of an NVMe disk, as `class: nvme` lists it, to the block device of the kernel's driver. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/util.h"

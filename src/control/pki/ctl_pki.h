@@ -4,7 +4,6 @@
 
 #include <jansson.h>
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 #include "control/common/ctl_why.h"
 

@@ -68,10 +68,11 @@ static const cyaml_schema_value_t engine_schema = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct server_engine_config, engine_fields)};
 
 static const cyaml_schema_field_t metadata_fields[] = {
-    CYAML_FIELD_STRING_PTR("path", OPT | CYAML_FLAG_POINTER, __typeof__(((struct server_config *)0)->control_metadata), path, 0, 4096),
-    CYAML_FIELD_STRING_PTR("device", OPT | CYAML_FLAG_POINTER, __typeof__(((struct server_config *)0)->control_metadata), device, 0,
-			   4096),
-    CYAML_FIELD_END};
+	CYAML_FIELD_STRING_PTR("path", OPT | CYAML_FLAG_POINTER, typeof(((struct server_config *)0)->control_metadata), path, 0,
+			       4096),
+	CYAML_FIELD_STRING_PTR("device", OPT | CYAML_FLAG_POINTER, typeof(((struct server_config *)0)->control_metadata), device, 0,
+			       4096),
+	CYAML_FIELD_END};
 
 static const cyaml_schema_field_t telemetry_fields[] = {
 	CYAML_FIELD_UINT("telemetry_port", OPT, struct server_telemetry, port),

@@ -13,7 +13,7 @@
 #define PORT_RESERVE 256
 
 #define ITEM_BYTES sizeof(((struct server_provider *)0)->name)
-_Static_assert(ITEM_BYTES == sizeof(((struct server_provider *)0)->iface), "an item fits where it belongs");
+static_assert(ITEM_BYTES == sizeof(((struct server_provider *)0)->iface), "an item fits where it belongs");
 
 /** One key's items. */
 struct list {

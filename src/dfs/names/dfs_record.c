@@ -53,7 +53,7 @@ key_number_in(const dfs_obj_t *dir, uint32_t grp, uint32_t grp_nr, uint32_t *ret
 	uint32_t                   first = obj_split_is_head(dir->oid);
 
 	if (numbers == NULL || numbers->grp_nr != grp_nr || numbers->first != first) {
-		numbers = realloc(numbers, sizeof(*numbers) + grp_nr * sizeof(numbers->lowest[0]));
+		numbers = realloc(dir->dfs->record_numbers, sizeof(*numbers) + grp_nr * sizeof(numbers->lowest[0]));
 		if (numbers == NULL)
 			return ENOMEM;
 		*numbers = (struct dfs_record_numbers){.grp_nr = grp_nr, .first = first, .tried_nr = first};

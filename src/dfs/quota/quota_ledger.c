@@ -27,6 +27,7 @@
 
 #include <inttypes.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include "base/hash.h"
 #include "object/client/obj_client.h"
 #include "base/invariants.h"
@@ -97,7 +98,7 @@ add_saturated(int64_t a, int64_t b)
 {
 	int64_t c;
 
-	if (__builtin_add_overflow(a, b, &c) || c == INT64_MIN)
+	if (ckd_add(&c, a, b) || c == INT64_MIN)
 		return b > 0 ? INT64_MAX : -INT64_MAX;
 	return c;
 }

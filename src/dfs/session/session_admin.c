@@ -7,7 +7,7 @@
 
 #define TRY_NR 8 /* of CONT_SESSION_CALL_S each, which outlasts an election */
 
-_Static_assert((int)DFS_CLIENT_SILENT == CONT_STATUS_SILENT && (int)DFS_CLIENT_FENCED == CONT_STATUS_FENCED, "the same states");
+static_assert((int)DFS_CLIENT_SILENT == CONT_STATUS_SILENT && (int)DFS_CLIENT_FENCED == CONT_STATUS_FENCED, "the same states");
 
 struct listing {
 	dfs_client_cb_t cb;

@@ -13,7 +13,7 @@
 #include "dfs/orphans/orphan_reaper.h"
 #include "dfs/writeback/wb_ops.h"
 
-_Static_assert(DFS_SESSION_ASK_NR_MAX == CONT_SESSION_ASK_NR_MAX, "one call is one request");
+static_assert(DFS_SESSION_ASK_NR_MAX == CONT_SESSION_ASK_NR_MAX, "one call is one request");
 
 struct session_pin {
 	struct session_item item;

@@ -61,14 +61,14 @@ struct ring_header_wire {
 	uint32_t payload_bytes, padding;
 	uint64_t reserved;
 };
-_Static_assert(sizeof(struct ring_header_wire) == 288, "struct fuse_uring_req_header");
+static_assert(sizeof(struct ring_header_wire) == 288, "struct fuse_uring_req_header");
 
 struct ring_cmd_wire {
 	uint64_t flags, commit_id;
 	uint16_t queue_idx;
 	uint8_t  padding[6];
 };
-_Static_assert(sizeof(struct ring_cmd_wire) == 24, "struct fuse_uring_cmd_req");
+static_assert(sizeof(struct ring_cmd_wire) == 24, "struct fuse_uring_cmd_req");
 
 /* ---- ours ---- */
 
@@ -93,7 +93,7 @@ struct dfuse_ring_entry {
 	unsigned                        tick_nr;
 	bool                            busy, lent, heavy;
 };
-_Static_assert(sizeof(struct dfuse_ring_entry) + sizeof(struct ring_header_wire) <= LEAD_BYTES, "a request's head fits in between");
+static_assert(sizeof(struct dfuse_ring_entry) + sizeof(struct ring_header_wire) <= LEAD_BYTES, "a request's head fits in between");
 
 struct dfuse_ring {
 	struct dfuse_ring_attr attr;

@@ -127,7 +127,7 @@ name_compare(const void *a, const void *b)
 static size_t
 packed_bytes(const struct dir_name *name)
 {
-	return (sizeof(*name) + strlen(name->text) + _Alignof(struct dir_name)) & ~(_Alignof(struct dir_name) - 1);
+	return (sizeof(*name) + strlen(name->text) + alignof(struct dir_name)) & ~(alignof(struct dir_name) - 1);
 }
 
 /** Does nothing unless the handle has all names. */

@@ -232,8 +232,8 @@ restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 ssize_t
 restart_device_read(const struct dfuse *d, int fd, void *buf, size_t bytes)
 {
-	static _Thread_local void *present = MAP_FAILED;
-	ssize_t                    got;
+	static thread_local void *present = MAP_FAILED;
+	ssize_t                   got;
 
 	if (present == MAP_FAILED && restart_survives_crashes(d)) {
 		present =

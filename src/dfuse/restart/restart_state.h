@@ -58,9 +58,9 @@ struct restart_header {
 	_Atomic uint64_t stored_nr;         /**< grows while a daemon that resumes makes progress; the supervisor reads it */
 	_Atomic uint32_t has_unsynced_loss; /**< `sync -f` has yet to report a loss, of which no record may be left */
 };
-_Static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");
-_Static_assert(offsetof(struct restart_header, has_saved_requests) == 4236, "older supervisors read it");
-_Static_assert(offsetof(struct restart_header, stored_nr) == 4272, "older supervisors read it");
+static_assert(sizeof(struct restart_header) <= RESTART_HEADER_BYTES, "records follow the header");
+static_assert(offsetof(struct restart_header, has_saved_requests) == 4236, "older supervisors read it");
+static_assert(offsetof(struct restart_header, stored_nr) == 4272, "older supervisors read it");
 
 struct restart_record {
 	_Atomic uint32_t kind; /**< 0: not published */

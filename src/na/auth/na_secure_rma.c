@@ -35,7 +35,7 @@ struct rma_round {
 	uint64_t end;        /**< The number of bytes that will be done after this round. */
 	bool     is_offered; /**< The peer has answered this round's READ with an OFFER. */
 };
-_Static_assert(sizeof(struct rma_round) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
+static_assert(sizeof(struct rma_round) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
 
 static struct rma_round *
 round_of(struct na_rma *rma)

@@ -17,7 +17,7 @@
 #define GENERATION     "# generation " /* a comment to earlier releases */
 #define HOW_TO_MAKE    "'openssl rand -hex 32' makes one; all servers need the same"
 
-_Static_assert(sizeof(struct na_ticket) == 24 && sizeof(struct na_session_ticket) == 56, "packed");
+static_assert(sizeof(struct na_ticket) == 24 && sizeof(struct na_session_ticket) == 56, "packed");
 
 const char *const na_secure_level_names[NA_SECURE_LEVEL_NR] = {"none", "signed", "encrypted"};
 

@@ -42,8 +42,8 @@ struct tcp_frame {
 	uint64_t            id;           /**< TRANSFER: for BEGIN and END */
 	bool                is_announced; /**< TRANSFER: its owner waits for an END */
 };
-_Static_assert(sizeof(struct tcp_frame) <= sizeof(((struct net_msg *)NULL)->prov), "fits");
-_Static_assert(sizeof(struct tcp_frame) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
+static_assert(sizeof(struct tcp_frame) <= sizeof(((struct net_msg *)NULL)->prov), "fits");
+static_assert(sizeof(struct tcp_frame) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
 
 enum tcp_state {
 	TCP_DIALING,  /**< The kernel is connecting. */
@@ -131,7 +131,7 @@ tcp_ep_of(struct na_ep *ep)
 static inline struct tcp_peer *
 tcp_peer_of(na_addr_t addr)
 {
-	return (struct tcp_peer *)(uintptr_t)addr;
+	return (struct tcp_peer *)(uintptr_t)addr; /* NOLINT(performance-no-int-to-ptr) */
 }
 
 static inline struct na_rma *

@@ -109,5 +109,5 @@ struct tcp_head {
 #define TCP_RANGE_HEAD_BYTES   (TCP_HEAD_BYTES + sizeof(struct tcp_range))
 #define TCP_MESSAGE_HEAD_BYTES sizeof(struct tcp_head)
 
-_Static_assert(TCP_GREETING_HEAD_BYTES == 32 && sizeof(struct tcp_request) == 24 && sizeof(struct tcp_welcome) == 16, "the layout");
-_Static_assert(TCP_HEAD_BYTES == 16 && TCP_RANGE_HEAD_BYTES == 40 && TCP_MESSAGE_HEAD_BYTES == 80, "the layout");
+static_assert(TCP_GREETING_HEAD_BYTES == 32 && sizeof(struct tcp_request) == 24 && sizeof(struct tcp_welcome) == 16, "the layout");
+static_assert(TCP_HEAD_BYTES == 16 && TCP_RANGE_HEAD_BYTES == 40 && TCP_MESSAGE_HEAD_BYTES == 80, "the layout");

@@ -9,6 +9,7 @@
 #include "dc/dc_call.h"
 #include "object/csum/csum_client.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/iov.h"
@@ -269,7 +270,7 @@ set_rooms(struct obj_op *op, bool *ret_more)
 
 		*ret_more |= room > op->rooms.v[i];
 		op->rooms.v[i] = room;
-		if (__builtin_add_overflow(total, room, &total))
+		if (ckd_add(&total, total, room))
 			return -DER_OVERFLOW;
 	}
 	if (op->bulk != NULL)

@@ -13,8 +13,8 @@
 #define VALUE_BYTES_USUAL 256u
 #define VALUE_BYTES_EXTRA (128u << 10) /* so that one dkey with large values always fits */
 
-_Static_assert(sizeof(struct obj_array_end) == OBJ_ARRAY_END_WORDS * sizeof(uint64_t), "it is sent as numbers");
-_Static_assert(sizeof(daos_obj_id_t) == 2 * sizeof(uint64_t), "it is sent as numbers");
+static_assert(sizeof(struct obj_array_end) == OBJ_ARRAY_END_WORDS * sizeof(uint64_t), "it is sent as numbers");
+static_assert(sizeof(daos_obj_id_t) == 2 * sizeof(uint64_t), "it is sent as numbers");
 
 static struct dc_obj_survey *
 survey_of(const struct obj_op *op)

@@ -2,11 +2,12 @@
 #include "object/csum/csum_wire.h"
 
 #include <daos_errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include "base/crc32c.h"
 
-_Static_assert(sizeof(struct obj_csum_head) == 24 && sizeof(struct obj_csum_piece) == 32, "sent");
+static_assert(sizeof(struct obj_csum_head) == 24 && sizeof(struct obj_csum_piece) == 32, "sent");
 
 int
 obj_csum_split(const d_iov_t *data, struct obj_csum_parts *ret_parts)
@@ -136,8 +137,7 @@ obj_csum_walk_to(struct obj_csum_walk *walk, const struct obj_rw_in *in, const s
 		recx = iod->iod_recxs[walk->recx_idx];
 	if (piece->nr == 0 || piece->lo < recx.rx_idx || piece->nr > recx.rx_nr || piece->lo - recx.rx_idx > recx.rx_nr - piece->nr)
 		return -DER_PROTO;
-	if (__builtin_mul_overflow(walk->rec_off + (piece->lo - recx.rx_idx), rsize, &off) ||
-	    __builtin_mul_overflow(piece->nr, rsize, &bytes))
+	if (ckd_mul(&off, walk->rec_off + (piece->lo - recx.rx_idx), rsize) || ckd_mul(&bytes, piece->nr, rsize))
 		return -DER_PROTO;
 	if (off < walk->end || off > in->rooms.v[walk->iod_idx] || bytes > in->rooms.v[walk->iod_idx] - off)
 		return -DER_PROTO;

@@ -5,6 +5,7 @@
 
 #include <daos_errno.h>
 #include <isa-l/erasure_code.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include "base/crc32c.h"
@@ -35,8 +36,7 @@ span_of_extent(const struct obj_ec *ec, const daos_recx_t *recx, uint64_t rsize,
 {
 	uint64_t stripe_recs = ec->data_nr * obj_ec_cell_recs(ec, rsize), first, end, end_bytes;
 
-	if (recx->rx_nr < stripe_recs || rsize > UINT32_MAX ||
-	    __builtin_mul_overflow(recx->rx_idx + recx->rx_nr, rsize, &end_bytes))
+	if (recx->rx_nr < stripe_recs || rsize > UINT32_MAX || ckd_mul(&end_bytes, recx->rx_idx + recx->rx_nr, rsize))
 		return false;
 	first = recx->rx_idx / stripe_recs + (recx->rx_idx % stripe_recs != 0);
 	end = (recx->rx_idx + recx->rx_nr) / stripe_recs;

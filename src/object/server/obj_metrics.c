@@ -24,8 +24,8 @@ struct obj_metrics {
 	uint32_t          active_nr[DS_POOL_OP_NR];
 };
 
-_Static_assert((int)OBJ_OPC_TX == (int)DS_POOL_OP_TX && (int)OBJ_OPC_CELLS == (int)DS_POOL_OP_TGT_UPDATE,
-	       "requests and what counts them have one order");
+static_assert((int)OBJ_OPC_TX == (int)DS_POOL_OP_TX && (int)OBJ_OPC_CELLS == (int)DS_POOL_OP_TGT_UPDATE,
+	      "requests and what counts them have one order");
 
 /** Between "256B" and "GT4MB". */
 static void

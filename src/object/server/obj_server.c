@@ -53,7 +53,7 @@
 #define OBJ_GAIN_BYTES     (4u << 20) /**< Enough for the largest append. A trickle of garbage must not end the wait. */
 #define OBJ_RECLAIM_NS_MAX NSEC_PER_SEC
 
-_Static_assert(OBJ_TAG_OF_TGT(0) == DSS_TAG_TGT0, "clients know where targets listen");
+static_assert(OBJ_TAG_OF_TGT(0) == DSS_TAG_TGT0, "clients know where targets listen");
 
 /** The module's data for an engine. */
 struct obj_module {

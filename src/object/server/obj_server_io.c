@@ -7,6 +7,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/server/obj_server.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/crc32c.h"
@@ -240,7 +241,7 @@ check_rooms(const struct obj_rw_in *in, uint64_t spill_bytes)
 	if (in->rooms.nr != in->iods.nr || (spill_bytes > 0 && in->bulk == NULL))
 		return -DER_INVAL;
 	for (uint32_t i = 0; i < in->rooms.nr; i++)
-		if (__builtin_add_overflow(total, in->rooms.v[i], &total))
+		if (ckd_add(&total, total, in->rooms.v[i]))
 			return -DER_OVERFLOW;
 	if (in->bulk != NULL)
 		return crt_bulk_len(in->bulk) == total ? 0 : -DER_IO_INVAL;

@@ -10,6 +10,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/server/obj_server.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/log.h"
@@ -95,8 +96,8 @@ row_room(struct pipe_run *run, d_sg_list_t *sgls)
 	for (uint32_t i = 0; i < run->row.nr; i++) {
 		uint64_t bytes;
 
-		if (__builtin_mul_overflow(run->sizes[i], records_of(&run->row.iods[i]), &bytes) ||
-		    __builtin_add_overflow(total, bytes, &total) || total > OBJ_ENUM_BYTES_MAX)
+		if (ckd_mul(&bytes, run->sizes[i], records_of(&run->row.iods[i])) || ckd_add(&total, total, bytes) ||
+		    total > OBJ_ENUM_BYTES_MAX)
 			return -DER_REC2BIG;
 	}
 	if (total > run->buf_bytes) {

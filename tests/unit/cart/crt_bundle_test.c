@@ -19,7 +19,7 @@ static uint32_t    message_nr[2], pending_nr, failed_nr;
 static _Atomic int all_ended;
 static void (*tamper)(struct na_msg *msg); /* It sees each message of rank 0. */
 
-__typeof__(na_msg_send) __real_na_msg_send, __wrap_na_msg_send;
+typeof(na_msg_send) __real_na_msg_send, __wrap_na_msg_send;
 
 void
 __wrap_na_msg_send(struct na_ep *ep, na_addr_t to, struct na_msg *msg)

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-# Each public header compiles alone, as C and as C++, with warnings as errors.
+# Each public header compiles alone, with warnings as errors. Programs of users may be as old as C11 or C++11.
 # usage: client_headers_test.sh INCLUDE_DIR CC [CXX]
 dir=$1 cc=$2 cxx=$3
 passed=0 failed=0

@@ -31,14 +31,14 @@
 	F(int, daos_progress, (tse_sched_t *, int64_t, bool *))
 
 #define SAME_TYPE(ret, name, args)                                                                 \
-	_Static_assert(__builtin_types_compatible_p(__typeof__(&name), ret(*) args), #name);
+	static_assert(__builtin_types_compatible_p(typeof(&name), ret(*) args), #name);
 EVENT_API(SAME_TYPE)
 TASK_API(SAME_TYPE)
 
-_Static_assert(DAOS_EQ_WAIT == -1 && DAOS_EQ_NOWAIT == 0 && DAOS_EQ_DESTROY_FORCE == 1, "constants");
-_Static_assert(offsetof(daos_event_t, ev_error) == 0, "public part of an event");
-_Static_assert(sizeof(((daos_event_t *)0)->ev_private) == 160, "private part of an event");
-_Static_assert(__builtin_types_compatible_p(daos_event_comp_cb_t, int (*)(void *, daos_event_t *, int)), "callback");
+static_assert(DAOS_EQ_WAIT == -1 && DAOS_EQ_NOWAIT == 0 && DAOS_EQ_DESTROY_FORCE == 1, "constants");
+static_assert(offsetof(daos_event_t, ev_error) == 0, "public part of an event");
+static_assert(sizeof(((daos_event_t *)0)->ev_private) == 160, "private part of an event");
+static_assert(__builtin_types_compatible_p(daos_event_comp_cb_t, int (*)(void *, daos_event_t *, int)), "callback");
 
 #define ADDRESS(ret, name, args) {#name, (void (*)(void))name},
 static const struct {

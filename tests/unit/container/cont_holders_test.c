@@ -397,7 +397,7 @@ the_service_limits_the_timeout_of_a_session(void)
 	assert_int_equal(timeout_granted(4, 2), 2);
 }
 
-__typeof__(calloc) __wrap_calloc, __real_calloc;
+typeof(calloc) __wrap_calloc, __real_calloc;
 
 static bool lacks_memory_for_sessions;
 

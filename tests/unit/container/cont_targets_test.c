@@ -157,7 +157,7 @@ what_is_refused(void **state)
 static _Atomic enum { HOLD_NONE, HOLD_NEXT, HOLD_BEGUN } hold;
 static bool drops_copies;
 
-__typeof__(obj_call_warm) __wrap_obj_call_warm, __real_obj_call_warm;
+typeof(obj_call_warm) __wrap_obj_call_warm, __real_obj_call_warm;
 
 /** The target has admitted the change, which has no epoch yet. */
 MAY_YIELD int

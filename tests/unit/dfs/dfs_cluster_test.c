@@ -187,7 +187,7 @@ ranges(void **state)
 	dfs_obj_t   *f = make(NULL, "ranges", S_IFREG | 0600);
 	daos_range_t rgs[3] = {{0, 4}, {1048574, 4}, {2000000, 4}};
 	dfs_iod_t    iod    = {.iod_nr = 3, .iod_rgs = rgs};
-	char         out[12] = "aaaabbbbcccc", in[12] = {0};
+	char         out[] = "aaaabbbbcccc", in[12] = {0};
 	d_iov_t      iovs[2];
 	d_sg_list_t  sgl = {.sg_nr = 2, .sg_iovs = iovs};
 	daos_size_t  got;

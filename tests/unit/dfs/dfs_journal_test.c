@@ -44,13 +44,13 @@ static _Atomic int    read_rc; /* of the name UNREADABLE */
 
 /* ---- faults ---- */
 
-__typeof__(daos_array_write)   __wrap_daos_array_write, __real_daos_array_write;
-__typeof__(daos_tx_commit)     __wrap_daos_tx_commit, __real_daos_tx_commit;
-__typeof__(daos_obj_fetch)     __wrap_daos_obj_fetch, __real_daos_obj_fetch;
-__typeof__(daos_obj_list_akey) __wrap_daos_obj_list_akey, __real_daos_obj_list_akey;
-__typeof__(malloc)             __wrap_malloc, __real_malloc;
+typeof(daos_array_write)   __wrap_daos_array_write, __real_daos_array_write;
+typeof(daos_tx_commit)     __wrap_daos_tx_commit, __real_daos_tx_commit;
+typeof(daos_obj_fetch)     __wrap_daos_obj_fetch, __real_daos_obj_fetch;
+typeof(daos_obj_list_akey) __wrap_daos_obj_list_akey, __real_daos_obj_list_akey;
+typeof(malloc)             __wrap_malloc, __real_malloc;
 
-static _Thread_local bool lacks_memory;
+static thread_local bool lacks_memory;
 
 void *
 __wrap_malloc(size_t bytes)

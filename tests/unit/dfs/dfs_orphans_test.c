@@ -45,8 +45,8 @@ __wrap_dfs_session_find_open(dfs_t *dfs, const uint64_t *inos, uint32_t nr, bool
 	return rc;
 }
 
-static _Atomic bool           has_no_leader, loses_joins;
-static _Thread_local uint32_t own_request_nr;
+static _Atomic bool          has_no_leader, loses_joins;
+static thread_local uint32_t own_request_nr;
 
 typeof(dc_cont_session) __wrap_dc_cont_session, __real_dc_cont_session;
 
@@ -524,7 +524,7 @@ a_copy_of_a_freed_file_cannot_be_kept(void **state)
 	user_stop();
 }
 
-static _Thread_local void (*after_fetch)(void);
+static thread_local void (*after_fetch)(void);
 
 typeof(daos_obj_fetch) __wrap_daos_obj_fetch, __real_daos_obj_fetch;
 

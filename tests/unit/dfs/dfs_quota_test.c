@@ -24,10 +24,10 @@ int __real_dc_task_create(tse_task_func_t func, tse_sched_t *sched, daos_event_t
 static unsigned calls_to_stop; /* 0: no client is going to stop */
 static void     usage_check(void);
 
-static _Thread_local unsigned calls_to_rival; /* 0: no second command is going to run */
-static void                   rival_run(void);
+static thread_local unsigned calls_to_rival; /* 0: no second command is going to run */
+static void                  rival_run(void);
 
-static _Thread_local enum { WATCH_OFF, WATCH_ON, WATCH_LOOKING } watch;
+static thread_local enum { WATCH_OFF, WATCH_ON, WATCH_LOOKING } watch;
 static void watched_check(void);
 
 /** All calls of libdaos begin with it. */

@@ -326,7 +326,7 @@ scan(const char *name, char *ret_text, size_t room)
 	fflush(stdout);
 	assert_true(dup2(saved, 1) == 1);
 	close(saved);
-	rewind(out);
+	assert_int_equal(fseek(out, 0, SEEK_SET), 0);
 	ret_text[fread(ret_text, 1, room - 1, out)] = '\0';
 	fclose(out);
 }

@@ -60,7 +60,7 @@ __wrap_dc_obj_grps(struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 	return faults.grp_nr != 0 ? 0 : __real_dc_obj_grps(cl, oh, ret_nr);
 }
 
-__typeof__(daos_tx_commit) __wrap_daos_tx_commit, __real_daos_tx_commit;
+typeof(daos_tx_commit) __wrap_daos_tx_commit, __real_daos_tx_commit;
 
 /** Before the first commit that follows the truncation, the rival writes the file and changes its entry. */
 int

@@ -11,10 +11,10 @@ static _Atomic unsigned write_nr, timeout_nr;
 static _Atomic uint64_t overtaken_ns;
 static dfs_t           *truncating_dfs;
 /** dfuse does not yield between a write and the check of its file. */
-static _Thread_local bool has_written;
+static thread_local bool has_written;
 
-__typeof__(dfs_write)               __real_dfs_write, __wrap_dfs_write;
-__typeof__(dfs_session_confirm_pin) __real_dfs_session_confirm_pin, __wrap_dfs_session_confirm_pin;
+typeof(dfs_write)               __real_dfs_write, __wrap_dfs_write;
+typeof(dfs_session_confirm_pin) __real_dfs_session_confirm_pin, __wrap_dfs_session_confirm_pin;
 
 int
 __wrap_dfs_write(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_event_t *ev)
@@ -36,9 +36,9 @@ __wrap_dfs_session_confirm_pin(dfs_obj_t *file)
 	return ETIMEDOUT;
 }
 
-__typeof__(dfuse_op_setattr) __real_dfuse_op_setattr, __wrap_dfuse_op_setattr;
-int                          __real_dfs_size_set(dfs_obj_t *obj, daos_size_t size);
-int                          __wrap_dfs_size_set(dfs_obj_t *obj, daos_size_t size);
+typeof(dfuse_op_setattr) __real_dfuse_op_setattr, __wrap_dfuse_op_setattr;
+int                      __real_dfs_size_set(dfs_obj_t *obj, daos_size_t size);
+int                      __wrap_dfs_size_set(dfs_obj_t *obj, daos_size_t size);
 
 /** Each size comes with the present time, as from the kernel's NFS server. */
 MAY_YIELD void

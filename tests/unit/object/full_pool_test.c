@@ -166,7 +166,7 @@ test_more_than_the_log_holds(void **state)
 
 static _Atomic uint32_t try_nr;
 
-__typeof__(vos_dtx_begin) __real_vos_dtx_begin, __wrap_vos_dtx_begin;
+typeof(vos_dtx_begin) __real_vos_dtx_begin, __wrap_vos_dtx_begin;
 
 int
 __wrap_vos_dtx_begin(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch, struct vos_dtx **ret_dtx)

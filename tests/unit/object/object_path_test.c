@@ -322,7 +322,7 @@ test_many_dkeys(void **state)
 	daos_key_desc_t kds[100];
 	char            buf[1024], name[32];
 	static bool     seen[MANY];
-	uint32_t        calls = 0, shards[4] = {0}, nr;
+	uint32_t        shards[4] = {0}, nr;
 	d_iov_t         iov;
 	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &iov};
 
@@ -331,7 +331,7 @@ test_many_dkeys(void **state)
 		many_name(i, name);
 		assert_int_equal(oc_put(oh, name, "a", &i, sizeof(i), 0), 0);
 	}
-	for (; anchor.da_type != DAOS_ANCHOR_TYPE_EOF; calls++) {
+	while (anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
 		char *at = buf;
 
 		nr = ARRAY_NR(kds);

@@ -305,8 +305,8 @@ static struct {
 	sem_t        encoded, dropped;
 } seen;
 
-__typeof__(obj_ec_update_run)       __real_obj_ec_update_run, __wrap_obj_ec_update_run;
-__typeof__(ds_cont_reclaim_history) __real_ds_cont_reclaim_history, __wrap_ds_cont_reclaim_history;
+typeof(obj_ec_update_run)       __real_obj_ec_update_run, __wrap_obj_ec_update_run;
+typeof(ds_cont_reclaim_history) __real_ds_cont_reclaim_history, __wrap_ds_cont_reclaim_history;
 
 int
 __wrap_obj_ec_update_run(struct obj_call *call, uint64_t flags)

@@ -233,7 +233,7 @@ a_chunk_is_put_together_from_blocks_of_all(void **state)
 
 static atomic_bool garbles_next_copy;
 
-__typeof__(dss_rpc_send) __real_dss_rpc_send, __wrap_dss_rpc_send;
+typeof(dss_rpc_send) __real_dss_rpc_send, __wrap_dss_rpc_send;
 
 int
 __wrap_dss_rpc_send(crt_rpc_t *rpc)

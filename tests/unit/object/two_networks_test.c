@@ -111,7 +111,7 @@ one_engine_tells_of_the_other(void **state)
 	struct client      *cl = tc_client_start_over(tc, 1);
 	struct crt         *crt = client_crt(cl);
 	struct side         s = {.cl = cl};
-	struct crt_member   none;
+	struct crt_member   none = {};
 	char                uri[256];
 
 	(void)state;

@@ -15,8 +15,8 @@
 
 static uint64_t lookup_nr;
 
-__typeof__(pool_map_target) __real_pool_map_target, __wrap_pool_map_target;
-__typeof__(pool_map_domain) __real_pool_map_domain, __wrap_pool_map_domain;
+typeof(pool_map_target) __real_pool_map_target, __wrap_pool_map_target;
+typeof(pool_map_domain) __real_pool_map_domain, __wrap_pool_map_domain;
 
 const struct pool_target *
 __wrap_pool_map_target(const struct pool_map *map, uint32_t id)

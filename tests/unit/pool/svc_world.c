@@ -46,7 +46,7 @@ sw_uuid(uint32_t nr)
 
 struct kept {
 	struct kept *next;
-	_Alignas(16) unsigned char bytes[];
+	alignas(16) unsigned char bytes[];
 };
 static struct kept *kept;
 

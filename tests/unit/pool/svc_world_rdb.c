@@ -89,7 +89,7 @@ row_add(struct rdb_tx *tx, struct row row)
 {
 	if (tx->rows.nr == tx->rows.room) {
 		tx->rows.room = MAX_OF(64u, 2 * tx->rows.room);
-		tx->rows.v = realloc(tx->rows.v, tx->rows.room * sizeof(*tx->rows.v));
+		tx->rows.v = reallocarray(tx->rows.v, tx->rows.room, sizeof(*tx->rows.v));
 		assert_non_null(tx->rows.v);
 	}
 	row.key.iov_buf = sw_keep(row.key.iov_buf, row.key.iov_len);

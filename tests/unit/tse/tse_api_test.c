@@ -47,17 +47,17 @@
 	F(void, tse_disable_propagate, (tse_task_t *))
 
 #define SAME_TYPE(ret, name, args)                                                                 \
-	_Static_assert(__builtin_types_compatible_p(__typeof__(&name), ret(*) args), #name);
+	static_assert(__builtin_types_compatible_p(typeof(&name), ret(*) args), #name);
 TSE_API(SAME_TYPE)
 
-_Static_assert(TSE_TASK_ARG_LEN == 840 + sizeof(pthread_mutex_t), "arguments");
-_Static_assert(TSE_PRIV_SIZE == TSE_TASK_ARG_LEN + 136, "private part");
-_Static_assert(TSE_TASK_SIZE == TSE_PRIV_SIZE + 8 && sizeof(tse_task_t) == TSE_TASK_SIZE, "task");
-_Static_assert(offsetof(tse_task_t, dt_private) == 8, "public part");
-_Static_assert(sizeof(((tse_sched_t *)0)->ds_private) == 48 * sizeof(uint64_t), "scheduler");
-_Static_assert(__builtin_types_compatible_p(tse_sched_comp_cb_t, int (*)(void *, int)), "callback of schedulers");
-_Static_assert(__builtin_types_compatible_p(tse_task_func_t, int (*)(tse_task_t *)), "body");
-_Static_assert(__builtin_types_compatible_p(tse_task_cb_t, int (*)(tse_task_t *, void *)), "callback of tasks");
+static_assert(TSE_TASK_ARG_LEN == 840 + sizeof(pthread_mutex_t), "arguments");
+static_assert(TSE_PRIV_SIZE == TSE_TASK_ARG_LEN + 136, "private part");
+static_assert(TSE_TASK_SIZE == TSE_PRIV_SIZE + 8 && sizeof(tse_task_t) == TSE_TASK_SIZE, "task");
+static_assert(offsetof(tse_task_t, dt_private) == 8, "public part");
+static_assert(sizeof(((tse_sched_t *)0)->ds_private) == 48 * sizeof(uint64_t), "scheduler");
+static_assert(__builtin_types_compatible_p(tse_sched_comp_cb_t, int (*)(void *, int)), "callback of schedulers");
+static_assert(__builtin_types_compatible_p(tse_task_func_t, int (*)(tse_task_t *)), "body");
+static_assert(__builtin_types_compatible_p(tse_task_cb_t, int (*)(tse_task_t *, void *)), "callback of tasks");
 
 #define ADDRESS(ret, name, args) {#name, (void (*)(void))name},
 static const struct {

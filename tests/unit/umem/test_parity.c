@@ -143,7 +143,7 @@ writes_beside_unread_damage(struct rig *r)
 
 static const uint8_t *unreadable, *unreadable_end;
 
-__typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
+typeof(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
 
 int
 __wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)

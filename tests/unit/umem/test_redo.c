@@ -114,7 +114,7 @@ static void
 long_zeroes_cost_two_words(void **state)
 {
 	uint8_t *heap     = calloc(1, HEAP_BYTES);
-	_Alignas(8) uint8_t out[64];
+	alignas(8) uint8_t out[64];
 	uint32_t entry_nr = 0;
 
 	assert_int_equal(redo_bound(heap, 0, HEAP_BYTES), REDO_ENTRY_BYTES);
@@ -127,7 +127,7 @@ long_zeroes_cost_two_words(void **state)
 static void
 ranges_outside_are_refused(void **state)
 {
-	_Alignas(8) uint8_t heap[64] = {0}, rec[64];
+	alignas(8) uint8_t heap[64] = {0}, rec[64];
 	uint64_t dirty = 0;
 	uint32_t entry_nr = 0;
 	uint8_t *end = redo_encode(rec, heap, 32, 16, &entry_nr);

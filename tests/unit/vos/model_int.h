@@ -63,7 +63,7 @@ struct model {
 /** 0..n-1 */
 uint64_t model_rnd(struct model *m, uint64_t n);
 void	 model_say(struct model *m, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-_Noreturn void model_wrong(struct model *m, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+[[noreturn]] void model_wrong(struct model *m, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 daos_unit_oid_t model_oid(const struct model *m, int obj);
 uint64_t	model_rsize(int obj, int akey);

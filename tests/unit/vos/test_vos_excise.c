@@ -281,7 +281,7 @@ a_lost_id_does_not_count_as_new(void **state)
 static const uint8_t *unreadable;
 static bool           is_parity_unreadable;
 
-__typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
+typeof(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
 
 int
 __wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)

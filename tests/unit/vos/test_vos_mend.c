@@ -425,7 +425,7 @@ whole_blocks_that_were_copied_as_lost_are_mended(void **state)
 static const char *unreadable;
 static size_t      unreadable_bytes;
 
-__typeof__(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
+typeof(bio_ram_readv) __real_bio_ram_readv, __wrap_bio_ram_readv;
 
 int
 __wrap_bio_ram_readv(struct bio_ram *ram, uint64_t off, const struct iovec *iov, int nr)

@@ -22,7 +22,7 @@ static struct write writes[WRITER_MAX];
 static uint64_t     last_key;
 static uint32_t     allocs_to_failure; /* 0: no allocation fails */
 
-__typeof__(umem_alloc) __real_umem_alloc, __wrap_umem_alloc;
+typeof(umem_alloc) __real_umem_alloc, __wrap_umem_alloc;
 
 int
 __wrap_umem_alloc(struct umem *u, size_t bytes, umem_off_t *ret_off)

@@ -12,7 +12,6 @@
  */
 #include <getopt.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>

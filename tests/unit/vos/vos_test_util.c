@@ -41,7 +41,7 @@ rnd_rounds(uint32_t def)
 
 #define RIG_DEV_BYTES (192ull << 20)
 
-static const unsigned char system_uuid[16] = "vos unit tests..";
+static const unsigned char system_uuid[] = "vos unit tests..";
 
 static void
 rig_dev_open(struct rig *rig)

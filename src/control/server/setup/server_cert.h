@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "control/pki/ctl_pki.h"

@@ -18,8 +18,8 @@
 
 #define TOKENS_MAX 256 /* each change of the database copies all of them */
 
-_Static_assert(sizeof(((struct answer *)NULL)->error) >= CTL_WHY_BYTES, "an answer takes an explanation");
-_Static_assert(SERVER_REPLICAS_MAX <= CTL_TOKEN_HOSTS_MAX, "a token names all replicas");
+static_assert(sizeof(((struct answer *)NULL)->error) >= CTL_WHY_BYTES, "an answer takes an explanation");
+static_assert(SERVER_REPLICAS_MAX <= CTL_TOKEN_HOSTS_MAX, "a token names all replicas");
 
 /** The form in which the database knows a secret. */
 struct fingerprint {

@@ -293,10 +293,10 @@ static const struct field db_fields[] = {
 };
 static const struct type *const db_type = RECORD(ms_db, db_fields);
 
-_Static_assert(AT(ms_token, id) == AT(keyed, key) && AT(ms_user, name) == AT(keyed, key), "the key follows the stored object");
-_Static_assert(AT(ms_key, id) == AT(keyed, key) && AT(ms_holder, uuid) == AT(keyed, key), "the key follows the stored object");
-_Static_assert(AT(ms_check_pool, uuid) == AT(keyed, key), "the key follows the stored object");
-_Static_assert(sizeof(enum ms_member_state) == sizeof(uint32_t), "enums are accessed as uint32_t");
+static_assert(AT(ms_token, id) == AT(keyed, key) && AT(ms_user, name) == AT(keyed, key), "the key follows the stored object");
+static_assert(AT(ms_key, id) == AT(keyed, key) && AT(ms_holder, uuid) == AT(keyed, key), "the key follows the stored object");
+static_assert(AT(ms_check_pool, uuid) == AT(keyed, key), "the key follows the stored object");
+static_assert(sizeof(enum ms_member_state) == sizeof(uint32_t), "enums are accessed as uint32_t");
 
 const char *
 ms_member_state_name(enum ms_member_state state)

@@ -21,7 +21,7 @@
 		size_t      n; \
 		type const *v; \
 	}
-#define MS_EACH(each, list) for (__typeof__(&*(list).v) each = (list).v; (size_t)(each - (list).v) < (list).n; each++)
+#define MS_EACH(each, list) for (typeof(&*(list).v) each = (list).v; (size_t)(each - (list).v) < (list).n; each++)
 
 struct ms_ranks {
 	size_t          n;
@@ -328,7 +328,7 @@ bool ms_ranks_equal(struct ms_ranks a, struct ms_ranks b);
 /* ---- ms_db.c: edits ---- */
 
 /** Appends a record, which is given by its initializers. That moves the other records of the list. */
-#define MS_ADD(draft, list, ...) MS_APPEND(draft, list, (&(__typeof__(*(draft)->list.v)){__VA_ARGS__}))
+#define MS_ADD(draft, list, ...) MS_APPEND(draft, list, (&(typeof(*(draft)->list.v)){__VA_ARGS__}))
 #define MS_APPEND(draft, list, record) \
 	((draft)->list.v = ms_list_add(draft, (draft)->list.v, &(draft)->list.n, record, sizeof(*(draft)->list.v)))
 /** The later records of the list move up. */

@@ -858,7 +858,7 @@ a_function_of_steps_decodes_and_cleans_up(void **state)
 
 #pragma GCC diagnostic push
 CRT_DISABLE_SIZEOF_POINTER_DIV
-_Static_assert(sizeof((char **)NULL) / sizeof(char *) == 1, "the compiler would warn of it");
+static_assert(sizeof((char **)NULL) / sizeof(char *) == 1, "the compiler would warn of it");
 #pragma GCC diagnostic pop
 
 int
