@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** <cart/api.h>: this process is a client of three servers, which are processes of their own. */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
@@ -378,6 +380,8 @@ setup(void **state)
 	for (int i = 0; i < SERVER_NR; i++) {
 		pids[i] = fork();
 		if (pids[i] == 0) {
+			prctl(PR_SET_PDEATHSIG,
+			      SIGKILL); /* or the runner waits for ever for the output of a test that has crashed */
 			self = i;
 			server();
 		}
