@@ -16,6 +16,9 @@ extern "C" {
 /** Returns the inode number of the file or directory that has the object @oid. */
 uint64_t dfs_oid_to_ino(daos_obj_id_t oid);
 
+/** Finds the inode number of an entry, or of the file that a hard link leads to. ENOENT: the dkey is neither. */
+int dfs_entry_get_ino(dfs_t *dfs, daos_obj_id_t holder, const char *dkey, uint64_t *ino);
+
 /** Finds the inode number and the modification time of an entry. ENOENT: the dkey has no inode. */
 int dfs_entry_get_mtime(dfs_t *dfs, daos_obj_id_t holder, const char *dkey, uint64_t *ino, struct timespec *mtime);
 

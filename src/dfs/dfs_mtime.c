@@ -11,21 +11,40 @@ dfs_oid_to_ino(daos_obj_id_t oid)
 	return dfs_oid2ino(oid);
 }
 
+static int
+entry_fetch_in(dfs_t *dfs, daos_obj_id_t holder, const char *dkey, struct dfs_entry *ret_entry)
+{
+	daos_handle_t oh;
+	int           rc = daos_der2errno(daos_obj_open(dfs->coh, holder, DAOS_OO_RO, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_fetch(oh, dkey, false, ret_entry);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+int
+dfs_entry_get_ino(dfs_t *dfs, daos_obj_id_t holder, const char *dkey, uint64_t *ino)
+{
+	struct dfs_entry entry;
+	int              rc = dfs == NULL || dkey == NULL || ino == NULL ? EINVAL : entry_fetch_in(dfs, holder, dkey, &entry);
+
+	if (rc == 0)
+		*ino = dfs_oid2ino(entry.oid);
+	return rc;
+}
+
 int
 dfs_entry_get_mtime(dfs_t *dfs, daos_obj_id_t holder, const char *dkey, uint64_t *ino, struct timespec *mtime)
 {
 	struct dfs_entry entry;
 	struct stat      st;
-	daos_handle_t    oh;
 	int              rc;
 
 	if (dfs == NULL || dkey == NULL || ino == NULL || mtime == NULL)
 		return EINVAL;
-	rc = daos_der2errno(daos_obj_open(dfs->coh, holder, DAOS_OO_RO, &oh, NULL));
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_fetch(oh, dkey, false, &entry);
-	(void)daos_obj_close(oh, NULL);
+	rc = entry_fetch_in(dfs, holder, dkey, &entry);
 	if (rc == 0)
 		rc = entry.is_pointer ? ENOENT : dfs_entry_stat(dfs, &entry, DAOS_HDL_INVAL, &st);
 	if (rc != 0)

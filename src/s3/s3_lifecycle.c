@@ -524,6 +524,7 @@ s3_keeper_stop(struct s3_keeper *k)
 	pthread_cond_signal(&k->wake);
 	pthread_mutex_unlock(&k->lock);
 	pthread_join(k->thread, NULL);
+	s3_outbox_hurry(k->gw->outbox);
 	s3_jobs_finish(&k->gw->pool.jobs);
 	s3_outbox_flush(k->gw->outbox);
 	pthread_cond_destroy(&k->wake);

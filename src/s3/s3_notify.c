@@ -163,7 +163,7 @@ s3_notify_end(struct s3_notice *notice, int rc)
 		cancel_messages(notice, rc != ECANCELED && rc != ENOENT && rc != ENOSPC && rc != EDQUOT);
 	d_list_for_each_safe(m, next, &notice->messages, link) {
 		d_list_del(&m->link);
-		s3_webhooks_post(notice->r->gw->webhooks, m);
+		s3_outbox_send(notice->r->gw->outbox, m);
 	}
 }
 

@@ -15,15 +15,22 @@
 #include "s3/s3_event.h"
 
 #define STORED_MAX_BYTES (512u << 10) /* more than a key and the settings of a bucket can have */
+#define REMOVAL_NR       64u          /* between two looks at the clock */
+#define STOP_NS          (3 * NSEC_PER_SEC)
+/* Resumed events fill a queue only in part, so that new ones fit. Each resumption reads all that waits, so it should take many. */
+#define RESUME_UP_TO_PERCENT 50
+#define RESUME_BELOW_PERCENT 10
 
 struct s3_outbox {
 	struct s3_pool     *pool;
 	struct s3_webhooks *hooks;
-	pthread_mutex_t     lock; /**< of the members below; no request is sent under it */
+	_Atomic uint64_t    stop_ns; /**< when removals end; 0: the gateway runs */
+	pthread_mutex_t     lock;    /**< of the members below; no request is sent under it */
 	uint64_t            last_number;
 	json_t             *in_hand;   /**< a set of the numbers of events, as text */
 	json_t             *finished;  /**< by bucket, the numbers of the events that have left their queue */
 	json_t             *to_resume; /**< a set of buckets */
+	json_t             *postponed; /**< by webhook, the set of buckets whose events have found no room in its queue */
 };
 
 /* ---- events in hand ---- */
@@ -86,6 +93,18 @@ ask_for_resumption(struct s3_outbox *o, const char *bucket)
 	pthread_mutex_unlock(&o->lock);
 }
 
+/** The event stays in its bucket, which is resumed when the queue has drained. */
+static void
+postpone_event(struct s3_outbox *o, const char *bucket, const char *webhook, uint64_t number)
+{
+	let_go(o, number);
+	pthread_mutex_lock(&o->lock);
+	if (json_object_get(o->postponed, webhook) == NULL)
+		json_object_set_new(o->postponed, webhook, json_object());
+	json_object_set_new(json_object_get(o->postponed, webhook), bucket, json_true());
+	pthread_mutex_unlock(&o->lock);
+}
+
 /* ---- what requests call ---- */
 
 /** Numbers follow the time, so that resumed events keep their order. */
@@ -118,6 +137,16 @@ s3_outbox_add(struct s3_outbox *outbox, struct s3_bucket *b, struct dfs_txn *txn
 }
 
 void
+s3_outbox_send(struct s3_outbox *outbox, struct s3_message *m)
+{
+	if (s3_webhooks_post(outbox->hooks, m))
+		return;
+	if (m->number != 0)
+		postpone_event(outbox, m->bucket, m->webhook, m->number);
+	free(m);
+}
+
+void
 s3_outbox_cancel(struct s3_outbox *outbox, struct s3_message *m, bool may_have_committed)
 {
 	if (m->number != 0)
@@ -145,15 +174,19 @@ queue_stored(struct s3_outbox *o, struct s3_bucket *b, uint64_t number, const ch
 {
 	struct s3_message *m = NULL;
 	char              *webhook, *text;
+	bool               is_ours;
 	int                rc = s3_event_unpack(stored, bytes, b->name, &webhook, &text) ? 0 : EBADMSG;
 
-	if (rc == 0 && s3_webhooks_have(o->hooks, webhook, b->name) && s3_webhooks_have_room(o->hooks, webhook))
+	is_ours = rc == 0 && s3_webhooks_have(o->hooks, webhook, b->name);
+	if (is_ours && s3_webhooks_used_percent(o->hooks, webhook) < RESUME_UP_TO_PERCENT)
 		m = s3_message_create(b->name, webhook, text);
 	if (m != NULL) {
 		m->number = number;
-		s3_webhooks_post(o->hooks, m);
-	} else if (rc == 0 && !s3_webhooks_have(o->hooks, webhook, b->name) && !has_rule_for(b, webhook)) {
+		s3_outbox_send(o, m);
+	} else if (rc == 0 && !has_rule_for(b, webhook)) {
 		finish_event(o, b->name, number);
+	} else if (is_ours) {
+		postpone_event(o, b->name, webhook, number);
 	} else {
 		let_go(o, number);
 	}
@@ -184,29 +217,28 @@ resume_bucket(struct s3_outbox *o, struct s3_bucket *b)
 	char     *buf = malloc(STORED_MAX_BYTES);
 	uint64_t *numbers = NULL;
 	size_t    nr = 0;
-	int       rc = buf == NULL ? ENOMEM : dfs_outbox_list(b->dfs, &numbers, &nr);
+	int       rc = 0, list_rc = buf == NULL ? ENOMEM : dfs_outbox_list(b->dfs, &numbers, &nr);
 
-	for (size_t i = 0; (rc == 0 || rc == EBADMSG) && i < nr; i++)
+	for (size_t i = 0; (rc == 0 || rc == EBADMSG) && i < nr && o->stop_ns == 0; i++)
 		rc = resume_event(o, b, numbers[i], buf) ?: rc;
 	free(numbers);
 	free(buf);
-	return rc;
+	return rc ?: list_rc;
 }
 
 static int
-remove_events(struct s3_bucket *b, const json_t *finished)
+remove_events(struct s3_outbox *o, struct s3_bucket *b, const json_t *finished)
 {
-	uint64_t *numbers = calloc(json_array_size(finished) + 1, sizeof(*numbers));
-	json_t   *number;
-	size_t    i;
-	int       rc;
+	uint64_t numbers[REMOVAL_NR];
+	int      rc = 0;
 
-	if (numbers == NULL)
-		return ENOMEM;
-	json_array_foreach(finished, i, number)
-		numbers[i] = (uint64_t)json_integer_value(number);
-	rc = dfs_outbox_remove(b->dfs, numbers, json_array_size(finished));
-	free(numbers);
+	for (size_t first = 0; rc == 0 && first < json_array_size(finished); first += REMOVAL_NR) {
+		size_t nr = MIN_OF(json_array_size(finished) - first, (size_t)REMOVAL_NR);
+
+		for (size_t i = 0; i < nr; i++)
+			numbers[i] = (uint64_t)json_integer_value(json_array_get(finished, first + i));
+		rc = o->stop_ns != 0 && plat_now_ns() > o->stop_ns ? ETIMEDOUT : dfs_outbox_remove(b->dfs, numbers, nr);
+	}
 	return rc;
 }
 
@@ -243,7 +275,7 @@ outbox_job(void *outbox, const char *bucket)
 
 	if (code != S3_OK && code != S3_NO_SUCH_BUCKET)
 		report_failure(bucket, "open it for its events", s3_error(code)->text);
-	if (code == S3_OK && finished != NULL && (rc = remove_events(b, finished)) != 0)
+	if (code == S3_OK && finished != NULL && (rc = remove_events(o, b, finished)) != 0)
 		report_failure(bucket, "remove its delivered events", strerror(rc));
 	json_array_foreach(finished, i, number)
 		let_go(o, (uint64_t)json_integer_value(number));
@@ -252,6 +284,7 @@ outbox_job(void *outbox, const char *bucket)
 		report_failure(bucket, "read all of its stored events", strerror(rc));
 	if (code == S3_OK)
 		s3_bucket_put_idle(o->pool, b);
+	s3_bucket_close_idle(o->pool, bucket); /* no other gateway can delete a bucket that is open here */
 }
 
 void
@@ -278,15 +311,41 @@ buckets_with_work(struct s3_outbox *o)
 	return buckets;
 }
 
+static void
+resume_postponed(struct s3_outbox *o)
+{
+	struct s3_webhook_counts webhook;
+
+	for (size_t i = 0; s3_webhooks_counts(o->hooks, i, &webhook); i++) {
+		if (s3_webhooks_used_percent(o->hooks, webhook.name) >= RESUME_BELOW_PERCENT)
+			continue;
+		pthread_mutex_lock(&o->lock);
+		(void)json_object_update(o->to_resume, json_object_get(o->postponed, webhook.name));
+		json_object_del(o->postponed, webhook.name);
+		pthread_mutex_unlock(&o->lock);
+	}
+}
+
 void
 s3_outbox_tidy(struct s3_outbox *outbox)
 {
-	json_t     *buckets = outbox == NULL ? NULL : buckets_with_work(outbox), *unused;
+	json_t     *buckets, *unused;
 	const char *bucket;
 
+	if (outbox == NULL)
+		return;
+	resume_postponed(outbox);
+	buckets = buckets_with_work(outbox);
 	json_object_foreach(buckets, bucket, unused)
 		(void)s3_jobs_run(&outbox->pool->jobs, outbox_job, outbox, bucket, 0);
 	json_decref(buckets);
+}
+
+void
+s3_outbox_hurry(struct s3_outbox *outbox)
+{
+	if (outbox != NULL)
+		outbox->stop_ns = plat_now_ns() + STOP_NS;
 }
 
 void
@@ -315,8 +374,9 @@ s3_outbox_create(struct s3_pool *pool, struct s3_webhooks *hooks)
 		return NULL;
 	*o = (struct s3_outbox){
 		.pool = pool, .hooks = hooks, .in_hand = json_object(), .finished = json_object(), .to_resume = json_object()};
+	o->postponed = json_object();
 	pthread_mutex_init(&o->lock, NULL);
-	if (o->in_hand == NULL || o->finished == NULL || o->to_resume == NULL) {
+	if (o->in_hand == NULL || o->finished == NULL || o->to_resume == NULL || o->postponed == NULL) {
 		s3_outbox_free(o);
 		return NULL;
 	}
@@ -332,6 +392,7 @@ s3_outbox_free(struct s3_outbox *outbox)
 	json_decref(outbox->in_hand);
 	json_decref(outbox->finished);
 	json_decref(outbox->to_resume);
+	json_decref(outbox->postponed);
 	pthread_mutex_destroy(&outbox->lock);
 	free(outbox);
 }

@@ -19,8 +19,10 @@ struct s3_outbox;
 struct s3_outbox *s3_outbox_create(struct s3_pool *pool, struct s3_webhooks *hooks);
 void              s3_outbox_free(struct s3_outbox *outbox);
 
-/** Makes @txn store @m. Either s3_webhooks_post() or s3_outbox_cancel() must follow. Returns 0 or an errno. */
+/** Makes @txn store @m. One of the next two functions must follow. Returns 0 or an errno. */
 int s3_outbox_add(struct s3_outbox *outbox, struct s3_bucket *b, struct dfs_txn *txn, struct s3_message *m) MUST_CHECK;
+/** The change has taken effect. Takes @m, which need not be stored. */
+void s3_outbox_send(struct s3_outbox *outbox, struct s3_message *m);
 /** The transaction has failed. Takes @m. With @may_have_committed, the bucket is resumed soon. */
 void s3_outbox_cancel(struct s3_outbox *outbox, struct s3_message *m, bool may_have_committed);
 
@@ -28,5 +30,7 @@ void s3_outbox_cancel(struct s3_outbox *outbox, struct s3_message *m, bool may_h
 void s3_outbox_resume(struct s3_outbox *outbox, const char *bucket, unsigned wait_s);
 /** Starts a job for each bucket that has work: stored events to remove, or a resumption. */
 void s3_outbox_tidy(struct s3_outbox *outbox);
+/** The gateway stops. Resumptions end now, and removals after a few seconds, because a bucket can be slow. */
+void s3_outbox_hurry(struct s3_outbox *outbox);
 /** After s3_jobs_finish(): removes the last delivered events, which the next gateway would deliver again. */
 void s3_outbox_flush(struct s3_outbox *outbox);

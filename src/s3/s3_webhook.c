@@ -86,24 +86,17 @@ post_message(struct webhook *w, const char *text, bool report)
 
 /** With the lock. */
 static void
-finish_message(struct webhook *w, struct s3_message *m, bool delivered)
-{
-	w->counts.delivered_nr += delivered;
-	w->counts.dropped_nr += !delivered;
-	if (m->number != 0)
-		w->finish(w->finish_arg, m->bucket, m->number);
-	free(m);
-}
-
-/** With the lock. */
-static void
 remove_message(struct webhook *w, struct s3_message *m, bool delivered)
 {
 	d_list_del(&m->link);
 	w->queue_bytes -= strlen(m->text);
 	w->overflowing &= w->queue_bytes > 0;
 	w->counts.queued_nr--;
-	finish_message(w, m, delivered);
+	w->counts.delivered_nr += delivered;
+	w->counts.dropped_nr += !delivered;
+	if (m->number != 0)
+		w->finish(w->finish_arg, m->bucket, m->number);
+	free(m);
 }
 
 /** With the lock. */
@@ -191,37 +184,40 @@ s3_message_create(const char *bucket, const char *webhook, const char *text)
 	return m;
 }
 
-bool
-s3_webhooks_have_room(struct s3_webhooks *hooks, const char *name)
+unsigned
+s3_webhooks_used_percent(struct s3_webhooks *hooks, const char *name)
 {
 	struct webhook *w = find_webhook(hooks, name);
-	bool            has_room;
+	unsigned        percent;
 
 	pthread_mutex_lock(&w->lock);
-	has_room = w->queue_bytes <= QUEUE_MAX_BYTES / 2;
+	percent = (unsigned)(w->queue_bytes / (QUEUE_MAX_BYTES / 100));
 	pthread_mutex_unlock(&w->lock);
-	return has_room;
+	return percent;
 }
 
-void
+bool
 s3_webhooks_post(struct s3_webhooks *hooks, struct s3_message *m)
 {
 	struct webhook *w = find_webhook(hooks, m->webhook);
+	bool            fits;
 
 	D_ASSERT(w != NULL);
 	pthread_mutex_lock(&w->lock);
-	if (w->queue_bytes + strlen(m->text) <= QUEUE_MAX_BYTES) {
+	fits = w->queue_bytes + strlen(m->text) <= QUEUE_MAX_BYTES;
+	if (fits) {
 		d_list_add_tail(&m->link, &w->queue);
 		w->queue_bytes += strlen(m->text);
 		if (w->counts.queued_nr++ == 0)
 			pthread_cond_signal(&w->changed);
 	} else {
 		if (!w->overflowing)
-			fprintf(stderr, "daos_s3: webhook %s: its queue is full, so new events are dropped\n", m->webhook);
+			fprintf(stderr, "daos_s3: webhook %s: its queue is full, so new events wait in the pool\n", m->webhook);
 		w->overflowing = true;
-		finish_message(w, m, false);
+		w->counts.dropped_nr += m->number == 0;
 	}
 	pthread_mutex_unlock(&w->lock);
+	return fits;
 }
 
 bool

@@ -4,8 +4,8 @@
  * calls: a bucket names a webhook, never an address, and the gateway follows no redirect.
  *
  * Each webhook has a queue in memory and a thread. The thread posts the oldest message until the webhook accepts it, so messages
- * arrive in order, and possibly twice. A message is dropped if the queue is full, or if the webhook calls it invalid.
- * s3_outbox.h keeps the queued messages across a stop or a crash.
+ * arrive in order, and possibly twice. A message is dropped if the webhook calls it invalid. s3_outbox.h keeps
+ * messages across a stop or a crash, and those that find the queue full.
  *
  * All functions accept NULL for @hooks, which has no webhooks.
  */
@@ -42,10 +42,10 @@ void s3_webhooks_on_finish(struct s3_webhooks *hooks, s3_message_finish_t finish
 void s3_webhooks_stop(struct s3_webhooks *hooks);
 /** Is there a webhook @name that @bucket may use? */
 bool s3_webhooks_have(struct s3_webhooks *hooks, const char *name, const char *bucket);
-/** Is the queue of that webhook at most half full? The other half is for the events of new requests. */
-bool s3_webhooks_have_room(struct s3_webhooks *hooks, const char *name);
-/** Queues @m and takes it. It never blocks. The webhook must exist. */
-void s3_webhooks_post(struct s3_webhooks *hooks, struct s3_message *m);
+/** How full the queue of that webhook is. The webhook must exist. */
+unsigned s3_webhooks_used_percent(struct s3_webhooks *hooks, const char *name);
+/** Queues @m and takes it. It never blocks. The webhook must exist. false: the queue is full, and the caller keeps @m */
+bool s3_webhooks_post(struct s3_webhooks *hooks, struct s3_message *m) MUST_CHECK;
 /** Are all queues empty? */
 bool s3_webhooks_are_idle(struct s3_webhooks *hooks);
 /** false: there are no more than @index webhooks. */

@@ -259,7 +259,8 @@ def test_a_salvage_follows_damaged_files_through_the_increments(c):
         ruin(place / '000001/data.000000', b'first ' + name)
     ruin(place / '000002/data.000000', b'second stale')
     r, left_out, files = salvage(c, place, 'changed')
-    assert left_out == dict.fromkeys(['/new name', '/patched', '/stale'], 'file')
+    assert list(left_out.values()).count('object') <= 1  # the removed file, if the mount had not freed it yet
+    assert {name for name in left_out if left_out[name] != 'object'} == {'/new name', '/patched', '/stale'}
     assert files == {name: wanted[name] for name in ('/intact', '/later')}
     for path in place.glob('000002/changed.*'):
         path.unlink()
@@ -275,15 +276,19 @@ def test_a_salvage_keeps_the_files_of_a_damaged_directory_and_of_a_damaged_table
         (m / name).write_text(name)
         os.setxattr(m / name, 'user.mark', padded(f'entry of {name}'.encode()))
     os.link(m / 'linked', m / 'link')
+    (m / 'dir/below').mkdir()
+    (m / 'dir/below/damaged').write_bytes(padded(b'entry of none'))
+    os.link(m / 'dir/below/damaged', m / 'dir/below/its link')
+    (m / 'dir/below/intact').write_text('intact')
     backup(c, 'names')
     c.umount(m)
-    for name in b'dir/inner', b'linked':
+    for name in b'dir/inner', b'linked', b'none':
         ruin(place / '000001/data.000000', b'entry of ' + name)
     r = c.daos('cont', 'restore', 'tank', 'nameless', '--from', place, '--salvage')
     assert r.rc == 1 and all(text in r.err for text in ('the names in /dir\n', ': /link\n', ': /linked\n', 'relink')), r
     c.daos('fs', 'check', 'tank', 'nameless', '--flags=relink', check=True)
     m = c.mount(cont='nameless', name='nameless')
-    assert sorted(data for data, _ in tree(m).values()) == [b'dir/inner', b'linked', b'plain']
+    assert sorted(data for data, _ in tree(m).values()) == [b'dir/inner', b'intact', b'linked', b'plain']
 
 
 def test_a_salvage_trusts_no_checksums_of_another_file(c):

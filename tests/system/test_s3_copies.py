@@ -240,6 +240,18 @@ def test_a_rollback_takes_no_lock_from_a_version(site):
     assert 'diff-' not in site.c.daos('cont', 'list-snaps', 'tank', b, check=True).out
 
 
+def test_a_rollback_without_the_key_of_a_locked_bucket_is_refused(site):
+    c, b = site.c, site.name()
+    (c.dir / b).write_text(os.urandom(32).hex())
+    (c.dir / b).chmod(0o600)
+    c.daos('cont', 'create', 'tank', b, '--type', 'POSIX', '--properties', 'encryption:aes-xts256', env={'DAOS_KEY_FILE': c.dir / b},
+           check=True)
+    c.daos('cont', 'set-attr', 'tank', b, 's3:{"object_lock": true}', check=True)
+    snapshot(site, b, 'before')
+    refused = c.daos('cont', 'rollback', 'tank', b, '--snap', 'before')
+    assert refused.rc == 1 and 'object lock' in refused.err, refused
+
+
 def test_an_undo_does_not_break_versions(site):
     b = site.bucket('untouched/k', versions=True)
     first = site.put(b, 'folder/k', b'one')

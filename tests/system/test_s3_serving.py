@@ -349,6 +349,19 @@ def test_events_outlast_their_gateway(c, receiver):
     assert c.stop('last') == 0
 
 
+def test_events_that_overflow_the_queue_arrive_too(c, receiver):
+    with Served(c, 'flooded', '--webhooks', c.dir / 'webhooks.json') as g:
+        rule = {'Id': 'i' * 200_000, 'QueueArn': 'arn:aws:sqs:::index', 'Events': ['s3:ObjectCreated:*']}
+        g.k.call('put_bucket_notification_configuration', Bucket='flooded', NotificationConfiguration={'QueueConfigurations': [rule]})
+        receiver.status, waiting = 503, {str(n) for n in range(350)}
+        for key in waiting:
+            g.put(key)
+        assert g.metric('daos_s3_events_queued{webhook="index"}') < len(waiting)
+        receiver.status = 200
+        while waiting:
+            waiting.remove(next_change(receiver)[2])
+
+
 def test_a_running_gateway_takes_over_the_events_of_a_dead_one(c, receiver):
     start_with_webhooks(c, 'survivor', '--lifecycle-interval', 1)
     g = Served(c, 'dead', '--webhooks', c.dir / 'webhooks.json')

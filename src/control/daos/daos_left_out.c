@@ -164,6 +164,62 @@ visit_directory(struct removing *r, dfs_obj_t *dir, uint64_t ino, const char *pa
 }
 
 static int
+remove_entry_if_lost(struct removing *r, daos_obj_id_t holder, daos_handle_t oh, d_iov_t *dkey)
+{
+	char     name[DFS_MAX_NAME + 1];
+	uint64_t ino;
+	int      rc;
+
+	snprintf(name, sizeof(name), "%.*s", (int)dkey->iov_len, (char *)dkey->iov_buf);
+	rc = strlen(name) == dkey->iov_len ? dfs_entry_get_ino(r->dfs, holder, name, &ino) : ENOENT;
+	if (rc != 0 || !oid_list_has(&r->files, ino_key(ino)))
+		return rc == ENOENT ? 0 : rc;
+	return daos_der2errno(daos_obj_punch_dkeys(oh, DAOS_TX_NONE, 0, 1, dkey, NULL));
+}
+
+static int
+remove_lost_entries(struct removing *r, daos_handle_t coh, daos_obj_id_t holder)
+{
+	daos_key_desc_t kds[ENTRIES_AT_ONCE];
+	char            buf[ENTRIES_AT_ONCE * (DFS_MAX_NAME + 1)];
+	daos_anchor_t   anchor = {};
+	daos_handle_t   oh;
+	int             rc = daos_der2errno(daos_obj_open(coh, holder, DAOS_OO_RW, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
+		d_iov_t  keys = {.iov_buf = buf, .iov_buf_len = sizeof(buf)}, dkey;
+		uint32_t nr = ENTRIES_AT_ONCE;
+		char    *at = buf;
+
+		rc = daos_der2errno(daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &keys},
+						       &anchor, NULL));
+		for (uint32_t i = 0; rc == 0 && i < nr; at += kds[i++].kd_key_len) {
+			d_iov_set(&dkey, at, kds[i].kd_key_len);
+			rc = remove_entry_if_lost(r, holder, oh, &dkey);
+		}
+	}
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+/** No path leads to the directories below a lost one. A check would bring them back, with their damaged files as empty ones. */
+static int
+visit_hidden_directories(struct removing *r, daos_handle_t coh)
+{
+	struct oid_list all = {};
+	int             rc = daos_der2errno(oid_list_add_all(&all, coh, DAOS_TX_NONE));
+
+	for (size_t i = 0; rc == 0 && i < all.nr; i++)
+		if (!daos_is_array(all.v[i]) && !daos_is_kv(all.v[i]) && !daos_is_dkey_uint64(all.v[i]) &&
+		    !daos_is_akey_uint64(all.v[i]))
+			rc = remove_lost_entries(r, coh, all.v[i]);
+	free(all.v);
+	return rc;
+}
+
+static int
 visit_tree(struct removing *r, daos_handle_t poh, daos_handle_t coh)
 {
 	daos_obj_id_t oid;
@@ -177,6 +233,8 @@ visit_tree(struct removing *r, daos_handle_t poh, daos_handle_t coh)
 		rc = dfs_obj2id(root, &oid) ?: visit_directory(r, root, dfs_oid_to_ino(oid), "");
 		(void)dfs_release(root);
 	}
+	if (rc == 0 && r->out->may_hide_files && r->files.nr > 0)
+		rc = visit_hidden_directories(r, coh);
 	(void)dfs_umount(r->dfs);
 	oid_list_sort(&r->named);
 	return rc;
@@ -238,8 +296,7 @@ left_out_remove(struct left_out *out, daos_handle_t poh, daos_handle_t coh, bool
 		rc = obj_punch_by_id(coh, oids.v[i]);
 	if (rc == 0 && has_files && oids.nr > 0)
 		rc = remove_files(&r, poh, coh, &oids);
-	/* While all directories are intact, a file without a name is one that had been removed. */
-	for (size_t i = 0; rc == 0 && i < oids.nr && (!has_files || out->may_hide_files); i++)
+	for (size_t i = 0; rc == 0 && i < oids.nr; i++)
 		if (!oid_list_has(&r.named, ino_key(dfs_oid_to_ino(oids.v[i]))))
 			rc = report_object(out, oids.v[i]);
 	free(oids.v);

@@ -17,6 +17,8 @@
 #include "object/session/obj_read_lease_step.h"
 #include "platform/platform.h"
 
+#define BUCKET_ATTR_MAX_BYTES ((size_t)256 << 10)
+
 static const char *
 refusal_text(int err)
 {
@@ -79,13 +81,22 @@ is_locked_at(const struct daos_cli *s, daos_epoch_t epoch, bool if_unknown)
 	return is_locked;
 }
 
-static bool
-has_object_lock(const struct daos_cli *s)
+/** The settings tell even if the files cannot be read, as without the key of an encrypted container. Returns a DER. */
+static int
+find_object_lock(const struct daos_cli *s, bool *ret_is_locked)
 {
 	const char *name = BUCKET_ATTR;
-	size_t      bytes = 0;
+	size_t      bytes = BUCKET_ATTR_MAX_BYTES;
+	void       *text = malloc(bytes);
+	int         err = text == NULL ? -DER_NOMEM : daos_cont_get_attr(s->coh, 1, &name, &text, &bytes, NULL);
+	json_t     *settings = err == 0 ? json_loadb(text, MIN_OF(bytes, BUCKET_ATTR_MAX_BYTES), JSON_ALLOW_NUL, NULL) : NULL;
 
-	return daos_cont_get_attr(s->coh, 1, &name, NULL, &bytes, NULL) == 0 && is_locked_at(s, 0, false);
+	*ret_is_locked = json_is_true(json_object_get(settings, "object_lock")) ||
+			 json_object_get(settings, "default_retention") != NULL ||
+			 ((err == 0 || err == -DER_NO_PERM) && is_locked_at(s, 0, false));
+	json_decref(settings);
+	free(text);
+	return err == -DER_NONEXIST || err == -DER_NO_PERM ? 0 : err;
 }
 
 /** Object lock is a part of the data, so a rollback could take it from the bucket or from a version. */
@@ -140,13 +151,16 @@ roll_back(struct cli *cli, daos_epoch_t epoch)
 	struct cont_unfinished_df mark;
 	bool                      evicts_users = cli_has(cli, "evict") && has_other_users(s);
 	uint64_t                  evicted_ns;
-	bool                      is_locked = has_object_lock(s);
+	bool                      is_locked;
 	int                       rc, err = unfinished_read(s->coh, &mark);
 
 	if (err != 0 && err != -DER_DF_INVAL)
 		return daos_cli_error(cli, "attribute " CONT_ATTR_UNFINISHED " of container", s->cont, err);
 	if (err != 0 || (mark.kind != CONT_FINISHED && mark.kind != CONT_UNFINISHED_ROLLBACK))
 		return unfinished_explain(cli, s->poh, s->pool, s->cont);
+	err = find_object_lock(s, &is_locked);
+	if (err != 0)
+		return daos_cli_error(cli, "attribute " BUCKET_ATTR " of container", s->cont, err);
 	if (is_locked && (rc = check_locks_stay(cli, epoch)) != CLI_OK) /* A refusal should evict nobody. */
 		return rc;
 	if (cli_has(cli, "evict") || is_locked)

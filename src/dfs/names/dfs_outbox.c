@@ -105,25 +105,23 @@ int
 dfs_outbox_list(dfs_t *dfs, uint64_t **ret_numbers, size_t *ret_nr)
 {
 	struct numbers n = {0};
-	int            rc = numbers_make_room(&n);
+	int            rc = 0;
 
-	for (uint64_t i = 0; rc == 0 && i < DFS_OUTBOX_PART_NR; i++) {
+	for (uint64_t i = 0; i < DFS_OUTBOX_PART_NR; i++) {
 		struct dfs_row part;
+		int            part_rc = message_open(dfs, i, &part);
 
-		rc = message_open(dfs, i, &part);
-		if (rc != 0)
-			break;
-		rc = list_part(&part, &n);
-		dfs_row_close(&part);
+		if (part_rc == 0) {
+			part_rc = list_part(&part, &n);
+			dfs_row_close(&part);
+		}
+		rc = rc ?: part_rc;
 	}
-	if (rc != 0) {
-		free(n.all);
-		return rc;
-	}
-	qsort(n.all, n.nr, sizeof(*n.all), by_number);
+	if (n.nr > 0)
+		qsort(n.all, n.nr, sizeof(*n.all), by_number);
 	*ret_numbers = n.all;
 	*ret_nr = n.nr;
-	return 0;
+	return rc;
 }
 
 /* ---- removing ---- */

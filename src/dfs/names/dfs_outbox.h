@@ -10,7 +10,7 @@
 
 /** If @number is in use, the transaction runs again. */
 int dfs_outbox_add(dfs_t *dfs, struct dfs_txn *txn, uint64_t number, const void *message, size_t bytes) MUST_CHECK;
-/** The numbers of all messages, in ascending order; free(). */
+/** The numbers of all messages, in ascending order; free(). After an error, they are those of the parts that could be read. */
 int dfs_outbox_list(dfs_t *dfs, uint64_t **ret_numbers, size_t *ret_nr) MUST_CHECK;
 /** @param bytes  [in] the room in @buf [out] the size of the message. ENOENT | ERANGE */
 int dfs_outbox_read(dfs_t *dfs, uint64_t number, void *buf, size_t *bytes) MUST_CHECK;
