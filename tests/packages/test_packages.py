@@ -101,6 +101,9 @@ def make_bare() -> None:
         run('unshare', '--mount', 'debootstrap', '--variant=minbase', 'bookworm', unfinished, *mirror)
         unfinished.rename(original)
     run('cp', '-a', original, bare)
+    # Debian's installer and its container images name this archive too. It has clang 22.
+    archive = (bare / 'etc/apt/sources.list').read_text().split()[1].rstrip('/')
+    (bare / 'etc/apt/sources.list.d/security.list').write_text(f'deb {archive}-security bookworm-security main\n')
 
 
 def check_quickstart() -> None:
