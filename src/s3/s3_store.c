@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/release.h"
 #include "s3/s3_expiry.h"
 #include "s3/s3_intact.h"
 #include "s3/s3_lock.h"
@@ -186,9 +187,9 @@ s3_store_etag(struct s3_req *r, char ret_etag[S3_ETAG_BYTES])
 	if (s3_header(r, "x-amz-copy-source") == NULL || s3_arg(r, "uploadId") != NULL)
 		code = check_md5(r, ret_etag);
 	/* A listing shows the ETag to users who lack the customer's key. It also shows that an object is empty. */
-	if (code == S3_OK && r->encryption.by_customer && r->file->size > 0 && !s3_cipher_hide_md5(&r->encryption.key, ret_etag))
-		code = S3_INTERNAL;
-	return code;
+	if (code != S3_OK || !r->encryption.by_customer || r->file->size == 0 || d_compat_d558e95())
+		return code;
+	return s3_cipher_hide_md5(&r->encryption.key, ret_etag) ? S3_OK : S3_INTERNAL;
 }
 
 int

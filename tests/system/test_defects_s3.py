@@ -126,6 +126,14 @@ def test_the_etag_of_an_object_with_a_customer_key_confirms_no_guess(ann):
     assert ann.send('PUT', '/salaries/put', b'60000', {**key, 'Content-MD5': base64.b64encode(md5.digest()).decode()}).status == 400
 
 
+def test_programs_of_release_3_can_keep_the_md5_as_that_etag(c, connect, monkeypatch):
+    monkeypatch.setitem(c.env, 'DAOS_COMPAT', '3')
+    s3 = connect(c.keys['ann'], Gateway(c, '--address', '127.0.0.1', name='web-earlier'))
+    s3.make_bucket('earlier')
+    assert hashlib.md5(b'50000').hexdigest() in s3.must('PUT', '/earlier/key', b'50000', customer_key()).headers['ETag']
+    c.stop('web-earlier')
+
+
 @pytest.mark.known_defect('checksums-reveal-the-plaintext')
 def test_the_file_of_an_encrypted_object_confirms_no_guess(c, ann):
     checksum = base64.b64encode(hashlib.sha256(b'50000').digest())

@@ -383,7 +383,7 @@ def test_objects_are_stored_encrypted_and_read_in_any_range(site, wish, key):
     claim = 'SSECustomerAlgorithm' if key else 'ServerSideEncryption'
     for name, content in contents.items():
         reply = site.put(b, name, content, **wish)
-        assert reply[claim] == 'AES256' and reply['ETag'] == f'"{hashlib.md5(content).hexdigest()}"'
+        assert reply[claim] == 'AES256' and (reply['ETag'] == f'"{hashlib.md5(content).hexdigest()}"') == (not key or not content)
     for name, pieces in (('even', {1: DATA[:5 * MIB], 2: DATA[5 * MIB:6 * MIB]}), ('uneven', {3: DATA[:5 * MIB + 3], 8: DATA[:7]})):
         upload(site, b, name, pieces, {**wish, 'ChecksumAlgorithm': 'CRC32'}, key)
         contents[name] = b''.join(pieces.values())
