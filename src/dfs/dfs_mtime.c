@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** <daos/dfs_mtime.h>: the modification times of entries that a tool names by object and dkey. */
+/** <daos/dfs_mtime.h>: the inode numbers and modification times of entries that a tool names by object and dkey. */
 #include "dfs/dfs_internal.h"
 
 #include <daos/dfs_mtime.h>

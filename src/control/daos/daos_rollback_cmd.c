@@ -81,7 +81,7 @@ is_locked_at(const struct daos_cli *s, daos_epoch_t epoch, bool if_unknown)
 	return is_locked;
 }
 
-/** The settings tell even if the files cannot be read, as without the key of an encrypted container. Returns a DER. */
+/** The bucket's settings record its object lock. Unlike its files, they can be read without the key of an encrypted container. */
 static int
 find_object_lock(const struct daos_cli *s, bool *ret_is_locked)
 {
