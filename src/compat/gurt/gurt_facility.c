@@ -446,6 +446,9 @@ facilities_init(void)
 	} library[] = {D_FOREACH_GURT_DB(KIND, ) DAOS_FOREACH_DB(KIND, )};
 #undef KIND
 
+	if (d_log_xst.dlog_facs !=
+	    facs) /* The program has both libdaos and libdaos_embed, and the exported state is the other's. */
+		return;
 	pthread_mutex_lock(&lock);
 	for (size_t i = 0; i < ARRAY_SIZE(library); i++) {
 		if (library[i].bit != DLOG_DBG) {
