@@ -59,8 +59,8 @@ void crt_fini(struct crt *crt);
 bool crt_ctl_is_allowed(const struct crt *crt);
 /** What names this process in its messages, with its rank. */
 uint32_t crt_life(const struct crt *crt);
-/** Of a guarded client: a newer pass. Any thread. */
-void crt_pass_set(struct crt *crt, const struct na_session_ticket *pass);
+/** Gives an authenticated client a newer session ticket, as na_secure_ticket_set() does. Any thread may call this. */
+void crt_pass_set(struct crt *crt, const struct na_session_ticket *pass, bool is_confirmed);
 /** A random name for a handle. That of a guarded client also says whose it is: crt_proc_handle() takes it from nobody else. */
 void crt_handle_make(const struct crt *crt, unsigned char ret_uuid[16]);
 /** The clock that stamps this instance's messages; an engine takes its epochs from it. */

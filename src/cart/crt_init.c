@@ -142,10 +142,10 @@ crt_life(const struct crt *crt)
 }
 
 void
-crt_pass_set(struct crt *crt, const struct na_session_ticket *pass)
+crt_pass_set(struct crt *crt, const struct na_session_ticket *pass, bool is_confirmed)
 {
 	if (crt->user != 0)
-		na_secure_ticket_set(crt->na, pass);
+		na_secure_ticket_set(crt->na, pass, is_confirmed);
 }
 
 void

@@ -138,7 +138,7 @@ renew_pass(struct client *cl, const char *user, const char *grant, uint32_t *sec
 
 	if (grant == NULL || make_pass(grant, user, &pass) != 0 || pass.ticket.secret_id == *secret_id)
 		return;
-	crt_pass_set(client_crt(cl), &pass);
+	crt_pass_set(client_crt(cl), &pass, false);
 	*secret_id = pass.ticket.secret_id;
 }
 

@@ -167,6 +167,7 @@ resp_take(struct dc_attach *att, const Mgmt__GetAttachInfoResp *resp)
 	for (size_t i = 0; rc == 0 && i < resp->n_rank_uris; i++)
 		rc = member_add(att, resp->rank_uris[i]->rank, resp->rank_uris[i]->uri);
 	att->map_version = resp->map_version;
+	att->is_cached = resp->cached;
 	return rc;
 }
 

@@ -70,8 +70,12 @@ client_attach(struct client *cl, const struct client_attr *attr)
 }
 
 static void
-pass_renew(void *cl)
+pass_renew(void *arg, bool was_refused)
 {
+	struct client *cl = arg;
+
+	if (was_refused)
+		cl->was_refused = true;
 	client_refresh(cl);
 }
 
@@ -231,11 +235,12 @@ refresh_run(void *arg)
 {
 	struct client	 *cl = arg;
 	struct dc_attach *att = NULL, *old = NULL;
+	bool              was_refused = atomic_exchange(&cl->was_refused, false);
 	int		  rc;
 
-	rc = dc_attach_get(cl->sock_path, cl->want_sys, atomic_exchange(&cl->wants_uncached, false), &att);
+	rc = dc_attach_get(cl->sock_path, cl->want_sys, atomic_exchange(&cl->wants_uncached, false) || was_refused, &att);
 	if (rc == 0 && att->pass != NULL)
-		crt_pass_set(cl->crt, att->pass);
+		crt_pass_set(cl->crt, att->pass, was_refused && !att->is_cached);
 	if (rc == 0)
 		rc = crt_group_set(cl->crt, MAX_OF(att->map_version, 1u), att->member_nr,
 				   att->members);

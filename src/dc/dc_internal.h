@@ -81,6 +81,7 @@ struct dc_attach {
 	struct crt_member *members; /* uri: on the heap */
 	d_rank_list_t *ms_ranks;
 	struct na_session_ticket *pass; /* NULL: the system needs none */
+	bool                      is_cached; /* The agent has not heard this from the servers just now. */
 };
 /** Asks the agent, and with @uncached the servers. Errors: AGENT_COMM | NOMEM | what the agent answers. */
 int  dc_attach_get(const char *sock_path, const char *sys_name, bool uncached, struct dc_attach **ret_att) MUST_CHECK;
@@ -126,6 +127,7 @@ struct client {
 	struct plat_thread *refresher;
 	bool                refreshing;
 	atomic_bool         wants_uncached; /* for the next refresh */
+	atomic_bool         was_refused;    /* An engine has refused the ticket since the last refresh began. */
 	bool                ending; /* nobody asks the agent any more */
 	uint64_t            refreshed_ns;
 	d_list_t            eqs; /* struct dc_eq */

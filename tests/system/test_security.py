@@ -4,7 +4,7 @@ import contextlib, hmac, os, re, signal, socket, struct, threading, time
 import pytest
 from cluster import Cluster, wait_until
 
-PASS = re.compile(rb'\x3a\x38.{56}', re.S)  # field 7 of the agent's answer
+PASS = re.compile(rb'\x3a\x38.{56}(?=(\xa0\x06\x01)?\Z)', re.S)  # field 7 of the agent's answer, which only `cached` follows
 NO_LINKS = {'DAOS_LOCAL_SHM': '0'}
 
 
@@ -33,7 +33,7 @@ class OtherAgent:
                 agent.send(question)
                 answer = agent.recv(1 << 17)
                 is_attach = b'ofi+tcp' in answer
-                client.send(answer[:-58] + self.change(answer[-58:]) if is_attach and PASS.fullmatch(answer[-58:]) else answer)
+                client.send(PASS.sub(lambda field: self.change(field[0]), answer) if is_attach else answer)
 
     def __enter__(self):
         return {'DAOS_AGENT_DRPC_DIR': str(self.path.parent), 'D_LOG_FILE': '', 'DAOS_SVC_LOST_S': '1'}

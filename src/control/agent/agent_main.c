@@ -323,6 +323,7 @@ on_attach(struct agent *ag, struct drpc_request *req)
 	struct na_session_ticket pass;
 	char                    errors[1024];
 	size_t                  i;
+	uint64_t                 asked_ns = plat_now_ns();
 
 	if (msg == NULL) {
 		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
@@ -330,7 +331,7 @@ on_attach(struct agent *ag, struct drpc_request *req)
 	}
 	memset(&hint, 0, sizeof(hint));
 	if (msg->uncached)
-		ag->attach_ns = plat_now_ns() - CACHE_NS;
+		ag->attach_ns = asked_ns - CACHE_NS;
 	resp.status = attach_info(ag, true, errors, sizeof(errors));
 	if (resp.status != 0) {
 		say("no attach information: %s", errors);
@@ -341,6 +342,7 @@ on_attach(struct agent *ag, struct drpc_request *req)
 		resp.status = -DER_NONEXIST;
 	} else {
 		fill_attach(ag->attach, &resp, &hint);
+		resp.cached = ag->attach_ns < asked_ns;
 		resp.status = fill_pass(ag->attach, req->uid, &pass, &resp);
 	}
 	drpc_reply_msg(req, &resp.base);

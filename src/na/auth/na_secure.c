@@ -206,7 +206,7 @@ inner_recv(void *arg, struct na_msg *msg)
 		gone_recv(g, ch, &tail, msg);
 		return;
 	} else if (ch != NULL && tail.kind == SECURE_REFUSED && tail.from == ch->peer_id && g->na->renew != NULL) {
-		g->na->renew(g->na->arg);
+		g->na->renew(g->na->arg, false);
 	}
 	if (rc != 0)
 		secure_channel_end(g, ch, rc);
@@ -470,7 +470,7 @@ static const struct na_class secure_class = {
 };
 
 void
-na_secure_ticket_set(struct na *na, const struct na_session_ticket *session)
+na_secure_ticket_set(struct na *na, const struct na_session_ticket *session, bool is_confirmed)
 {
 	struct secure_na *secure = CONTAINER_OF(na, struct secure_na, na);
 
@@ -481,6 +481,7 @@ na_secure_ticket_set(struct na *na, const struct na_session_ticket *session)
 		secure->session = *session;
 		secure->ticket_nr++;
 	}
+	secure->is_confirmed = is_confirmed;
 	secure->ticket_ns = plat_boot_ns();
 	pthread_mutex_unlock(&secure->lock);
 }
@@ -518,7 +519,7 @@ na_secure_open(struct na *inner, const struct na_secure_attr *attr, struct na **
 	secure->fixed = NA_KEYRING_INIT;
 	secure->keyring = attr->keyring != NULL ? attr->keyring : &secure->fixed;
 	pthread_mutex_init(&secure->lock, NULL);
-	na_secure_ticket_set(&secure->na, &session);
+	na_secure_ticket_set(&secure->na, &session, false);
 	if (secure->is_engine && secure->keyring->version == 0)
 		rc = na_keyring_set(secure->keyring, attr->secrets);
 	if (rc == 0)

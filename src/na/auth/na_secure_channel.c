@@ -268,7 +268,7 @@ secure_channel_to(struct secure_ep *g, na_addr_t addr, struct secure_channel **r
 	secure_keys_sync(g);
 	now_ns = plat_boot_ns();
 	if (g->na->renew != NULL && now_ns >= g->na->ticket_ns + RENEW_NS)
-		g->na->renew(g->na->arg);
+		g->na->renew(g->na->arg, false);
 	node = d_hash_find(&g->by_addr, &addr, sizeof(addr));
 	if (node == NULL)
 		return channel_call(g, addr, ret_ch);

@@ -21,7 +21,7 @@
 
 #define ANSWERING_NS         (60 * NSEC_PER_SEC) /**< A caller may take this long to finish its handshake. */
 #define ANSWERING_CROWDED_NS (2 * NSEC_PER_SEC)  /**< The same, while further callers are waiting for room. */
-#define FRESH_NS             (10 * NSEC_PER_SEC) /**< Renewing a ticket that is younger than this would not help. */
+#define FRESH_NS             (10 * NSEC_PER_SEC) /**< After this time, a refusal has a confirmed ticket renewed again. */
 
 void
 secure_warn(struct secure_ep *g, const char *text)
@@ -149,23 +149,23 @@ refusal_reason(struct secure_ep *g, const struct secure_channel *ch, const struc
 	if (msg->len == sizeof(why))
 		memcpy(&why, msg->data, sizeof(why));
 	if (why == -DER_AGAIN && g->na->renew != NULL)
-		g->na->renew(g->na->arg);
+		g->na->renew(g->na->arg, false);
 	if (why == -DER_NOMEM || why == -DER_AGAIN || ch->ticket_nr != g->na->ticket_nr)
 		return -DER_UNREACH;
-	if (g->na->is_engine)
+	if (g->na->is_engine) {
 		secure_warn(g, "another engine refused to authenticate this engine: all servers need the same "
 			       "fabric_security and fabric_key");
-	else if (why == -DER_TIMEDOUT)
+		return -DER_UNREACH;
+	}
+	if (why == -DER_TIMEDOUT)
 		secure_warn(g, "authentication failed because this program's session ticket has expired; check that "
 			       "daos_agent is running and can reach a server");
 	else
 		secure_warn(g, "authentication failed because the engines refuse this program's session ticket: it is from "
 			       "another system, or was issued before fabric_key changed");
-	if (g->na->is_engine)
-		return -DER_UNREACH;
-	if (g->na->renew == NULL || plat_boot_ns() < g->na->ticket_ns + FRESH_NS)
+	if (g->na->renew == NULL || (g->na->is_confirmed && plat_boot_ns() < g->na->ticket_ns + FRESH_NS))
 		return -DER_NO_PERM;
-	g->na->renew(g->na->arg);
+	g->na->renew(g->na->arg, true);
 	return -DER_UNREACH;
 }
 

@@ -85,12 +85,13 @@ struct secure_na {
 	uint64_t          user;    /**< A client's user. */
 	struct na_keyring *keyring; /**< An engine's secrets. It may point to @fixed. That of a client is empty. */
 	struct na_keyring  fixed;
-	void (*renew)(void *arg);
+	void (*renew)(void *arg, bool was_refused);
 	void                    *arg;
 	pthread_mutex_t          lock; /**< Protects @session. */
 	struct na_session_ticket session;
 	_Atomic uint32_t         ticket_nr; /**< Counts the session tickets that were installed. */
 	_Atomic uint64_t         ticket_ns; /**< When the ticket was last set, by plat_boot_ns(). */
+	_Atomic bool             is_confirmed; /**< See na_secure_ticket_set(). */
 };
 
 enum secure_protocol { SECURE_TLS, SECURE_LEGACY };

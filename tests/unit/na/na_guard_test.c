@@ -78,7 +78,7 @@ on_stranger(void *arg, struct na_msg *msg, uint8_t ret_name[NA_NAME_BYTES_MAX], 
 }
 
 static void
-on_renew(void *arg)
+on_renew(void *arg, bool was_refused)
 {
 	((struct side *)arg)->renew_nr++;
 }
@@ -264,22 +264,25 @@ a_pass_ends_and_is_renewed(void **state)
 	says(alice, addr, engine, "in time");
 	first = engine->from;
 	pass = pass_of("alice@", 200);
-	na_secure_ticket_set(alice->na, &pass);
+	na_secure_ticket_set(alice->na, &pass, false);
 	says(alice, addr, engine, "with the next pass");
 	assert_int_not_equal(engine->from, first);
 	says(engine, first, alice, "an answer that was under way");
 	secure_channel_find(secure_ep_of(engine->ep), engine->from & ~SECURE_ACCEPTED_BIT)->end_s -= 200; /* time passes */
 	assert_int_equal(fails(alice, addr), -DER_UNREACH);
 	pass = pass_of("alice@", -1);
-	na_secure_ticket_set(alice->na, &pass);
+	na_secure_ticket_set(alice->na, &pass, false);
+	assert_int_equal(fails(alice, addr), -DER_UNREACH); /* Its agent may have taken it from a cache. */
+	assert_int_equal(alice->renew_nr, 1);
+	na_secure_ticket_set(alice->na, &pass, true);
 	secure_ep_of(alice->ep)->na->ticket_ns += 600 * NSEC_PER_SEC;
-	assert_int_equal(fails(alice, addr), -DER_NO_PERM); /* it is all that its agent has */
+	assert_int_equal(fails(alice, addr), -DER_NO_PERM); /* The servers have no better one. */
 	secure_ep_of(alice->ep)->na->ticket_ns -= 660 * NSEC_PER_SEC;
 	assert_int_equal(fails(alice, addr), -DER_UNREACH);
-	assert_int_equal(alice->renew_nr, 1);
+	assert_int_equal(alice->renew_nr, 2);
 	assert_int_equal(engine->recv_nr, 2);
 	pass = pass_of("alice@", 100);
-	na_secure_ticket_set(alice->na, &pass);
+	na_secure_ticket_set(alice->na, &pass, false);
 	says(alice, addr, engine, "again");
 }
 
@@ -302,7 +305,7 @@ a_secret_is_replaced_host_by_host(void **state)
 }
 
 static void
-count_renewal(void *nr)
+count_renewal(void *nr, bool was_refused)
 {
 	++*(uint32_t *)nr;
 }
@@ -338,7 +341,7 @@ a_dropped_secret_ends_open_channels(void **state)
 	assert_int_equal(fails(engine, addr_of(engine, removed)), -DER_UNREACH);
 	assert_int_equal(engine->recv_nr, 3);
 	pass = pass_of("alice@", 100);
-	na_secure_ticket_set(alice->na, &pass);
+	na_secure_ticket_set(alice->na, &pass, false);
 	says(alice, of_alice, engine, "five");
 }
 
