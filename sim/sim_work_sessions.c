@@ -99,6 +99,16 @@ counter_write(struct sim_mount *mount, dfs_obj_t *file, struct counter *counter,
 	counter->acked = MAX_OF(counter->acked, value);
 }
 
+/** A mount gives a program the result of a read only if it knows of no lost lock afterwards. */
+static void
+counter_check_unchanged(struct sim_mount *mount, dfs_obj_t *file, const struct counter *counter, uint32_t value)
+{
+	uint32_t again;
+
+	if (counter_read(mount, file, counter, &again) && dfs_lock_state(mount->dfs, ino_of(file)) != DFS_LOCKS_LOST)
+		SIM_CHECK(again == value, "worker %u reads %u and then %u under one lock", mount->w->id, value, again);
+}
+
 static void
 counter_increment(struct sim_mount *mount, dfs_obj_t *file, struct counter *counter)
 {
@@ -114,6 +124,8 @@ counter_increment(struct sim_mount *mount, dfs_obj_t *file, struct counter *coun
 		if (!sim.verifying)
 			sim_mount_risk_fault(mount);
 		dawdle();
+		if (psim_below(2) == 0)
+			counter_check_unchanged(mount, file, counter, value);
 		counter_write(mount, file, counter, value + 1);
 	}
 	dfs_lock_release_tagged(mount->dfs, ino_of(file), 0);

@@ -52,7 +52,7 @@ static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 #define CONT_HDL_EXEMPT         (1ull << 33) /**< It may be freeing files without a question: session/svc_exemptions.c. */
 #define CONT_HDL_FENCES_SHIFT   34           /**< These bits count how often a session of the handle was fenced. */
 
-/** Engines refuse a change through the handle that carries an earlier generation. 0 stands for a client without a session. */
+/** Engines refuse a request through the handle that carries an earlier generation. 0 stands for a client without a session. */
 static inline uint64_t
 cont_hdl_generation(uint64_t flags)
 {

@@ -362,6 +362,12 @@ ds_cont_change_end(struct ds_cont_hdl *pub)
 		tgt->late_nr--;
 }
 
+int
+ds_cont_read_check(const struct ds_cont_hdl *hdl, uint64_t generation)
+{
+	return hdl->sch_dropped || generation < cont_hdl_generation(hdl->sch_flags) ? -DER_AGAIN : 0;
+}
+
 MAY_YIELD int
 cont_tgt_drain(struct cont_tgt *tgt)
 {

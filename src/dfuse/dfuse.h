@@ -554,8 +554,8 @@ MAY_YIELD int dfuse_locks_check(struct dfuse_inode *inode) MUST_CHECK;
 /** After a write. The engines hold back that of an evicted mount until it has joined again. ESTALE: the file was freed by then */
 MAY_YIELD int dfuse_pin_check(struct dfuse_inode *inode) MUST_CHECK;
 struct dfuse_running_req;
-/** As dfs_lock_confirm(), for the request @run. EIO: what it reads may be the next holder's */
-MAY_YIELD int  dfuse_locks_confirm(struct dfuse *d, const struct dfuse_running_req *run, struct dfuse_inode *inode) MUST_CHECK;
+/** Follows each read. EIO: the locks are lost, so the bytes may be the next holder's */
+int dfuse_locks_check_read(struct dfuse_inode *inode) MUST_CHECK;
 MAY_YIELD void dfuse_op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl);
 MAY_YIELD void dfuse_op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl, int waits);
 MAY_YIELD void dfuse_op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op);

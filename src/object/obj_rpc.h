@@ -114,6 +114,9 @@ enum obj_req_flags {
 enum obj_trust { OBJ_TRUSTS_NOTHING, OBJ_TRUSTS_HOLES, OBJ_TRUSTS_ALL };
 /** Added to that value: a list of keys leaves out those that the target cannot read. */
 #define OBJ_TAKES_GAPS (1ull << 8)
+#define OBJ_TRUST_MASK (OBJ_TAKES_GAPS - 1)
+/** In a read of a locked file, the upper half of that field is the generation of the reader's session. */
+#define OBJ_READER_GENERATION_SHIFT 32
 
 struct obj_tx_ops {
 	uint32_t          nr;

@@ -4,7 +4,7 @@ import contextlib, ctypes, os, pathlib, subprocess, threading
 from hosts import sh
 
 CLIENTS = '10.0.0.100'
-PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 0x4206, 0x4207, 0x40000000
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 17, 0x4206, 0x4207, 0x40000000
 
 
 @contextlib.contextmanager
@@ -26,6 +26,17 @@ def losing_packets(host):
 def thread_names(pid):
     return {(task / 'comm').read_text().strip(): int(task.name)
             for task in sorted(pathlib.Path(f'/proc/{pid}/task').iterdir(), key=lambda task: -int(task.name))}
+
+
+@contextlib.contextmanager
+def thread_paused(pid, name):
+    libc, tid = ctypes.CDLL(None), thread_names(pid)[name]
+    assert libc.ptrace(PTRACE_SEIZE, tid, None, None) == 0 and libc.ptrace(PTRACE_INTERRUPT, tid, None, None) == 0
+    try:
+        assert os.WIFSTOPPED(os.waitpid(tid, WAIT_FOR_THREADS)[1])
+        yield
+    finally:
+        libc.ptrace(PTRACE_DETACH, tid, None, None)
 
 
 def stop_thread(pid, name):

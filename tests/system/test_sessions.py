@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client sessions on an installed system: locks, their queue, fencing, elections, and `daos filesystem clients`."""
-import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sqlite3, struct, subprocess, sys
+import concurrent.futures, contextlib, errno, fcntl, mmap, os, signal, sqlite3, struct, subprocess, sys, time
 import pytest
 import cluster
 from cluster import daemon_of, stopped, wait_until
 from configurations import NAME, System
 from defects import outcome, paused
+from partial import CLIENTS, dropping, thread_paused
 from test_outage import begin_or_finish_call, ready
+
+LOGS_WAITS = {'D_LOG_MASK': 'INFO'}
+SERVICE_PORT = 31416  # of each engine's first xstream
 
 
 @cluster.shared
@@ -31,8 +35,8 @@ def stack():
 
 @pytest.fixture
 def mount(c, stack, request):
-    def mount(*options):
-        stack.callback(c.umount, mnt := c.mount('tank', 'home', *options, name=request.node.name))
+    def mount(*options, env=None):
+        stack.callback(c.umount, mnt := c.mount('tank', 'home', *options, name=request.node.name, env=env))
         return mnt
     return mount
 
@@ -207,6 +211,51 @@ def test_an_intercepted_read_fails_after_the_loss_of_its_lock(c, mount, file, re
         assert call('os.read(fd, 5)') == 'EIO' and call('os.lseek(fd, 0, os.SEEK_CUR)') == '0'
         assert call('fcntl.flock(fd, fcntl.LOCK_UN)') == 'None'
         assert call('os.read(fd, 5)') == "b'newer'"
+
+
+@contextlib.contextmanager
+def evicted_unawares(c, mnt):
+    """Pauses the thread that renews the session, so that only the engines can tell. Yields a list for the futures of calls.
+    The thread continues when those have ended, or when a mount with LOGS_WAITS reports a long wait."""
+    def long_wait_nr():
+        return (c.dir / 'client.log').read_text().count(' has waited ')
+
+    client, before, calls = client_of(c, mnt)['id'], long_wait_nr(), []
+    with thread_paused(daemon_of(mnt), 'dfs-session'):
+        c.daos('filesystem', 'clients', 'tank', 'home', '--evict', client, check=True)
+        yield calls
+        wait_until('the calls end, or one waits', lambda: all(call.done() for call in calls) or long_wait_nr() > before)
+
+
+def test_a_mount_that_has_not_heard_of_its_eviction_reads_nothing_of_the_next_holder(c, mount, file, request):
+    mnt, rival, other = mount(env=LOGS_WAITS), file(c.one), file(c.one, '.2')
+    store(rival, b'older')
+    cached, direct, unlocked = file(mnt), file(mnt, flags=os.O_RDWR | os.O_DIRECT), file(mnt, '.2')
+    with intercepted(c, mnt / request.node.name) as call, concurrent.futures.ThreadPoolExecutor() as pool:
+        assert gets(cached) and os.pread(cached, 5, 0) == b'older' and call('os.pread(fd, 5, 0)') == "b'older'"
+        with evicted_unawares(c, mnt) as reads:
+            assert gets(rival)
+            store(rival, b'newer')
+            store(other, b'shared')
+            assert os.pread(unlocked, 6, 0) == b'shared'
+            reads += [*(pool.submit(outcome, os.pread, fd, 5, 0) for fd in (cached, direct)), pool.submit(call, 'os.pread(fd, 5, 0)')]
+        assert [read.result() for read in reads] == ['EIO'] * 3
+
+
+@pytest.mark.skipif(NAME == 'one-host', reason='the clients use shared memory')
+def test_a_locked_file_stays_readable_without_the_pool_service(c, mount, file, request):
+    def read_for(seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            assert os.pread(direct, 5, 0) == b'bytes' and call('os.pread(fd, 5, 0)') == "b'bytes'"
+
+    mnt = mount('--lock-timeout', 2)
+    store(file(mnt), b'bytes')
+    direct = file(mnt, flags=os.O_RDWR | os.O_DIRECT)
+    with intercepted(c, mnt / request.node.name) as call, concurrent.futures.ThreadPoolExecutor() as pool:
+        assert gets(direct) and call('os.pread(fd, 5, 0)') == "b'bytes'"
+        with dropping(CLIENTS, f'tcp sport {SERVICE_PORT}'):
+            pool.submit(read_for, 2).result(30)  # The mount could trust its last renewal for 1 s.
 
 
 @pytest.mark.parametrize('locks_first', [False, True])
@@ -384,6 +433,22 @@ def test_an_intercepted_write_fails_if_its_file_was_freed(c, mount, file, reques
             wait_until('the file is freed', lambda: oid not in c.daos('cont', 'list-objects', 'tank', 'home', check=True).out.split())
         store(file(mnt, '-other'), b'The engines accept this once the mount has joined again.')
         assert call(f'fcntl.ioctl(fd, 0x4020a3e2, {struct.pack("4Q", 0, 3, 5, 0)})') == 'ESTALE'  # DFUSE_IOCTL_BYPASS_WROTE
+
+
+@pytest.mark.skipif(NAME == 'aged', reason='with a quota, all writes go through the mount')
+@pytest.mark.known_defect('intercepted-write-misses-an-eviction')
+def test_an_intercepted_write_fails_before_its_mount_hears_that_the_file_was_freed(c, mount, request):
+    mnt, name = mount(env=LOGS_WAITS), request.node.name
+    (mnt / name).write_bytes(b'older')
+    cluster.store(mnt)
+    oid = c.daos('-j', 'filesystem', 'get-attr', 'tank', 'home', '--dfs-path', f'/{name}', check=True).json['response']['oid']
+    with intercepted(c, mnt / name) as call, concurrent.futures.ThreadPoolExecutor() as pool:
+        assert call('os.pwrite(fd, b"old", 0)') == '3'
+        with evicted_unawares(c, mnt) as writes:
+            os.unlink(c.one / name)
+            wait_until('the file is freed', lambda: oid not in c.daos('cont', 'list-objects', 'tank', 'home', check=True).out.split())
+            writes.append(pool.submit(call, 'os.pwrite(fd, b"new", 0)'))
+        cluster.expect_right(writes[0].result() == 'ESTALE', 'the write succeeds')
 
 
 def test_an_evicted_client_stays_listed_while_it_can_return(c, mount):

@@ -4,6 +4,7 @@
  *
  * The session learns a generation only from a renewal, and so only after it has reclaimed its locks. By then it knows which files
  * have lost theirs. That order keeps a write under a lost lock from ever carrying a generation that the engines accept.
+ * It also means that a read which the engines have accepted is either older than the loss, or ends after the session knows of it.
  */
 #include "dfs/session/session_internal.h"
 
@@ -263,6 +264,16 @@ fence_check(struct dc_fence *fence, daos_obj_id_t oid, uint64_t *ret_generation)
 	return dfs_lock_state(session->dfs, dfs_oid2ino(oid)) == DFS_LOCKS_LOST ? -DER_TX_UNCERTAIN : 0;
 }
 
+/** Other reads carry no generation, so a fenced session can go on with them while it cannot join. */
+static uint64_t
+fence_of_read(struct dc_fence *fence, daos_obj_id_t oid)
+{
+	struct dfs_session *session = CONTAINER_OF(fence, struct dfs_session, fence);
+	uint64_t            generation = session->generation; /* first, as for a change */
+
+	return daos_is_array(oid) && session_lock_guards(session, dfs_oid2ino(oid)) ? generation : 0;
+}
+
 static void
 session_free(struct dfs_session *session)
 {
@@ -308,7 +319,7 @@ session_create(dfs_t *dfs, const struct dfs_session_conf *conf)
 	session->join_flags = conf->id != 0 && !conf->ends_with_process ? CONT_JOIN_RESUMABLE : 0;
 	session->pid = getpid();
 	session->state = dfs->snap != 0 ? SESSION_LOCAL : SESSION_NEW;
-	session->fence.check = fence_check;
+	session->fence = (struct dc_fence){.check = fence_check, .of_read = fence_of_read};
 	session->ending.run = session_leave;
 	d_list_init(&session->ending.link);
 	ult_mutex_init(&session->start_lock);

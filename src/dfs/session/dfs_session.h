@@ -113,12 +113,12 @@ enum dfs_lock_state {
 	DFS_LOCKED,
 	DFS_LOCKS_LOST, /**< Another client may have had them. Reads and changes of the file fail until all of them are released. */
 };
-/** Of this mount. It never waits. */
+/** Of this mount. It never waits. Call it after a read: if the locks are lost, the bytes may be those of the next holder. */
 enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
 /**
- * Call this after a read. It sends a request only if the file is locked, and the session may have been fenced without knowing it.
- * EIO: the locks are lost, so another client may have changed what was read. ENOLCK: the service does not reply
+ * Call this before dfs_lock_state() if the read has used another container handle, which the engines do not fence. It sends a
+ * request if a lock guards the file, and returns when the session knows of each earlier loss.
  */
-MAY_YIELD int dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait) MUST_CHECK;
+int dfs_lock_confirm(dfs_obj_t *file) MUST_CHECK;
 /** Between dfs_session_prepare() and dfs_session_start(). EEXIST: the file has locks already */
 int dfs_lock_restore(dfs_t *dfs, const struct dfs_saved_locks *locks) MUST_CHECK;

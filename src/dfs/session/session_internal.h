@@ -90,8 +90,9 @@ int session_confirm(struct dfs_session *session) MUST_CHECK;
 
 /** Keeps those of @files that are pinned, and sorts them. The others cannot be pinned again unless they have a name. */
 void session_pins_answer(struct dfs_session *session, struct crt_u64_array *files);
-/** As dfs_session_set_guard() has stated it. The caller holds the lock. */
-bool session_pins_is_guard(struct dfs_session *session, uint64_t guard_ino, uint64_t ino);
+/** These two return what dfs_session_set_guard() has stated, or 0. The caller holds the lock. */
+uint64_t session_pins_key(struct dfs_session *session, uint64_t ino);
+uint64_t session_pins_guard(struct dfs_session *session, uint64_t ino);
 void session_pins_free(struct dfs_session *session);
 
 /* ---- session_locks.c ---- */
@@ -102,5 +103,7 @@ void session_locks_recall(struct dfs_session *session, uint64_t ino);
 /** The file has lost its last pin, so its delegation is returned. */
 void session_locks_close(struct dfs_session *session, uint64_t ino);
 void session_locks_lose(struct dfs_session *session);
+/** Has the mount a lock on the file or on its guard, which it does not know to be lost? It never waits. */
+bool session_lock_guards(struct dfs_session *session, uint64_t ino);
 bool session_has_locks(struct dfs_session *session);
 void session_locks_free(struct dfs_session *session);

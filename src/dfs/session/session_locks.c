@@ -12,6 +12,7 @@
 #include "dfs/session/session_internal.h"
 
 #include "base/invariants.h"
+#include "client/client_array.h"
 #include "dc/dc_outage.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -529,7 +530,7 @@ dfs_lock_held(dfs_t *dfs, uint64_t ino, const struct cont_lock *range)
 }
 
 struct guard_search {
-	uint64_t            ino;
+	uint64_t            guard;
 	enum dfs_lock_state state;
 };
 
@@ -539,26 +540,36 @@ file_guards(struct d_hash_node *node, void *arg)
 	const struct locked_file  *file = (struct locked_file *)node;
 	const struct guard_search *search = arg;
 
-	return file->state == search->state &&
-	       (file->item.ino == search->ino || session_pins_is_guard(file->session, file->item.ino, search->ino));
+	return file->state == search->state && session_pins_key(file->session, file->item.ino) == search->guard;
 }
 
-/** Is the file or its guard in @state? This visits all locked files, so callers first rule out the usual case. */
+/** Is the file or its guard in @state? Few files have a guard, and only those need a visit to all locked files. */
 static bool
 is_guarded(struct dfs_session *session, uint64_t ino, enum dfs_lock_state state)
 {
-	int found;
+	const struct locked_file *file;
+	struct guard_search       search = {.state = state};
+	bool                      found;
 
 	pthread_mutex_lock(&session->lock);
-	found = d_hash_foreach(&session->files, file_guards, &(struct guard_search){ino, state});
+	file = (struct locked_file *)session_item_find(&session->files, ino);
+	search.guard = session_pins_guard(session, ino);
+	found = (file != NULL && file->state == state) ||
+		(search.guard != 0 && d_hash_foreach(&session->files, file_guards, &search) != 0);
 	pthread_mutex_unlock(&session->lock);
-	return found != 0;
+	return found;
 }
 
 static bool
 is_lost(struct dfs_session *session, uint64_t ino)
 {
 	return session->lost_nr > 0 && is_guarded(session, ino, DFS_LOCKS_LOST);
+}
+
+bool
+session_lock_guards(struct dfs_session *session, uint64_t ino)
+{
+	return session->file_nr > 0 && is_guarded(session, ino, DFS_LOCKED);
 }
 
 enum dfs_lock_state
@@ -579,36 +590,28 @@ dfs_lock_state(dfs_t *dfs, uint64_t ino)
 	return state;
 }
 
-/** A session becomes active only after it has reclaimed its locks. So if it is active after the reply, it knows of each loss. */
-static MAY_YIELD int
-session_await_proof(struct dfs_session *session, const struct dfs_lock_wait *wait)
+/** Any request for the file carries the generation. This one goes to a single target, and fetches no bytes. */
+int
+dfs_lock_confirm(dfs_obj_t *file)
 {
-	uint64_t begun_ns = plat_now_ns();
-	int      rc = 0;
+	struct dfs_session *session = file->dfs->session;
+	uint64_t            first_chunk = 1;
+	daos_recx_t         first_byte = {.rx_nr = 1};
+	daos_iod_t          iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = DAOS_REC_ANY, .iod_nr = 1, .iod_recxs = &first_byte};
+	daos_handle_t       oh;
+	d_iov_t             dkey;
+	int                 rc;
 
-	for (uint64_t ns = PAUSE_MIN_NS; rc == 0; ns = MIN_OF(2 * ns, PAUSE_MAX_NS)) {
-		if (session->state == SESSION_REFUSED || (session_confirm(session) == 0 && session->state == SESSION_ACTIVE))
-			return 0;
-		if (session->state == SESSION_ENDED || (!client_waits(session->client) && plat_now_ns() - begun_ns > OUTAGE_NS))
-			return ENOLCK;
-		(void)wait->on_pause(wait->arg, true);
-		(void)!ult_eventual_timedwait(&session->stop, ns, &(int){0});
-		rc = wait->on_pause(wait->arg, false);
-	}
-	return rc;
-}
-
-MAY_YIELD int
-dfs_lock_confirm(dfs_t *dfs, uint64_t ino, const struct dfs_lock_wait *wait)
-{
-	struct dfs_session *session = dfs->session;
-	int                 rc = 0;
-
-	if (session == NULL || session->file_nr == 0 || session->state == SESSION_LOCAL)
+	if (session == NULL || session->state == SESSION_LOCAL || !session_lock_guards(session, dfs_oid2ino(file->oid)))
 		return 0;
-	if (plat_boot_ns() >= session->valid_ns && is_guarded(session, ino, DFS_LOCKED))
-		rc = session_await_proof(session, wait);
-	return rc == 0 && is_lost(session, ino) ? EIO : rc;
+	d_iov_set(&dkey, &first_chunk, sizeof(first_chunk));
+	client_array_akey(&iod.iod_name);
+	rc = daos_obj_open(file->dfs->coh, file->oid, DAOS_OO_RO, &oh, NULL);
+	if (rc == 0) {
+		rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, NULL, NULL, NULL);
+		(void)daos_obj_close(oh, NULL);
+	}
+	return daos_der2errno(rc);
 }
 
 /* ---- for the session ---- */

@@ -154,12 +154,20 @@ dfs_session_set_guard(dfs_obj_t *file, uint64_t key, uint64_t guard)
 	pthread_mutex_unlock(&session->lock);
 }
 
-bool
-session_pins_is_guard(struct dfs_session *session, uint64_t guard_ino, uint64_t ino)
+uint64_t
+session_pins_key(struct dfs_session *session, uint64_t ino)
 {
-	const struct session_pin *guard = pin_find(session, guard_ino), *pin = pin_find(session, ino);
+	const struct session_pin *pin = pin_find(session, ino);
 
-	return guard != NULL && pin != NULL && pin->guard != 0 && pin->guard == guard->key;
+	return pin == NULL ? 0 : pin->key;
+}
+
+uint64_t
+session_pins_guard(struct dfs_session *session, uint64_t ino)
+{
+	const struct session_pin *pin = pin_find(session, ino);
+
+	return pin == NULL ? 0 : pin->guard;
 }
 
 int

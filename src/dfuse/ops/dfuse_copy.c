@@ -145,7 +145,6 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 {
 	struct dfuse *d = dfuse_of(req);
 	struct copy   c = {dfuse_inode_of(d, from), dfuse_inode_of(d, to), from_at, to_at, (off_t)MIN_OF(bytes, (size_t)INT32_MAX)};
-	const struct dfuse_running_req *run = dfuse_request_self();
 	int           rc;
 
 	c.d = d;
@@ -154,7 +153,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
 		dfuse_priv_kill(d, c.to, fuse_req_ctx(req));
 	dfuse_inode_accessed(d, c.from, O_RDONLY);
-	rc = dfuse_locks_confirm(d, run, c.from) ?: range_copy(&c) ?: dfuse_locks_confirm(d, run, c.from);
+	rc = dfuse_locks_check_read(c.from) ?: range_copy(&c) ?: dfuse_locks_check_read(c.from);
 	if (rc == 0 && c.bytes > 0)
 		dfuse_file_reached(c.to, to_at + c.bytes);
 	if (rc != 0)

@@ -251,7 +251,6 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 {
 	struct dfuse       *d     = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
-	const struct dfuse_running_req *run = dfuse_request_self();
 	void               *lent = is_read_ahead(fi, size) ? dfuse_answer_buf() : NULL;
 	void               *buf = lent != NULL ? lent : dfuse_io_buf_get();
 	size_t              got = 0;
@@ -265,7 +264,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
 	rc = fills_pages(fi) ? dfuse_pages_read(d, inode, buf, size, off, &got) : dfuse_direct_read(d, inode, buf, size, off, &got);
 	if (rc == 0)
-		rc = dfuse_locks_confirm(d, run, inode);
+		rc = dfuse_locks_check_read(inode);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
 	else

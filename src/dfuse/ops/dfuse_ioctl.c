@@ -6,6 +6,7 @@
 #include <linux/fuse.h>
 #include <unistd.h>
 #include "client/client_time.h"
+#include "dfs/session/dfs_session.h"
 #include "dfuse/dfuse_bypass.h"
 #include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
@@ -310,13 +311,12 @@ reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 static MAY_YIELD void
 reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 {
-	const struct dfuse_running_req *run = dfuse_request_self();
-	struct dfuse_bypass_lock_mark   mark = {d->marks == NULL ? 0 : d->marks->token, d->marks_id, dfuse_lock_mark_idx(inode)};
-	int                             rc;
+	struct dfuse_bypass_lock_mark mark = {d->marks == NULL ? 0 : d->marks->token, d->marks_id, dfuse_lock_mark_idx(inode)};
+	int                           rc;
 
 	if (dfuse_is_locked(inode))
 		dfuse_lock_mark_set(d, inode);
-	rc = dfuse_locks_confirm(d, run, inode);
+	rc = dfs_lock_confirm(inode->obj) ?: dfuse_locks_check_read(inode);
 	if (rc == 0)
 		fuse_reply_ioctl(req, 0, &mark, sizeof(mark));
 	else

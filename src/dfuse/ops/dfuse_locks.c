@@ -291,14 +291,10 @@ dfuse_locks_check(struct dfuse_inode *inode)
 	return dfs_lock_state(inode->cont->dfs, number_of(inode)) == DFS_LOCKS_LOST ? EIO : dfuse_pin_check(inode);
 }
 
-MAY_YIELD int
-dfuse_locks_confirm(struct dfuse *d, const struct dfuse_running_req *run, struct dfuse_inode *inode)
+int
+dfuse_locks_check_read(struct dfuse_inode *inode)
 {
-	struct lock_request  request = {d, run, false};
-	struct dfs_lock_wait wait = {.on_pause = request_pauses, .arg = &request};
-	int                  rc = dfs_lock_confirm(inode->cont->dfs, number_of(inode), &wait);
-
-	if (rc == EIO && dfuse_wal_is_index(inode)) /* SQLite would die of SIGBUS, before its next lock can fail. */
+	if (dfs_lock_state(inode->cont->dfs, number_of(inode)) != DFS_LOCKS_LOST)
 		return 0;
-	return rc == ENOLCK ? EIO : rc;
+	return dfuse_wal_is_index(inode) ? 0 : EIO; /* SQLite would die of SIGBUS, before its next lock can fail. */
 }

@@ -234,6 +234,8 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, uint64_t epoch, s
 		settled = OBJ_TRUSTS_HOLES;
 	if (part->takes_gaps)
 		settled |= OBJ_TAKES_GAPS;
+	if (!op->kind->changes)
+		settled |= dc_cont_fence_of_read(cont, op->obj->oid) << OBJ_READER_GENERATION_SHIFT;
 	*hdr = (struct obj_hdr){
 		.oid = {.id_pub = op->obj->oid, .id_shard = part->grp},
 		.map_version = where->map_version,

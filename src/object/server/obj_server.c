@@ -573,8 +573,11 @@ awaits_reopening(const struct obj_call *call)
 static MAY_YIELD int
 result_of(struct obj_call *call, int rc)
 {
-	int wait_rc;
+	uint64_t generation = call->access == OBJ_READS && !call->copies ? call->in->settled >> OBJ_READER_GENERATION_SHIFT : 0;
+	int      wait_rc;
 
+	if (UNLIKELY(generation != 0) && call->hdl != NULL)
+		rc = ds_cont_read_check(call->hdl, generation) ?: rc;
 	if (rc == -DER_EP_OLD && call->access == OBJ_CHANGES && !call->member)
 		rc = -DER_AGAIN; /* a snapshot was taken, or space reclaimed, since it began; it needs a new epoch */
 	if ((rc == -DER_NVME_IO || rc == -DER_IO) && call->access == OBJ_CHANGES && call->joint && !call->member)

@@ -93,7 +93,7 @@ read_check(struct obj_call *call, struct ds_cont_doubt doubt)
 MAY_YIELD int
 obj_loss_check(struct obj_call *call)
 {
-	uint64_t             trust = call->in->settled & ~OBJ_TAKES_GAPS;
+	uint64_t             trust = call->in->settled & OBJ_TRUST_MASK;
 	bool                 of_holes = trust != OBJ_TRUSTS_HOLES && !d_compat_d558e95();
 	struct ds_cont_doubt doubt, confirmed;
 	int                  rc;

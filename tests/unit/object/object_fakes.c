@@ -480,6 +480,12 @@ ds_cont_change_begin(struct ds_cont_hdl *hdl, uint64_t generation)
 	return 0;
 }
 
+int
+ds_cont_read_check(const struct ds_cont_hdl *hdl, uint64_t generation)
+{
+	return 0;
+}
+
 void
 ds_cont_change_end(struct ds_cont_hdl *hdl)
 {
