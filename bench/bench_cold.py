@@ -47,11 +47,11 @@ def store(out: str, group: Limited) -> None:
     record(out, 'vos.cold.read.device', '1/s', [read], device, '>= 0.5')
 
 
-def client(system: cluster.Cluster, *args: object) -> float:
+def client(system: cluster.BareCluster, *args: object) -> float:
     return float(lines('bench/cold_bench', 'tank', 'cold', *args, env=system.env)[0]['rate'])
 
 
-def restart_s(system: cluster.Cluster) -> float:
+def restart_s(system: cluster.BareCluster) -> float:
     """From a kill in the middle of inserts until a new client has read a value."""
     command = [str(cluster.build / 'bench/cold_bench'), 'tank', 'cold', 'put', '64', str(KEYS), str(2 * KEYS)]
     with subprocess.Popen(command, env=system.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as writer:
@@ -67,7 +67,7 @@ def restart_s(system: cluster.Cluster) -> float:
 def engine(out: str, group: Limited) -> None:
     print('  settings: a server and its engine of one target have that memory; a client on the same machine, over TCP. The first and\n'
           '  the last twentieth are inserted 16 in flight, those between 256. After the kill every value is read and compared.', flush=True)
-    with cluster.Cluster(targets=1, disk=f'{HEAP + 2048}MiB') as system:
+    with cluster.BareCluster(targets=1, disk=f'{HEAP + 2048}MiB') as system:
         with group.inside():
             system.up()
         system.dmg('pool', 'create', 'tank', '--scm-size', f'{HEAP}MiB', '--nvme-size', '64MiB', check=True)

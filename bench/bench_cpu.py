@@ -22,7 +22,7 @@ def cpu_s(pid: int) -> float:
 
 def updates_s(build: pathlib.Path, size: int, in_flight: int) -> float:
     library = next(build.glob('src/*/libdaos.so.2'))
-    with cluster.Cluster(targets=1, disk='2GiB') as system:
+    with cluster.BareCluster(targets=1, disk='2GiB') as system:
         system.env['PATH'] = f'{build}/bin:{os.environ["PATH"]}'
         system.up()
         system.pool('tank', '1500MB', '--tier-ratio', '20')

@@ -7,7 +7,7 @@ from measure import compare, file_unit
 import cluster
 
 cluster.isolate()
-with cluster.Cluster(disk='3GiB') as c:
+with cluster.BareCluster(disk='3GiB') as c:
     c.up()
     c.pool(size='2500MB')
     c.cont()

@@ -55,7 +55,7 @@ def drop_caches(what='3'):
         pass
 
 
-def random_rate(c: cluster.Cluster, dir: pathlib.Path, *options: str) -> float:
+def random_rate(c: cluster.BareCluster, dir: pathlib.Path, *options: str) -> float:
     return float(fio(c, dir, 'random', *options, '--bs=4k', '--time_based', '--runtime=1')[1])
 
 
@@ -117,7 +117,7 @@ def preloaded(c, mnt, library):
 
 
 @contextlib.contextmanager
-def passed_through(c: cluster.Cluster, back: pathlib.Path) -> Iterator[tuple[pathlib.Path, pathlib.Path]]:
+def passed_through(c: cluster.BareCluster, back: pathlib.Path) -> Iterator[tuple[pathlib.Path, pathlib.Path]]:
     """Two mounts of a new folder: the usual one, and one without caching."""
     mounts = c.dir / 'ref', c.dir / 'ref-uncached'
     back.mkdir()
@@ -131,7 +131,7 @@ def passed_through(c: cluster.Cluster, back: pathlib.Path) -> Iterator[tuple[pat
     shutil.rmtree(back)
 
 
-def bounds(c: cluster.Cluster, through_fuse: bool) -> dict[str, float]:
+def bounds(c: cluster.BareCluster, through_fuse: bool) -> dict[str, float]:
     back = c.dir / 'back'
     with passed_through(c, back) as (_, uncached):
         fio(c, back, 'sw', '--rw=write', '--bs=1m', '--end_fsync=1', '--direct=1')
@@ -142,7 +142,7 @@ def bounds(c: cluster.Cluster, through_fuse: bool) -> dict[str, float]:
         return {**out, **names(c, mnt, [('8', 8)])}
 
 
-def ours_round(c: cluster.Cluster, work: file_workloads.Workloads) -> dict[str, float]:
+def ours_round(c: cluster.BareCluster, work: file_workloads.Workloads) -> dict[str, float]:
     def snapshot_mount() -> pathlib.Path:
         c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'tree', check=True)
         return c.mount('tank', 'home', '--snap', 'tree', name='snapshot', io_uring=URING)
@@ -152,7 +152,7 @@ def ours_round(c: cluster.Cluster, work: file_workloads.Workloads) -> dict[str, 
     return figures
 
 
-def versus(c: cluster.Cluster, out: str) -> None:
+def versus(c: cluster.BareCluster, out: str) -> None:
     """Runs all systems in turn in each round, because the speed of the machine drifts."""
     work, mnt, local = file_workloads.Workloads(c.dir / 'tree.tar'), c.dir / 'other', c.dir / 'local'
     mnt.mkdir()
@@ -176,7 +176,7 @@ def versus(c: cluster.Cluster, out: str) -> None:
             record(out, f'{name}.{row}', unit, [figures[row] for figures in rounds['ours']], theirs, goal)
 
 
-with cluster.Cluster(disk='6GiB') as c:
+with cluster.BareCluster(disk='6GiB') as c:
     c.up()
     c.pool('tank', '5GB', '--tier-ratio', '30')
     c.cont()

@@ -30,7 +30,7 @@ def encoding(out: str) -> None:
 
 def transfers(out: str) -> None:
     print(f'  settings: three engines on one disk, {MIB} updates of 1 MiB, each durable when it is answered; reference: RP_2')
-    with cluster.Cluster(engines=3, targets=1, disk='6GiB') as system:
+    with cluster.BareCluster(engines=3, targets=1, disk='6GiB') as system:
         system.up()
         system.pool('tank', '15GB', '--properties=rd_fac:1')
         system.run('daos', 'container', 'create', 'tank', 'bench', check=True)

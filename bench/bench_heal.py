@@ -35,7 +35,7 @@ class System:
     """A pool with two copies of everything, on several engines of this machine."""
 
     def __init__(self, objects: int, value_bytes: int) -> None:
-        self.cluster = cluster.Cluster(engines=ENGINES, targets=1, disk='3GiB')
+        self.cluster = cluster.BareCluster(engines=ENGINES, targets=1, disk='3GiB')
         self.cluster.up()
         self.cluster.pool('tank', '9GB', '--properties=rd_fac:1')
         self.cluster.run('daos', 'container', 'create', 'tank', 'bench', check=True)

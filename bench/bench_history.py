@@ -37,7 +37,7 @@ def command_us(client: subprocess.Popen[bytes], command: str) -> float:
 
 def main() -> None:
     cluster.isolate()
-    with cluster.Cluster(engines=2, targets=1, disk='3GiB') as system, contextlib.ExitStack() as stack:
+    with cluster.BareCluster(engines=2, targets=1, disk='3GiB') as system, contextlib.ExitStack() as stack:
         system.up()
         system.pool('tank', '5GB')
         clients = {}

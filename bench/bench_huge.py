@@ -49,7 +49,7 @@ def file(path: str, nr: int) -> dict[str, float]:
     return out
 
 
-with cluster.Cluster(disk='6GiB') as c:
+with cluster.BareCluster(disk='6GiB') as c:
     c.up().pool('tank', '2GB', '--tier-ratio', '70')
     c.cont()
     for measure, nr, options in ((directory, FILES, []), (file, EXTENTS, ['--disable-caching'])):

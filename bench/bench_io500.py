@@ -55,12 +55,12 @@ def run_phases(system: BuildSystem, attach: Attach) -> Rates:
 
 
 @contextlib.contextmanager
-def container_named(system: cluster.Cluster) -> Iterator[Place]:
+def container_named(system: cluster.BareCluster) -> Iterator[Place]:
     yield ['tank', 'home']
 
 
 @contextlib.contextmanager
-def dfuse_mounted(system: cluster.Cluster) -> Iterator[Place]:
+def dfuse_mounted(system: cluster.BareCluster) -> Iterator[Place]:
     mnt = system.mount(io_uring=URING)
     yield [mnt]
     system.umount(mnt)
@@ -68,7 +68,7 @@ def dfuse_mounted(system: cluster.Cluster) -> Iterator[Place]:
 
 
 @contextlib.contextmanager
-def cephfs_mounted(system: cluster.Cluster, ceph: CephFS) -> Iterator[Place]:
+def cephfs_mounted(system: cluster.BareCluster, ceph: CephFS) -> Iterator[Place]:
     mnt = system.dir / 'other'
     mnt.mkdir(exist_ok=True)
     ceph.mount(mnt)
@@ -80,7 +80,7 @@ def cephfs_mounted(system: cluster.Cluster, ceph: CephFS) -> Iterator[Place]:
 
 
 @contextlib.contextmanager
-def local_folder(system: cluster.Cluster) -> Iterator[Place]:
+def local_folder(system: cluster.BareCluster) -> Iterator[Place]:
     (system.dir / 'local').mkdir(exist_ok=True)
     yield [system.dir / 'local']
 

@@ -40,14 +40,14 @@ class Ours:
                       env=self.system.env)
 
 
-def flush_us(system: cluster.Cluster, writers: int) -> float:
+def flush_us(system: cluster.BareCluster, writers: int) -> float:
     """Of so many programs that write 4 KiB and flush, each in turn, all at the same time."""
     commands = [[str(cluster.build / 'bench/raw_bench'), 'write', str(system.dir / f'raw{i}'), '4096', '1', str(NUMBER), '1'] for i in range(writers)]
     running = [subprocess.Popen(c, stdout=subprocess.PIPE) for c in commands]
     return sum(1e6 / json.loads(p.communicate()[0])['rate'] for p in running) / writers
 
 
-def least_us(system: cluster.Cluster, copies: int, blocks: int, kept: int) -> float:
+def least_us(system: cluster.BareCluster, copies: int, blocks: int, kept: int) -> float:
     """Of a client, a leader and members that only pass the word, write blocks of 4 KiB and flush; the better of two ways to wait."""
     files = [system.dir / f'raw{i}' for i in range(copies)]
     return 1e6 / max(float(output([cluster.build / 'bench/least_bench', waiting, blocks * 4096, kept * 4096, NUMBER, *files])['update'])

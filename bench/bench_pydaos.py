@@ -20,7 +20,7 @@ print({NUMBER} / (time.monotonic() - begin))
 '''
 
 
-def rate(system: cluster.Cluster, *command: object) -> dict[str, float]:
+def rate(system: cluster.BareCluster, *command: object) -> dict[str, float]:
     env = {**system.env, 'PYTHONPATH': str(cluster.build / 'python')}
     run = subprocess.run([str(c) for c in command], check=True, stdout=subprocess.PIPE, timeout=600, text=True, env=env)
     return {'bput': float(run.stdout)}
@@ -28,7 +28,7 @@ def rate(system: cluster.Cluster, *command: object) -> dict[str, float]:
 
 def main() -> None:
     cluster.isolate()
-    with cluster.Cluster(engines=1, targets=2, disk='4GiB') as system:
+    with cluster.BareCluster(engines=1, targets=2, disk='4GiB') as system:
         system.up()
         system.pool('tank', '3GB', '--tier-ratio=50,50')  # small values are metadata
         system.run('daos', 'container', 'create', 'tank', 'bench', '--type', 'PYTHON', check=True)

@@ -60,7 +60,7 @@ compare(out, 'rpc', unit, lambda n: pick(idle[n % 3], {'idle_cpu': 'idle_cpu', '
 # how late two bare threads wake each other, which is the machine's doing
 compare(out, 'rpc', unit, lambda n: {'first_after_idle_bare': idle[n % 3]['first_after_idle_p99']}, lambda n: {'first_after_idle_bare': idle[n % 3]['bare_wake_p99']})
 # the same of real clients: libdaos, a process each, a value of an idle engine's
-with cluster.Cluster(engines=1, targets=6) as c:
+with cluster.BareCluster(engines=1, targets=6) as c:
     c.up()
     c.pool()
     c.cont()

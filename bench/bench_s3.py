@@ -39,7 +39,7 @@ end
 
 @contextlib.contextmanager
 def start_daos(folder: pathlib.Path) -> Iterator[Boto]:
-    with cluster.Cluster(disk='12GiB') as c:
+    with cluster.BareCluster(disk='12GiB') as c:
         c.up()
         c.pool(size='90%')
         keys = c.run('daos_s3', '-j', 'user', 'add', 'tank', 'bench', check=True).json['response']
@@ -128,7 +128,7 @@ def main() -> None:
     for name in sorted(PEERS.keys() & wanted - systems.keys()):
         print(f's3: {name} is left out, because `{PEERS[name][0]}` is not on the PATH')
     figures: dict[str, dict[str, list[float]]] = {name: {} for name in systems}
-    with cluster.Cluster() as scratch:  # for its directory, which is on the disk that daos uses
+    with cluster.BareCluster() as scratch:  # for its directory, which is on the disk that daos uses
         for name, start in systems.items():
             with start(scratch.dir / name) as client:
                 for n in range(measure.ROUNDS):

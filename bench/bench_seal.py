@@ -20,7 +20,7 @@ CONTS = {'plain': 'cksum:off', 'crc32': 'cksum:crc32', 'xts': 'encryption:aes-xt
 CHUNK, LEAST = 32768, 4096  # cksum_size and dedup_threshold
 
 
-def rounds(system: cluster.Cluster, *args: object) -> dict[str, list[typing.Any]]:
+def rounds(system: cluster.BareCluster, *args: object) -> dict[str, list[typing.Any]]:
     figures: dict[str, list[typing.Any]] = {}
     for _ in range(ROUNDS):
         for name, value in json.loads(system.run(cluster.build / 'bench/seal_bench', *args, check=True).out).items():
@@ -53,7 +53,7 @@ def dedup(out: str, write_us: list[float]) -> None:
 def main() -> None:
     out = sys.argv[1]
     cluster.isolate()
-    with cluster.Cluster(targets=1, disk='6GiB') as system:
+    with cluster.BareCluster(targets=1, disk='6GiB') as system:
         system.env['DAOS_KEY_COMMAND'] = f'echo {random.randbytes(32).hex()}'
         text = system.dir / 'text'
         text.write_bytes(b''.join(path.read_bytes() for path in sorted((top / 'src').glob('*/*.c'))))

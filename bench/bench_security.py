@@ -8,17 +8,17 @@ import sys
 from measure import ROUNDS, record
 import cluster
 
-LEVELS = (None, 'signed', 'encrypted')
+LEVELS = ('none', 'signed', 'encrypted')
 # name, bytes, in flight, updates, fetches
 CASES = (('64', 64, 1, 2000, 20000), ('4k', 4096, 16, 5000, 50000), ('1m', 1 << 20, 4, 200, 1000))
 
 
-class Beside(cluster.Cluster):
+class Beside(cluster.BareCluster):
     """With ports of its own."""
 
-    def __init__(self, nr: int, level: str | None) -> None:
+    def __init__(self, nr: int, level: str) -> None:
         self.nr = nr
-        super().__init__(targets=1, disk='3GiB', secure=True, fabric=level)
+        super().__init__(targets=1, disk='3GiB', security=level)
         self.env['DAOS_LOCAL_SHM'] = '0'
 
     def configure(self) -> None:
@@ -43,8 +43,8 @@ def main() -> None:
                     for kind, rate in json.loads(out).items():
                         figures.setdefault((kind, name, level), []).append(rate)
     for (kind, name, level), rates in figures.items():
-        if level is not None:
-            record(sys.argv[1], f'security.{level}.{kind}{name}', '1/s', rates, figures[kind, name, None])
+        if level != 'none':
+            record(sys.argv[1], f'security.{level}.{kind}{name}', '1/s', rates, figures[kind, name, 'none'])
 
 
 main()

@@ -16,7 +16,7 @@ def shifted_port(found: re.Match[str]) -> str:
     return found[1] + str(int(found[2]) + PORT_SHIFT)
 
 
-class BuildSystem(cluster.Cluster):
+class BuildSystem(cluster.BareCluster):
     """A system that uses the programs and libraries of one build."""
 
     def __init__(self, label: str, build: pathlib.Path, **options: Any) -> None:

@@ -54,7 +54,7 @@ class Work:
         self.functions[f'{side}.{function}'] += sign * int(instructions)
 
 
-class CountedSystem(cluster.Cluster):
+class CountedSystem(cluster.BareCluster):
     def __init__(self, build: pathlib.Path) -> None:
         super().__init__(engines=ENGINE_NR, targets=1, disk='2GiB')
         self.build = build

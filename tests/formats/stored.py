@@ -83,7 +83,7 @@ def objects_program(c: cluster.Cluster) -> pathlib.Path:
 
 
 def new_cluster(engines: int = 1) -> cluster.Cluster:
-    return cluster.Cluster(engines=engines, disk='256MiB' if engines == 1 else '512MiB', targets=2)
+    return cluster.BareCluster(engines=engines, disk='256MiB' if engines == 1 else '512MiB', targets=2)
 
 
 def pack(c: cluster.Cluster, archive: pathlib.Path) -> None:

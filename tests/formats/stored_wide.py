@@ -13,7 +13,7 @@ MOMENT = '@%Y-%m-%dT%H:%M:%SZ'
 
 def new_cluster() -> cluster.Cluster:
     """A directory splits only in a pool of eight or more targets."""
-    return cluster.Cluster(engines=3, targets=3, disk='1GiB')
+    return cluster.BareCluster(engines=3, targets=3, disk='1GiB')
 
 
 def create(c: cluster.Cluster, label: str, *more: str) -> None:

@@ -10,6 +10,8 @@ build = pathlib.Path(os.environ.get('BUILD', top / 'build')).absolute()
 bindir = build / 'bin'
 URING_SWITCH = '/sys/module/fuse/parameters/enable_uring'
 CRASHES = {-signal.SIGSEGV, -signal.SIGBUS, -signal.SIGABRT, -signal.SIGFPE, -signal.SIGILL}
+INSECURE = 'insecure'  # no certificates, and so no fabric_security either
+NO_SHARED_MEMORY = {'DAOS_LOCAL_SHM': '0'}
 shared_clusters = {}
 
 
@@ -174,22 +176,27 @@ class Result:
 
 class Cluster:
     """A system of `engines` servers with one engine each, which serves clients over each of `providers`, all on lo.
-    `fabric` is its fabric_security; CLUSTER_FABRIC sets it for any test."""
 
-    def __init__(self, engines=1, targets=2, disk='1GiB', secure=False, ram=None, providers=('ofi+tcp',), fabric=None, helpers=0):
+    It is like an installed system in all but its network and its hand-written configuration. `security` is its fabric_security, or
+    INSECURE. Clients reach a single engine through shared memory, as on one host. Several engines stand for several hosts, and use TCP."""
+
+    def __init__(self, engines=1, targets=2, disk='1GiB', ram=None, providers=('ofi+tcp',), security='signed', helpers=0):
+        assert security in (INSECURE, 'none', 'signed', 'encrypted'), security
         end_shared()
-        self.fabric = fabric or os.environ.get('CLUSTER_FABRIC')
-        secure = secure or bool(self.fabric)
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix='daos-test-'))
-        self.engines, self.targets, self.disk, self.secure, self.ram = engines, targets, disk, secure, ram
+        self.engines, self.targets, self.disk, self.security, self.ram = engines, targets, disk, security, ram
         self.providers, self.helpers = providers, helpers
         self.procs, self.mounts = {}, []
-        self.env = {**os.environ, 'DFUSE_UNSAVED_DIR': str(self.dir),
+        self.env = {**os.environ, **self.variables(), 'DFUSE_UNSAVED_DIR': str(self.dir),
                     'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
                     'D_LOG_FILE': str(self.dir / 'client.log'), 'XDG_CACHE_HOME': str(self.dir / 'cache')}
-        if secure:
+        if security != INSECURE:
             self.make_certificates()
         self.configure()
+
+    def variables(self):
+        """What all programs of the system get, and those of users do not have."""
+        return {'DAOS_CHECK_INVARIANTS': '1'} | (NO_SHARED_MEMORY if self.engines > 1 else {})
 
     # ---- configuration ----
 
@@ -197,7 +204,7 @@ class Cluster:
         self.run('daos_server', 'cert', 'generate', '-d', self.dir / 'certs', check=True)
 
     def transport(self, role, certs=None):
-        if not self.secure:
+        if self.security == INSECURE:
             return 'transport_config: {allow_insecure: true}'
         c = certs or self.dir / 'certs'
         return f'transport_config: {{ca_cert: {c}/daosCA.crt, cert: {c}/{role}.crt, key: {c}/{role}.key}}'
@@ -226,7 +233,7 @@ class Cluster:
         d = self.dir
         ram = f', scm_size: {self.ram}' if self.ram else ''
         ports = ','.join(str(31416 + 100 * (i + self.engines * k)) for k in range(len(self.providers)))
-        fabric = f'fabric_security: {self.fabric}\nfabric_key: {d}/certs/fabric.key\n' if self.fabric else ''
+        fabric = '' if self.security in (INSECURE, 'none') else f'fabric_security: {self.security}\nfabric_key: {d}/certs/fabric.key\n'
         return f'''name: daos_server
 {fabric}mgmt_svc_replicas: ["localhost:10001"]
 port: {10001 + i}
@@ -397,6 +404,13 @@ engines:
     def daos(self, *args, **kw):
         return self.run('daos', *args, **kw)
 
+    def post(self, method, request=None, role='admin', address='127.0.0.1'):
+        """Calls a method of the management API with the certificate of a role, and returns the reply, which may be a refusal."""
+        certs = self.dir / 'certs'
+        return self.run('curl', '-s', '--noproxy', '*', '--cacert', certs / 'daosCA.crt', '--cert', certs / f'{role}.crt',
+                        '--key', certs / f'{role}.key', '--resolve', f'server:10001:{address}',
+                        f'https://server:10001/v1/{method}', '--data-binary', '@-', input=json.dumps(request or {}), check=True).json
+
     def repeat_while(self, refusal, program, *args, limit=60, check=True, **kw):
         """Repeats a changing command only while it gives this refusal. Use it where no query shows when the refusal ends."""
         def attempt():
@@ -448,6 +462,16 @@ engines:
         def handles():
             return self.daos('-j', 'cont', 'query', pool, cont, check=True, env=env).json['response']['num_handles']
         wait_until(f'nobody has {cont} open', lambda: handles() == 1)
+
+
+class BareCluster(Cluster):
+    """A system as an administrator may write it by hand: no authentication, and no variables of tests."""
+
+    def __init__(self, security=INSECURE, **options):
+        super().__init__(security=security, **options)
+
+    def variables(self):
+        return {}
 
 
 class IdleClients:

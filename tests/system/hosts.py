@@ -12,7 +12,7 @@ class Hosts(Cluster):
     """Servers with addresses from 10.0.0.1, and clients with 10.0.0.100, all on interfaces called eth0. The first @replicas
     have the system database."""
 
-    def __init__(self, replicas=3, nr=3, disk='1GiB', fabric=None):
+    def __init__(self, replicas=3, nr=3, disk='1GiB', security='signed'):
         end_shared()  # it may have the same network
         self.replicas, self.nr = replicas, nr
         sh('mount -t tmpfs none /run')
@@ -25,7 +25,7 @@ class Hosts(Cluster):
             sh(f'ip link set port{i} master eth0 up')
             for cmd in (f'addr add 10.0.0.{i + 1}/24 dev eth0', 'link set eth0 up', 'link set lo up'):
                 sh(f'ip -n host{i} {cmd}')
-        super().__init__(engines=nr, targets=1, disk=disk, secure=True, fabric=fabric)
+        super().__init__(engines=nr, targets=1, disk=disk, security=security)
 
     def configure(self):
         self.hosts = ', '.join(f'"10.0.0.{i + 1}"' for i in range(self.nr))

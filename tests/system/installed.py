@@ -25,9 +25,12 @@ class Installed(Hosts):
 
     def __init__(self, hosts=3, spares=0, disks=1, disk='1GiB', targets=2):
         self.booted = {}
-        super().__init__(nr=hosts + spares, disk=disk, fabric='signed')
+        super().__init__(nr=hosts + spares, disk=disk)
         self.engines, self.disks, self.targets = hosts, disks, targets
-        self.env['DAOS_CHECK_INVARIANTS'] = '1'
+
+    def variables(self):
+        """The network namespaces decide who shares memory."""
+        return {'DAOS_CHECK_INVARIANTS': '1'}
 
     def address_of(self, i):
         return f'10.0.0.{i + 1}'

@@ -161,7 +161,7 @@ def test_a_mounted_image_is_not_formatted():
     ('engine0}', 'dmg.yml}', 'not a directory'),
 ])
 def test_config_check_refuses_files_that_do_not_fit(old, new, cause):
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         c.run('daos_server', 'cert', 'generate', '-d', c.dir / 'other', check=True)
         c.run('daos_server', 'config', 'check', '-o', c.server_yml(0), check=True)
         c.server_yml(0).write_text(c.server_config(0).replace(old, new))
@@ -170,7 +170,7 @@ def test_config_check_refuses_files_that_do_not_fit(old, new, cause):
 
 @pytest.mark.skipif('4294967295' not in open('/proc/self/uid_map').read(), reason='needs root, to give a file to another user')
 def test_a_renewed_key_keeps_its_owner():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         key = c.dir / 'certs/agent.key'
         before = key.read_bytes()
         os.chown(key, 1, 2)

@@ -3,7 +3,7 @@
 import base64, os, pathlib, re, signal
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import INSECURE, Cluster, wait_until
 
 
 def has(text, *patterns):
@@ -78,7 +78,7 @@ def test_cli_4_pools_and_space_of_devices():
 
 
 def test_cli_5_format_insecure():
-    with Cluster() as c:
+    with Cluster(security=INSECURE) as c:
         c.start_server()
         c.start_agent()
         has(c.dmg('-i', 'storage', 'format', check=True).out, r'CREATED')
@@ -450,7 +450,7 @@ def test_lines_are_completed():
 
 @pytest.mark.quick
 def test_certificates_all_the_way():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         c.up()
         c.pool()
         c.cont()

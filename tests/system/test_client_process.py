@@ -65,9 +65,9 @@ def test_a_stalled_engine_writes_into_no_returned_buffer(oclass):
 
 
 def test_a_program_that_is_stopped_in_a_large_read_gets_all_bytes(monkeypatch):
-    """The engine gives the transfer up, and the program continues only then."""
+    """The engine gives the transfer up, and the program continues only then. Only unsigned transfers are single frames of TCP."""
     monkeypatch.setenv('CLUSTER_LOG', 'WARN')
-    with Cluster(engines=2, targets=1) as c:
+    with Cluster(engines=2, targets=1, security='none') as c:
         start(c)
         client = c.start('client', c.dir / 'client', 'pause', env=OVER_TCP)
         try:

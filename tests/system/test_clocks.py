@@ -7,6 +7,7 @@ from defects import write_synced
 from installed import Installed
 from test_check import write_database
 from test_history import synced_second, utc
+from test_outage import begin_call, ready
 from test_s3 import Gateway, code
 from wrong_clock import DAY, WrongClocks
 
@@ -77,7 +78,7 @@ def test_a_wrong_host_is_outvoted_and_named():
 
 
 def test_a_wrong_client_is_served_and_named():
-    with Local(targets=1, fabric='signed') as c:
+    with Local(targets=1) as c:
         c.up().pool('tank', '100MB')
         c.stop('agent')
         c.set_clock('agent', -3 * DAY)
@@ -119,6 +120,22 @@ def test_the_only_host_boots_with_a_wrong_clock(ahead_s):
         assert report_at(mnt, before) == b'before'
         assert_true_times(c, mnt)
         assert_true_times(c, c.mount(name='cached'))
+
+
+def test_writes_outlast_an_outage_that_ends_their_ticket():
+    """The servers return three days later. Until then, the agent gives the waiting mount the ticket that it has cached."""
+    with Local(targets=1) as c:
+        c.up().pool('tank', '200MB')
+        c.cont()
+        with ready(c.mount(), 'fd = os.open("file", os.O_WRONLY | os.O_CREAT); os.fsync(fd)',
+                   'os.write(fd, b"buffered"); os.fsync(fd)') as writer:
+            c.stop('server0')
+            begin_call(writer)
+            wait_until('the agent answers from its cache', lambda: 'the last known addresses' in c.console('agent'))
+            c.set_clock('server0', 3 * DAY)
+            c.start_server()
+            assert writer.wait(120) == 0
+        assert (c.mount(name='other') / 'file').read_bytes() == b'buffered'
 
 
 def test_no_client_adds_to_a_lead():

@@ -108,7 +108,7 @@ def test_output_that_is_lost_is_a_failure(program, words):
 
 
 def test_cert_generate_replaces_no_file_unasked():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         for kept in (c.dir / 'certs').iterdir():
             folder = c.dir / f'only-{kept.name}'
             folder.mkdir()
@@ -130,7 +130,7 @@ def test_cert_generate_replaces_no_file_unasked():
     ('- targets', '\t- targets', 'tabs are not allowed'),
 ])
 def test_config_check_refuses_what_cannot_work(old, new, cause):
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         (c.dir / 'certs/admin.key').unlink()
         c.server_yml(0).write_text(c.server_config(0).replace(old, new.format(dir=c.dir)))
         fails(c.run('daos_server', 'config', 'check', '-o', c.server_yml(0)), cause)

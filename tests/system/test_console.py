@@ -4,7 +4,7 @@ SHOTS=dir only takes pictures for the documentation. REVIEW=dir saves a picture 
 import http.client, json, os, pathlib, ssl, subprocess, time, urllib.parse
 
 import pytest
-from cluster import Cluster, daemon_of, wait_until
+from cluster import INSECURE, Cluster, daemon_of, wait_until
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
 modules = pathlib.Path(os.environ.get('BUILD', top / 'build')).resolve() / 'console-modules'
@@ -30,7 +30,7 @@ class Visitor:
     def __init__(self, c, cert=None):
         self.cookie = ''
         self.tls = None
-        if not c.secure:
+        if c.security == INSECURE:
             return
         self.tls = ssl.create_default_context(cafile=str(c.dir / 'certs/daosCA.crt'))
         self.tls.check_hostname = False  # certificates name a role
@@ -84,12 +84,12 @@ def pages_in_a_browser():
         c.umount(c.mounts[0])
         wait_until('dfuse has ended', lambda: not os.path.exists(f'/proc/{pid}/fd/0'))
 
-    with ConsoleCluster(secure=True).up() as c:
+    with ConsoleCluster().up() as c:
         browse(c, 'use', mount=lambda pool, cont: c.mount(pool, cont, '--disable-caching'), umount=umount)
 
 
 def pictures():
-    with ConsoleCluster(engines=4, targets=1, disk='2GiB', secure=True).up() as c:
+    with ConsoleCluster(engines=4, targets=1, disk='2GiB').up() as c:
         c.pool('tank', '3200MB', '--properties=rd_fac:1', '--user=ann')
         c.pool('scratch', '600MB', '--properties=rd_fac:0')
         c.dmg('pool', 'update-acl', 'tank', '-e', 'A::root@:rw', check=True)
@@ -139,7 +139,7 @@ def test_operating_in_a_browser():
                 (nr != '0' or pool['state'] == 'Ready')
         wait_until(f'{nr} targets are disabled', has_come, 240)
 
-    with ConsoleCluster(engines=3, targets=1, secure=True).up() as c:
+    with ConsoleCluster(engines=3, targets=1).up() as c:
         create_many_files(c)
         browse(c, 'operate', disabled=wait_disabled)
 
@@ -153,7 +153,7 @@ def test_space_counts_only_targets_in_service():
         [pool] = ann.ask('GET', '/api/pools')[1]['pools']
         sample = ann.ask('GET', '/api/metrics')[1]['samples'][-1]['pools'][pool['uuid']]
         return sample.get('data_used') == pool['usage'][1]['size'] - pool['usage'][1]['free']
-    with ConsoleCluster(engines=2, targets=2, secure=True).up() as c:
+    with ConsoleCluster(engines=2, targets=2).up() as c:
         ann = Visitor(c)
         ann.login(user='ann', password=PASSWORD)
         c.pool('tank', '400MB', '--properties=rd_fac:1')
@@ -171,7 +171,7 @@ def test_space_counts_only_targets_in_service():
 
 @needs_browser
 def test_growing_and_shrinking_in_a_browser():
-    with ConsoleCluster(engines=2, targets=1, secure=True).up() as c:
+    with ConsoleCluster(engines=2, targets=1).up() as c:
         c.pool('small', '100MB', '--ranks=0', '--user=ann')
         browse(c, 'reshape')
         assert len(c.dmg('-j', 'system', 'query', check=True).json['response']['members']) == 1
@@ -233,7 +233,7 @@ def test_folders_uploads_and_history():
 
 
 def test_who_may_log_in():
-    with ConsoleCluster(secure=True).up() as c:
+    with ConsoleCluster().up() as c:
         v = Visitor(c)
         assert v.ask('GET', '/')[0] == 200 and v.headers['X-Content-Type-Options'] == 'nosniff'
         assert "default-src 'none'" in v.headers['Content-Security-Policy'] and "script-src 'self'" in v.headers['Content-Security-Policy']
@@ -265,7 +265,7 @@ def test_who_may_log_in():
 
 
 def test_a_revoked_key_ends_only_its_own_session():
-    with ConsoleCluster(fabric='signed', targets=1).up() as c:
+    with ConsoleCluster(targets=1).up() as c:
         c.pool()
         c.dmg('pool', 'update-acl', 'tank', '-e', 'A::ann@:r', check=True)
         c.run('cp', '-r', c.dir / 'certs', c.dir / 'laptop', check=True)
@@ -281,11 +281,11 @@ def test_a_revoked_key_ends_only_its_own_session():
 
 
 def test_what_it_needs():
-    with ConsoleCluster().up() as c:
+    with ConsoleCluster(security=INSECURE).up() as c:
         v = Visitor(c)
         assert v.login(user='ann', password=PASSWORD)[0] == 200 and 'Secure' not in v.headers['Set-Cookie']
         assert v.ask('GET', '/api/pools') == (200, {'pools': []})
-    with ConsoleCluster(secure=True) as c:
+    with ConsoleCluster() as c:
         (c.dir / 'certs/agent.key').rename(c.dir / 'certs/hidden.key')
         c.start_server()
         wait_until('it says what is missing', lambda: 'the web console is not running' in c.console('server0'))
@@ -301,7 +301,7 @@ def test_what_it_needs():
 
 @pytest.mark.quick
 def test_users_and_their_rights():
-    with ConsoleCluster(secure=True).up() as c:
+    with ConsoleCluster().up() as c:
         ann, bob = Visitor(c), Visitor(c)
         assert ann.login(user='ann', password=PASSWORD)[0] == 200 and bob.login(user='bob', password=PASSWORD)[0] == 200
         for label in ('tank', 'hers'):

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Nothing is destroyed on the word of a record (docs/internals/deletions.md): pools, containers, ranks and disks."""
-import contextlib, json, os, signal, struct, subprocess, urllib.request
+import contextlib, json, os, signal, struct, subprocess
 from cluster import Cluster, wait_until
 from installed import Installed
 from test_check import DISCARD, INTERACT, ON_MS, check_pools, crc32c, edited
@@ -14,15 +14,7 @@ def stored(c):
 
 
 def pools_on_disks(c):
-    return {p['uuid'] for p in call(c, 'host/storage-pools')['response']['pools']}
-
-
-def call(c, method, **request):
-    sent = urllib.request.Request(f'http://localhost:10001/v1/{method}', json.dumps(request).encode(), {'Content-Type': 'application/json'})
-    try:
-        return json.load(urllib.request.build_opener(urllib.request.ProxyHandler({})).open(sent))
-    except urllib.error.HTTPError as refusal:
-        return json.load(refusal)
+    return {p['uuid'] for p in c.post('host/storage-pools')['response']['pools']}
 
 
 def pool_with_data(c, label, *more):
@@ -83,7 +75,7 @@ def test_the_shards_decide_what_becomes_of_an_unfinished_creation():
         assert has_data(c, 'used')
         wait_until('an event names the kept shards', lambda: 'containers of pool dropped' in c.dmg('system', 'events').out)
 
-        too_large = call(c, 'pool/create', label='again', uuid=dropped, total_bytes=1 << 40)
+        too_large = c.post('pool/create', {'label': 'again', 'uuid': dropped, 'total_bytes': 1 << 40})
         assert 'have shards of a pool' in too_large['error'], too_large
         c.dmg('check', 'enable', check=True)
         assert set(check_pools(c)) == {(ON_MS, dropped)}
@@ -247,7 +239,7 @@ def test_an_old_mark_of_unfinished_shards_erases_no_container():
             c.dmg('system', 'stop', check=True)
             mark_as_unfinished(c.dir / 'disk0', pool)
             c.dmg('system', 'start', check=True)
-            [engine] = call(c, 'host/pool-parts')['response']['engines']
+            [engine] = c.post('host/pool-parts', role='server')['response']['engines']
             assert engine['pools'][pool]['targets'] == (pool == used), engine
         assert has_data(c, 'used')
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands and clients go on when the management service changes its leader, and a resent command takes effect once."""
-import glob, json, uuid
+import glob, uuid
 from cluster import stopped, wait_until
 from installed import Installed
 
@@ -12,10 +12,7 @@ class Electing(Installed):
     def call(self, method, request):
         """Asks the leader, as an administrator."""
         def attempt():
-            certs = self.dir / 'certs'
-            reply = self.run('curl', '-s', '--noproxy', '*', '--cacert', certs / 'daosCA.crt', '--cert', certs / 'admin.crt',
-                             '--key', certs / 'admin.key', '--resolve', f'server:10001:{self.address_of(self.leader())}',
-                             f'https://server:10001/v1/{method}', '-d', json.dumps(request), check=True).json
+            reply = self.post(method, request, address=self.address_of(self.leader()))
             return (reply['status'] == 0 or 'leader' not in (reply['response'] or ())) and reply
         return wait_until(f'a leader answers {method}', attempt)
 

@@ -68,19 +68,19 @@ def test_port_in_use():
 
 
 def test_certificate_missing():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         (c.dir / 'certs/server.crt').unlink()
         server_refuses(c, 'server.crt', 'cert generate')
 
 
 def test_key_open_to_others():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         (c.dir / 'certs/server.key').chmod(0o644)
         server_refuses(c, 'server.key', 'chmod')
 
 
 def test_certificate_of_another_ca():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         c.start_server()
         c.run('daos_server', 'cert', 'generate', '-d', c.dir / 'other', check=True)
         for f in ('admin.crt', 'admin.key'):
@@ -90,7 +90,7 @@ def test_certificate_of_another_ca():
 
 
 def test_certificate_of_the_wrong_role():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         c.start_server()
         yml = c.dir / 'dmg.yml'
         yml.write_text(yml.read_text().replace('admin', 'agent'))
@@ -98,7 +98,7 @@ def test_certificate_of_the_wrong_role():
 
 
 def test_insecure_client_of_a_secure_server():
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         c.start_server()
         refuses(c.dmg('-i', 'system', 'query'), 'HTTPS')
 
@@ -323,7 +323,7 @@ def test_removed_agent_socket():
 
 def test_expired_certificates():
     """They are called expired, by whoever meets one; renewed ones of the same authority work beside old ones."""
-    with Cluster(secure=True) as c:
+    with Cluster() as c:
         certs = c.dir / 'certs'
 
         def expire(role):

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A system is known by its UUID, and a host by its storage. Neither an empty host nor an address stands for them."""
-import json, os, re, shutil, signal, socket
+import os, re, shutil, signal, socket
 import pytest
 from cluster import Cluster, wait_until
 from hosts import sh
 from installed import Installed
 from life_cycle import wait_redundant
-from test_membership import SWIM, members, post
+from test_membership import SWIM, members
 
 
 class Renumbered(Installed):
@@ -194,7 +194,7 @@ def test_an_emptied_first_host_returns_to_its_system():
 def test_two_systems_do_not_mix():
     with Cluster(engines=2, targets=1, disk='256MiB') as c:
         c.up().pool('tank', '200MB')
-        refused = post('host/stop-ranks', {'sys_uuid': '00000000-0000-4000-8000-000000000000'})
+        refused = c.post('host/stop-ranks', {'sys_uuid': '00000000-0000-4000-8000-000000000000'}, 'server')
         assert 'belongs to another system' in refused['error'] and c.joined() == 2
         copy = c.dir / 'engine1/daos_system.copy.json'
         wait_until('the other host has a copy', lambda: copy.exists() and 'tank' in copy.read_text())
@@ -212,13 +212,11 @@ def test_two_systems_do_not_mix():
 def test_an_engine_that_misses_a_group_map_catches_up():
     def has_map():
         """An engine refuses to probe with an older map than the given one."""
-        reply = c.run(*probe, json.dumps({'rank': 1, 'incarnation': incarnation, 'to': 1, 'map_version': version}), check=True)
-        return reply.json['status'] == 0
+        reply = c.post('host/probe', {'rank': 1, 'incarnation': incarnation, 'to': 1, 'map_version': version}, 'server', '10.0.0.2')
+        return reply['status'] == 0
     with Installed(disk='300MiB', targets=1) as c:
         c.env.update(DAOS_LOCAL_SHM='0', SWIM_SUSPECT_TIMEOUT='600000')
-        incarnation, certs = members(c.up())[1]['incarnation'], c.dir / 'certs'
-        probe = ('curl', '-s', '--noproxy', '*', '--cacert', certs / 'daosCA.crt', '--cert', certs / 'server.crt', '--key',
-                 certs / 'server.key', '--resolve', 'server:10001:10.0.0.2', 'https://server:10001/v1/host/probe', '-d')
+        incarnation = members(c.up())[1]['incarnation']
         version = max(map(int, re.findall(r'"map_version": ?(\d+)', c.db(0).read_text())))
         wait_until('the engine has the present map', has_map)
         version += 1
@@ -243,7 +241,7 @@ def test_a_host_serves_on_the_address_that_lasts():
 
 
 def test_the_group_of_a_server_may_write_its_keys():
-    with Cluster(targets=1, disk='256MiB', secure=True) as c:
+    with Cluster(targets=1, disk='256MiB') as c:
         for key in (c.dir / 'certs').glob('*.key'):
             key.chmod(0o660)
         c.up()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Imports that fail half-way, or that meet what an earlier life of the host has left."""
 import pathlib, subprocess
-from cluster import Cluster, wait_until
+from cluster import INSECURE, Cluster, wait_until
 from test_disk_contents import Host, disks, loop, signatures, tool  # noqa: F401
 from test_disk_faults import bad_disk  # noqa: F401
 from test_import import Moving
@@ -27,7 +27,7 @@ def test_an_import_that_could_not_write_its_configuration_is_repeated():
 
 
 def test_an_import_does_not_open_an_unprotected_local_system_to_the_network():
-    with Cluster(targets=1, disk='256MiB') as old, Moving(1) as c:
+    with Cluster(targets=1, disk='256MiB', security=INSECURE) as old, Moving(1) as c:
         old.up().pool(size='100MB')
         assert 'fabric_security' not in old.server_yml(0).read_text()
         old.down()

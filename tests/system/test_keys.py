@@ -400,7 +400,7 @@ def test_the_key_that_removes_its_own_host_is_spared():
 
 
 def test_shared_certificates_are_reported():
-    with Cluster(engines=2, targets=1, disk='256MiB', secure=True, fabric='signed') as c:
+    with Cluster(engines=2, targets=1, disk='256MiB') as c:
         assert 'still work' in c.up().dmg('system', 'remove', '--rank-hosts=localhost:10002', check=True).out
         c.dmg(*advised(problems(c)['keys_not_revoked']['advice'][0]), check=True)
         assert not problems(c)

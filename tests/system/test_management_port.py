@@ -4,7 +4,7 @@ import contextlib, http.client, json, os, pathlib, resource, socket, ssl, time
 
 import pytest
 from certificates import reissue
-from cluster import Cluster, wait_until
+from cluster import INSECURE, Cluster, wait_until
 
 PORT, CONSOLE_PORT, METRICS_PORT = 10001, 8443, 9191
 PASSWORD = 'correct horse'
@@ -55,7 +55,7 @@ def connections(port, nr, source='127.0.0.1'):
 
 
 def test_5000_agents_are_connected_at_once():
-    with Cluster() as c:
+    with Cluster(security=INSECURE) as c:
         c.up()
         with connections(PORT, 5000) as agents:
             for s in agents:
@@ -66,7 +66,7 @@ def test_5000_agents_are_connected_at_once():
 
 
 def test_a_certificate_expires_on_an_open_connection():
-    with Cluster(secure=True, targets=1) as c:
+    with Cluster(targets=1) as c:
         c.start_server()
         end = time.time() + 15
         reissue(c, c.dir / 'certs/admin.key', c.dir / 'certs', end)
@@ -81,7 +81,7 @@ def test_a_certificate_expires_on_an_open_connection():
 class TestWithCertificates:
     @pytest.fixture(scope='class')
     def c(self):
-        with PortCluster(secure=True, targets=1) as c:
+        with PortCluster(targets=1) as c:
             c.start_server()
             for user in ('ann', 'bob'):
                 c.dmg('console', 'user', 'add', user, input=PASSWORD + '\n', check=True)

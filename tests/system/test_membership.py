@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts with a faulty network, and hosts that exist twice, are kept out of the system, and do not harm the others."""
-import json, shutil, signal, urllib.error, urllib.request
+import shutil, signal
 from cluster import Cluster, wait_until
 from hosts import Hosts, sh
 
@@ -18,14 +18,6 @@ def events(c, id):
 def disabled_ranks(c):
     r = c.dmg('-j', 'pool', 'query', 'tank')
     return r.json['response']['disabled_ranks'] if r.rc == 0 else None
-
-
-def post(method, request):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    try:
-        return json.load(opener.open(f'http://localhost:10001/v1/{method}', json.dumps(request).encode()))
-    except urllib.error.HTTPError as reply:
-        return json.load(reply)
 
 
 class Network(Hosts):
@@ -116,8 +108,8 @@ def test_one_report_against_a_healthy_rank_is_not_believed():
     """The test itself reports, as the server of a rank with a faulty network would."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
-        assert post('host/probe', {'to': 'x'})['status'] == -1003  # DER_INVAL
-        assert post('system/dead', {'rank': 1, 'by': 2})['status'] == -1013  # DER_AGAIN
+        assert c.post('host/probe', {'to': 'x'}, 'server')['status'] == -1003  # DER_INVAL
+        assert c.post('system/dead', {'rank': 1, 'by': 2}, 'server')['status'] == -1013  # DER_AGAIN
         assert c.joined() == 3
 
 

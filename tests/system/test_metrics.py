@@ -115,6 +115,13 @@ def test_text_for_prometheus():
         assert c.run('curl', '-s', '-o', '/dev/null', '-w', '%{http_code}', '-d', 'x', f'http://localhost:{PORT}/metrics').out == '405'
 
 
+def test_a_management_port_without_tls_is_not_taken_for_metrics():
+    with Measured(security=cluster.INSECURE) as c:
+        c.start_server()
+        r = c.dmg('telemetry', 'metrics', 'list', '-p', '10001')
+        assert r.rc != 0 and 'not the telemetry_port' in r.err, r
+
+
 @pytest.mark.quick
 def test_commands():
     with Measured() as c:
@@ -151,7 +158,7 @@ def test_commands():
         assert sets[0]['metrics'][0]['buckets'][-1]['upper_bound'] == '+Inf'
         text = c.dmg('telemetry', 'metrics', 'query', '-m', 'daos_server_leads', check=True).out
         assert '- Metric Set: daos_server_leads (Type: Gauge)' in text and re.search(r'Gauge +N/A +1', text), text
-        for args, why in ((('query', '-m', 'nosuch'), "no metric set 'nosuch'"), (('list', '-p', '10001'), 'not the telemetry_port'),
+        for args, why in ((('query', '-m', 'nosuch'), "no metric set 'nosuch'"), (('list', '-p', '10001'), 'pass that port with --port'),
                           (('list', '-p', '9999'), 'telemetry_port'), (('list', '-p', '0'), 'not a valid port')):
             r = c.dmg('telemetry', 'metrics', *args)
             assert r.rc != 0 and why in r.err, (args, r)

@@ -5,7 +5,6 @@ import pytest
 from cluster import Cluster, wait_until
 
 PASS = re.compile(rb'\x3a\x38.{56}(?=(\xa0\x06\x01)?\Z)', re.S)  # field 7 of the agent's answer, which only `cached` follows
-NO_LINKS = {'DAOS_LOCAL_SHM': '0'}
 
 
 class OtherAgent:
@@ -56,7 +55,7 @@ def ending_at(c, end_s):
 
 @pytest.mark.quick
 def test_programs_without_a_valid_pass_are_refused():
-    with Cluster(fabric='signed') as c:
+    with Cluster() as c:
         c.up()
         c.pool()
         with OtherAgent(c, ending_at(c, int(time.time()) + 3600)) as env:
@@ -72,7 +71,7 @@ def test_programs_without_a_valid_pass_are_refused():
 
 
 def test_a_rotation_ends_the_former_secret():
-    with Cluster(fabric='signed', targets=1) as c:
+    with Cluster(targets=1) as c:
         c.up().pool()
         with OtherAgent(c, ending_at(c, int(time.time()) + 3600)) as env:
             c.daos('pool', 'query', 'tank', env=env, check=True)
@@ -101,8 +100,7 @@ def packets_while(action):
 def test_files_cross_the_network_encrypted_and_survive_a_crash():
     text = b'nobody is to read this line\n'
     for fabric in ('signed', 'encrypted'):
-        with Cluster(engines=2, targets=1, fabric=fabric) as c:
-            c.env.update(NO_LINKS)
+        with Cluster(engines=2, targets=1, security=fabric) as c:
             c.up()
             c.pool()
             c.cont()
@@ -119,7 +117,7 @@ def test_files_cross_the_network_encrypted_and_survive_a_crash():
 
 
 def test_a_wrong_configuration_is_named():
-    with Cluster(fabric='signed') as c:
+    with Cluster() as c:
         good, key = c.server_yml(0).read_text(), c.dir / 'certs/fabric.key'
 
         def refusal(config=good):

@@ -3,7 +3,6 @@
 import contextlib, os, signal, socket
 import pytest
 from cluster import Cluster, stopped, store, wait_until
-from test_membership import post
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
@@ -175,7 +174,7 @@ def test_a_removal_drains_a_rank_whose_return_nobody_has_reported():
             c.daos('kv', 'put', 'tank', 'keys', key, key, check=True)
         c.dmg('system', 'set-prop', 'self_heal:pool_rebuild', check=True)
         with stopped(c.engine_pid(1)):
-            assert post('system/dead', {'rank': 1, 'by': 0})['status'] == 0
+            assert c.post('system/dead', {'rank': 1, 'by': 0}, 'server')['status'] == 0
         assert 'found dead' in c.dmg('system', 'query', '-v').out
         c.dmg('system', 'remove', '--ranks=1', check=True, timeout=120)
         assert list(states(c)) == [0]

@@ -5,7 +5,7 @@ import pytest
 from cluster import Cluster, build, wait_until
 from installed import Installed
 from test_clients import FORKS, compile
-from test_membership import members, post
+from test_membership import members
 from test_status import wait_healthy, wait_named
 
 
@@ -62,7 +62,7 @@ def test_a_new_system_has_no_pools():
         for verb in 'stop', 'erase':
             c.dmg('system', verb, check=True)
         assert_empty()
-        post('clock', {'sys_uuid': str(uuid.uuid4())})  # as from a member, after this host has lost its files and disks
+        c.post('clock', {'sys_uuid': str(uuid.uuid4())}, 'server')  # as from a member, after this host has lost its files and disks
         assert 'does not know the pools' in c.dmg('pool', 'list').err
 
 
@@ -94,10 +94,10 @@ def test_copies_of_the_database():
         database = c.dir / 'engine0/daos_system.json'
         old = json.loads(database.read_text())['db']
         assert 'warning' not in c.pool('tank', '100MB')
-        assert post('host/db-copy', {'db': old})['status'] == 0  # a request that was overtaken
+        assert c.post('host/db-copy', {'db': old}, 'server')['status'] == 0  # a request that was overtaken
         assert [pool['label'] for pool in description_of(c.dir / 'disk0')['db']['pools']] == ['tank']
 
-        assert post('system/set-attr', {'attributes': {'large': base64.b64encode(os.urandom(1 << 20)).decode()}})['status'] == 0
+        assert c.post('system/set-attr', {'attributes': {'large': base64.b64encode(os.urandom(1 << 20)).decode()}})['status'] == 0
         wait_named(c, 'description_outdated', 'do not fit')
         c.dmg('system', 'del-attr', 'large', check=True)
         wait_healthy(c)
@@ -108,7 +108,7 @@ def test_copies_of_the_database():
         for command in ('pool', 'list'), ('pool', 'query', 'tank'):
             refused = c.dmg('-l', 'localhost:10001', *command)
             assert refused.rc == 1 and 'does not know the pools' in refused.err, refused
-        assert 'does not know the pools' in post('attach-info', {})['error']
+        assert 'does not know the pools' in c.post('attach-info', role='agent')['error']
 
 
 def test_an_abandoned_replacement_binds_nobody():

@@ -80,7 +80,7 @@ def upgrade_under_load(c, new_client=new_client_writes):
 def test_one_by_one():
     if 'OLD' not in os.environ:
         pytest.skip('without OLD, test_with_all_features covers this')
-    with Releases(disk='2GiB') as c:
+    with Releases(disk='2GiB', security='none') as c:
         c.up()
         c.pool('tank', '4800MB', '--properties=rd_fac:1')
         upgrade_under_load(c, new_client_reads)
@@ -90,8 +90,7 @@ def test_with_all_features_of_the_fabric():
     """Both releases authenticate each other over the network, whichever of them calls."""
     if 'OLD' not in os.environ:
         pytest.skip('needs the programs of an earlier release')
-    with Releases(disk='2GiB', fabric='encrypted') as c:
-        c.env['DAOS_LOCAL_SHM'] = '0'
+    with Releases(disk='2GiB', security='encrypted') as c:
         c.up()
         c.pool('tank', '4800MB', '--properties=rd_fac:1')
         upgrade_under_load(c)

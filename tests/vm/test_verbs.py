@@ -47,9 +47,9 @@ def expect_rdma(*kinds):
     assert sum(packets[kind] for kind in kinds) * PACKET_BYTES >= 1 << 20
 
 
-@pytest.mark.parametrize('security', ['signed', None])
+@pytest.mark.parametrize('security', ['signed', 'none'])
 def test_three_engines_replicate_and_rebuild(security):
-    with VerbsSystem(engines=3, fabric=security) as c:
+    with VerbsSystem(engines=3, security=security) as c:
         c.up()
         c.pool('tank', '750MB', '--properties=rd_fac:1')
         c.cont()
