@@ -328,3 +328,10 @@ crt_swim_status(struct crt *crt, d_rank_t rank)
 		return SWIM_ALIVE;
 	return status;
 }
+
+void
+crt_swim_ping_dead(struct crt *crt, d_rank_t rank)
+{
+	if (crt->swim != NULL && crt->swim->swim != NULL)
+		swim_ping_dead(crt->swim->swim, rank, plat_now_ns());
+}

@@ -26,3 +26,5 @@ void crt_swim_confirm_deaths(struct crt *crt);
 void crt_swim_disable(crt_context_t ctx);
 /** Of a member of the group; SWIM_ALIVE when nothing is known. In the thread that progresses the context. */
 enum swim_status crt_swim_status(struct crt *crt, d_rank_t rank);
+/** As swim_ping_dead(). In the thread that progresses the context. */
+void crt_swim_ping_dead(struct crt *crt, d_rank_t rank);

@@ -157,7 +157,8 @@ struct engine {
 	struct engine_watch *watch;   /**< of xstream 1 */
 	struct engine_stall          stall;
 	_Atomic bool                 is_set_up;
-	bool cut_off; /**< a ULT of xstream 1 asks whether we are a member, until the service has answered */
+	d_list_t                     deaths;       /**< of xstream 1: the members that SWIM has found dead */
+	bool                         is_reporting; /**< a ULT of xstream 1 reports them to the management service */
 };
 
 /* engine_device.c */

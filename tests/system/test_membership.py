@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts with a faulty network, and hosts that exist twice, are kept out of the system, and do not harm the others."""
-import shutil, signal
-from cluster import Cluster, wait_until
+import os, shutil, signal
+from cluster import Cluster, stopped, wait_until
 from hosts import Hosts, sh
 
 SWIM = {'SWIM_PROTOCOL_PERIOD_LEN': '500', 'SWIM_SUSPECT_TIMEOUT': '4000', 'SWIM_PING_TIMEOUT': '450'}
@@ -37,6 +37,11 @@ class Network(Hosts):
         """No other host can connect to one port of host i."""
         for other in set(range(self.nr)) - {i}:
             sh(f'ip -n host{other} rule {verb} to 10.0.0.{i + 1} ipproto tcp dport {31416 + 100 * i + tag} blackhole')
+
+    def cut_fabric(self, i, other, verb='add'):
+        """The engine of host i sends nothing to that of the other host. Their servers still reach each other."""
+        for kind, host in ('dport', other), ('sport', i):
+            sh(f'ip -n host{i} rule {verb} to 10.0.0.{other + 1} ipproto tcp {kind} {31416 + 100 * host}-{31418 + 100 * host} blackhole')
 
     def add_host(self, i):
         self.start_server(i)
@@ -96,8 +101,7 @@ def test_a_host_that_loses_the_fabric_gets_no_other_host_excluded():
         c.pool('tank', '900MB', '--properties=rd_fac:1')
         engines = [c.engine_pid(i) for i in (0, 1)]
         for i in 0, 1:
-            sh(f'ip -n host{i} rule add to 10.0.0.3 ipproto tcp dport 31616-31618 blackhole')
-            sh(f'ip -n host{i} rule add to 10.0.0.3 ipproto tcp sport {31416 + 100 * i}-{31418 + 100 * i} blackhole')
+            c.cut_fabric(i, 2)
         wait_until('the host is excluded', lambda: events(c, 'swim_rank_dead'), 300)
         wait_until('the pool excludes it', lambda: disabled_ranks(c) == [2], 300)
         assert [e['rank'] for e in events(c, 'swim_rank_dead')] == [2]
@@ -111,6 +115,58 @@ def test_one_report_against_a_healthy_rank_is_not_believed():
         assert c.post('host/probe', {'to': 'x'}, 'server')['status'] == -1003  # DER_INVAL
         assert c.post('system/dead', {'rank': 1, 'by': 2}, 'server')['status'] == -1013  # DER_AGAIN
         assert c.joined() == 3
+
+
+def test_a_death_during_an_outage_of_the_service_is_recorded_afterwards():
+    """Rank 0 stays out, because an engine that starts would report the death as new."""
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        c.env.update(SWIM)
+        c.up()
+        rank_of = {int(m['addr'][-1]) - 1: rank for rank, m in members(c).items()}
+        c.dmg('system', 'exclude', f'--ranks={rank_of[0]}', check=True)
+        c.stop('server0')
+        c.lose(2)
+        wait_until('the report has failed', lambda: f'SWIM marked rank {rank_of[2]} as dead' in c.console('server1'))
+        c.start_server(0)
+        wait_until('the death is recorded', lambda: events(c, 'swim_rank_dead'), 90)
+        assert [members(c)[rank_of[i]]['state'] for i in (1, 2)] == ['Joined', 'Excluded']
+
+
+def test_a_half_that_is_excluded_later_learns_of_it():
+    """The service has accepted the reports of both halves, because rank 0 was frozen when the fabric split."""
+    def is_marked(rank):
+        return 'found dead' in members(c)[rank]['info']
+    with Network(nr=2) as c:
+        c.env.update(SWIM)
+        assert [c.add_host(i).rc for i in range(2)] == [0, 0]
+        c.dmg('system', 'set-prop', 'self_heal:none', check=True)
+        first = c.engine_pid(0)
+        os.kill(first, signal.SIGSTOP)
+        try:
+            wait_until('rank 0 is found dead', lambda: is_marked(0))
+            c.cut_fabric(0, 1)
+        finally:
+            os.kill(first, signal.SIGCONT)
+        wait_until('rank 1 is found dead', lambda: is_marked(1))
+        c.dmg('system', 'set-prop', 'self_heal:exclude;pool_exclude;pool_rebuild', check=True)
+        c.dmg('system', 'self-heal', 'eval', check=True)
+        assert any('rank 1 does not answer, and is excluded' in e['msg'] for e in events(c, 'swim_rank_dead'))
+        wait_until('its engine exits', lambda: 'restarting it' in c.console('server1'))
+        c.cut_fabric(0, 1, verb='del')
+        c.let_in(1)
+        assert c.engine_pid(0) == first
+
+
+def test_a_silent_rank_counts_again_although_no_engine_reports_its_return():
+    """Engines of release 3 report deaths alone. Here the engines notice neither."""
+    with Cluster(engines=2, targets=1, disk='256MiB') as c:
+        c.env['SWIM_SUSPECT_TIMEOUT'] = '600000'
+        c.up().dmg('system', 'set-prop', 'self_heal:none', check=True)
+        rank = next(rank for rank, m in members(c).items() if m['addr'].endswith(':10002'))
+        with stopped(c.engine_pid(1)):
+            assert post('system/dead', {'rank': rank, 'by': 1 - rank})['status'] == 0
+            assert 'found dead' in members(c)[rank]['info']
+        wait_until('the mark has ended', lambda: members(c)[rank]['info'] == '', 30)
 
 
 def test_a_clone_is_refused_and_a_host_that_moved_is_not():

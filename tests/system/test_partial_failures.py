@@ -260,10 +260,12 @@ def test_an_unsigned_transfer_gives_way_to_a_detour():
             write_all()
 
 
-def test_the_excluded_half_returns_after_a_split():
+def test_the_excluded_half_returns_after_a_split(monkeypatch):
     """Each half sees half of the ranks, so neither takes itself for cut off. Only one reaches the management service."""
     def have_reported(hosts, ranks):
-        return all(f'SWIM marked rank {rank} as dead' in c.console(f'server{host}') for host in hosts for rank in ranks)
+        logs = [(c.dir / f'engine{host}.log').read_text() for host in hosts]
+        return all('could not be reported' in log and re.search(rf'rank {rank} \(incarnation \d+\) is dead', log)
+                   for log in logs for rank in ranks)
 
     def excluded():
         consoles = ''.join(c.console(f'server{host}') for host in HOSTS)
@@ -271,6 +273,7 @@ def test_the_excluded_half_returns_after_a_split():
 
     def members():
         return [member['state'] for member in c.dmg('-j', 'system', 'query', check=True).json['response']['members']]
+    monkeypatch.setenv('CLUSTER_LOG', 'WARN')
     with System(hosts=len(HOSTS)) as c:
         c.up()
         wait_until('three hosts have the database', lambda: len(c.dmg('-j', 'system', 'leader-query').json['response']['replicas']) == 3)

@@ -165,7 +165,7 @@ def test_a_dead_rank_that_stays_in_the_system_counts_again_when_it_answers():
 
 
 def test_a_removal_drains_a_rank_whose_return_nobody_has_reported():
-    """Engines of release 3 report deaths alone. Here the engines notice neither."""
+    """The engines notice nothing, and the removal may come before the leader's next ping."""
     with Cluster(engines=2, targets=1) as c:
         c.env['SWIM_SUSPECT_TIMEOUT'] = '600000'
         c.up().pool('tank', '300MB', '--properties=rd_fac:0,svc_rf:0')
@@ -175,7 +175,7 @@ def test_a_removal_drains_a_rank_whose_return_nobody_has_reported():
         c.dmg('system', 'set-prop', 'self_heal:pool_rebuild', check=True)
         with stopped(c.engine_pid(1)):
             assert c.post('system/dead', {'rank': 1, 'by': 0}, 'server')['status'] == 0
-        assert 'found dead' in c.dmg('system', 'query', '-v').out
+            assert 'found dead' in c.dmg('system', 'query', '-v').out
         c.dmg('system', 'remove', '--ranks=1', check=True, timeout=120)
         assert list(states(c)) == [0]
         assert [c.daos('kv', 'get', 'tank', 'keys', key, check=True).out.strip() for key in 'abcdefgh'] == list('abcdefgh')

@@ -107,6 +107,8 @@ void swim_member_foreach(const struct swim *swim, void (*fn)(void *arg, d_rank_t
 uint64_t swim_tick(struct swim *swim, uint64_t now);
 /** @msg came from @from. Whatever it holds is fine. */
 void     swim_recv(struct swim *swim, d_rank_t from, const struct swim_msg *msg, uint64_t now);
+/** Pings @rank if it is taken for dead, so that it can refute that. */
+void     swim_ping_dead(struct swim *swim, d_rank_t rank, uint64_t now);
 uint64_t swim_next(const struct swim *swim);
 uint64_t swim_incarnation(const struct swim *swim);
 /** Sum of the delays of its own that it made up for (4. above), ns. */

@@ -87,17 +87,21 @@ ring_probe(struct swim *s, uint64_t now)
 	}
 }
 
+void
+swim_ping_dead(struct swim *s, d_rank_t rank, uint64_t now)
+{
+	const struct member *m = swim_member_find(s, rank);
+
+	if (m != NULL && m->status == SWIM_DEAD)
+		swim_msg_send(s, SWIM_PING, rank, rank, ++s->seq, now);
+}
+
 /** Now and then: is one of the dead back? After a partition nobody would begin to talk otherwise. */
 static void
 dead_probe(struct swim *s, uint64_t now)
 {
-	struct member *m;
-
-	if (s->ops.random(s->arg) % DEAD_PROBE_PERIODS != 0)
-		return;
-	m = s->ring[s->ops.random(s->arg) % s->member_nr];
-	if (m->status == SWIM_DEAD)
-		swim_msg_send(s, SWIM_PING, m->rank, m->rank, ++s->seq, now);
+	if (s->ops.random(s->arg) % DEAD_PROBE_PERIODS == 0)
+		swim_ping_dead(s, s->ring[s->ops.random(s->arg) % s->member_nr]->rank, now);
 }
 
 static void

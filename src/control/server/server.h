@@ -89,7 +89,7 @@ struct server {
 	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
 	_Atomic uint32_t         agent_key_serial; /**< of the last agent key that this server has issued */
 	pthread_mutex_t         lock;
-	pthread_cond_t          changed;   /**< any engine's state, or quit */
+	pthread_cond_t          changed;   /**< any engine's state, the system database, or quit */
 	bool                    quit;
 	bool                     formats; /**< server_auto_format() runs when the server has started */
 	struct server_engine   *engines;
@@ -114,7 +114,7 @@ struct server {
 	json_t                  *creations;             /**< on the MS: {uuid: true} of the pools that requests are creating */
 	struct server_request   *requests;              /**< on the MS: those with an ID that are running */
 	pthread_cond_t          tell;
-	struct plat_thread     *teller;
+	struct plat_thread     *teller, *dead_watch;
 	struct server_db_copier *copier;
 	struct server_keys      *keys; /**< keys/server_keys.h; NULL without certificates */
 	struct server_clock     *clock;
@@ -170,6 +170,8 @@ void server_engine_want(struct server_engine *eng, bool want);
 int  server_engine_wait(struct server_engine *eng, bool running, uint32_t timeout_s) MUST_CHECK;
 /** SIGKILL. With the lock. */
 void server_engine_kill(struct server_engine *eng);
+/** Kills the engine here that has the excluded @rank. It hangs or is cut off, and joins again as a new process. With the lock. */
+void server_engine_end_hung(struct server *srv, uint32_t rank);
 /** The engine said it is ready: remember how to reach it, and join. With the lock. */
 int  server_engine_ready(struct server *srv, const Mgmt__NotifyReadyReq *req);
 /** One dRPC to an engine. @ret_resp as drpc_call_msg(). Without the lock. */
@@ -179,7 +181,10 @@ int  server_engine_call(struct server_engine *eng, int method, const ProtobufCMe
 bool server_is_starting(struct server *srv);
 /** A joined engine of this host; NULL. With the lock. */
 struct server_engine *server_own_engine(struct server *srv);
-/** For calls that any rank answers: of this host, or else srv->elsewhere; NULL: none has joined. On the MS. With the lock. */
+/**
+ * For calls that any rank answers: of this host, or else srv->elsewhere. A rank that was found dead is the last choice.
+ * NULL: none has joined. On the MS. With the lock.
+ */
 struct server_engine *server_any_engine(struct server *srv);
 
 /* ---- server_storage.c ---- */
@@ -241,7 +246,6 @@ int method_joined(struct server *srv, json_t *req, struct answer *a);
  * Errors: EXCLUDED `by` is not a member itself | AGAIN no second host has confirmed it
  */
 int method_dead(struct server *srv, json_t *req, struct answer *a);
-int method_alive(struct server *srv, json_t *req, struct answer *a);
 int method_system_query(struct server *srv, json_t *req, struct answer *a);
 int method_system_start(struct server *srv, json_t *req, struct answer *a);
 int method_system_stop(struct server *srv, json_t *req, struct answer *a);
@@ -261,6 +265,9 @@ int server_pools_heal_eval(struct server *srv, struct answer *a);
 void server_dead_note(struct ms_db *draft, struct ms_member *member, uint32_t by);
 /** Asks such a member, and takes the note back if it answers. Without the lock. Errors: AGAIN it does not answer */
 int server_dead_revive(struct server *srv, uint32_t rank, struct answer *a) MUST_CHECK;
+/** A thread that does so every few seconds, while this host leads and there is such a member. */
+int  server_dead_watch_start(struct server *srv) MUST_CHECK;
+void server_dead_watch_stop(struct server *srv);
 /** Is there such a member? Nobody should wait for its answer. With the lock. */
 bool server_dead_any(struct server *srv);
 int method_attach_info(struct server *srv, json_t *req, struct answer *a);

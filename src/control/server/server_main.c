@@ -124,6 +124,8 @@ start_all(struct server *srv, enum start_mode mode)
 	if (rc == 0)
 		rc = server_known_start(srv);
 	if (rc == 0)
+		rc = server_dead_watch_start(srv);
+	if (rc == 0)
 		rc = status_start(srv);
 	if (rc == 0)
 		rc = server_http_start(srv);
@@ -151,6 +153,7 @@ stop_all(struct server *srv)
 	server_mover_stop(srv);
 	server_ms_resign(srv);
 	server_engines_stop(srv);
+	server_dead_watch_stop(srv);
 	server_clock_stop(srv);
 	server_pool_await_releases(srv);
 	server_db_copy_stop(srv);

@@ -294,7 +294,6 @@ static const struct method {
 	{"system/replace", CALLER_ADMIN, true, method_system_replace},
 	{"system/joined", CALLER_SERVER, true, method_joined},
 	{"system/dead", CALLER_SERVER, true, method_dead},
-	{"system/alive", CALLER_SERVER, true, method_alive},
 	{"system/ended", CALLER_SERVER, true, method_ended},
 	{"system/query", CALLER_ADMIN, true, method_system_query},
 	{"system/status", CALLER_ADMIN, false, method_system_status},

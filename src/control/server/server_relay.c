@@ -56,18 +56,20 @@ server_unbase64(const json_t *value, void **ret_data, size_t *ret_bytes)
 
 /* ---- who asks ---- */
 
-/** The place of the @idx-th rank elsewhere that can be asked. Without the lock; false: there are no more. */
+/** The place of the @idx-th rank elsewhere that can be asked, the dead ones last. Without the lock; false: there are no more. */
 static bool
 place(struct server *srv, size_t idx, char *addr, size_t addr_bytes)
 {
 	bool    found = false;
 
 	pthread_mutex_lock(&srv->lock);
-	MS_EACH(m, srv->db->now->members) {
-		if (found || !server_relay_reaches(srv, m))
-			continue;
-		found = idx-- == 0;
-		snprintf(addr, addr_bytes, "%s", m->addr);
+	for (int silent = 0; silent <= 1; silent++) {
+		MS_EACH(m, srv->db->now->members) {
+			if (found || m->silent != silent || !server_relay_reaches(srv, m))
+				continue;
+			found = idx-- == 0;
+			snprintf(addr, addr_bytes, "%s", m->addr);
+		}
 	}
 	pthread_mutex_unlock(&srv->lock);
 	return found;

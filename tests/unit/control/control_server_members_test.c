@@ -126,6 +126,36 @@ deaths_need_a_second_host(void **state)
 }
 
 static void
+half_of_the_witnesses_must_reach_a_rank_that_returns(void **state)
+{
+	static const struct {
+		const char    *name;
+		struct network net;
+		enum ms_reach  reach;
+	} rows[] = {
+		{"it is back", {"abcde"}, MS_REACH_YES},
+		{"it is still dead", {"abcde", .dead = "a"}, MS_REACH_NO},
+		{"only its own host reaches it", {"aabc", .cut = "a"}, MS_REACH_NO},
+		{"one of two witnesses is cut off", {"abc", .cut = "b"}, MS_REACH_YES},
+		{"one of three witnesses reaches it", {"abcd", .mute = "cd"}, MS_REACH_NO},
+		{"dead witnesses do not count", {"abcde", .dead = "bcd"}, MS_REACH_YES},
+		{"the others are old", {"abc", .old = "bc"}, MS_REACH_UNKNOWN},
+		{"one host", {"aa"}, MS_REACH_UNKNOWN},
+	};
+
+	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
+		struct world  w;
+		enum ms_reach reach;
+
+		world_init(&w, &rows[i].net);
+		w.members[0].silent = true;
+		reach = ms_return_judge(&w.roster, &w.members[0]);
+		if (reach != rows[i].reach)
+			fail_msg("%s: result %d", rows[i].name, reach);
+	}
+}
+
+static void
 reports_are_screened_without_a_probe(void **state)
 {
 	static const struct {
@@ -246,6 +276,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(deaths_need_a_second_host),
+		cmocka_unit_test(half_of_the_witnesses_must_reach_a_rank_that_returns),
 		cmocka_unit_test(reports_are_screened_without_a_probe),
 		cmocka_unit_test(a_dead_rack_costs_few_probes),
 		cmocka_unit_test(joiners_are_tested_in_both_directions),

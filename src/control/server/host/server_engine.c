@@ -655,6 +655,16 @@ server_engine_kill(struct server_engine *eng)
 }
 
 void
+server_engine_end_hung(struct server *srv, uint32_t rank)
+{
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		if (srv->engines[i].rank == rank && srv->engines[i].state == ENGINE_JOINED) {
+			server_say("engine %u is running, but does not answer the other ranks: restarting it", i);
+			server_engine_kill(&srv->engines[i]);
+		}
+}
+
+void
 server_engines_signal(struct server *srv, int sig)
 {
 	pthread_mutex_lock(&srv->lock);
@@ -747,14 +757,18 @@ server_own_engine(struct server *srv)
 struct server_engine *
 server_any_engine(struct server *srv)
 {
-	struct server_engine *own = server_own_engine(srv);
+	struct server_engine *last_choice = server_own_engine(srv);
 
-	if (own != NULL)
-		return own;
-	MS_EACH(m, srv->db->now->members)
-		if (server_relay_reaches(srv, m))
+	for (struct server_engine *eng = srv->engines; eng < srv->engines + srv->cfg->engines_count; eng++)
+		if (eng->state == ENGINE_JOINED && ms_member_answers(ms_db_member(srv->db->now, eng->rank)))
+			return eng;
+	MS_EACH(m, srv->db->now->members) {
+		if (server_relay_reaches(srv, m) && !m->silent)
 			return &srv->elsewhere;
-	return NULL;
+		if (server_relay_reaches(srv, m) && last_choice == NULL)
+			last_choice = &srv->elsewhere;
+	}
+	return last_choice;
 }
 
 int

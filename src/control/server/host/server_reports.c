@@ -50,15 +50,15 @@ own_incarnation(struct server *srv, uint32_t rank)
 	return incarnation;
 }
 
-/** Tell the management service that a rank is dead, or alive again. */
+/** Tell the management service that a rank is dead. */
 static int
-report_rank(struct server *srv, const char *method, const struct report *report)
+report_death(struct server *srv, const struct report *report)
 {
 	const Mgmt__ClusterEventReq *msg = report->msg;
 	struct answer                a = {0};
 	json_t *ask = json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter,
 				"incarnation", (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)report->by_incarnation);
-	int     rc = ask != NULL ? server_ms_try(srv, method, ask, PATIENCE_MS, &a) : -DER_NOMEM;
+	int     rc = ask != NULL ? server_ms_try(srv, "system/dead", ask, PATIENCE_MS, &a) : -DER_NOMEM;
 
 	json_decref(ask);
 	json_decref(a.response);
@@ -104,10 +104,9 @@ report_handle(struct server *srv, const struct report *report)
 	if (strcmp(msg->id, "pool_replicas_updated") == 0) {
 		rc = report_replicas(srv, msg); /* often nothing new */
 	} else if (strcmp(msg->id, "swim_rank_dead") == 0) {
-		rc = report_rank(srv, "system/dead", report);
-		server_say("rank %u: %s", msg->reporter, msg->msg); /* an event of the system is the first report alone */
-	} else if (strcmp(msg->id, "swim_rank_alive") == 0) {
-		rc = report_rank(srv, "system/alive", report);
+		rc = report_death(srv, report);
+		if (msg->msg[0] != '\0') /* an event of the system is the first report alone */
+			server_say("rank %u: %s", msg->reporter, msg->msg);
 	} else {
 		pass_on(srv, msg);
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Ranks that an administrator excludes from the system, and ranks that were found dead while the system's self_heal kept
- * them in.
+ * them in. The leader keeps asking those, because no engine reports their return.
  *
  *     joined ── exclude ──▶ adminexcluded ── clear ──▶ excluded ── its engine starts ──▶ joined
  *
@@ -15,7 +15,13 @@
 #include "control/server/server_fan.h"
 #include "control/server/pools/server_pool_call.h"
 #include "control/server/sysdb/server_sysprop.h"
+#include "control/server/members/server_witness.h"
+#include "control/server/sysdb/server_lead.h"
 #include "drpc/drpc_modules.h"
+#include "platform/platform.h"
+
+#define WATCH_PAUSE_S 2  /* between two rounds of questions to the dead */
+#define PING_S        10 /* the engine waits 3 s for the other rank */
 
 /* ---- by an administrator ---- */
 
@@ -99,7 +105,7 @@ server_dead_note(struct ms_db *draft, struct ms_member *member, uint32_t by)
 
 /** Returns @in_doubt if nobody can tell. */
 static bool
-answers(struct server *srv, uint32_t rank, bool in_doubt)
+answers_any_engine(struct server *srv, uint32_t rank, bool in_doubt)
 {
 	Mgmt__PingRankReq     msg = MGMT__PING_RANK_REQ__INIT;
 	struct server_engine *eng;
@@ -111,11 +117,32 @@ answers(struct server *srv, uint32_t rank, bool in_doubt)
 	pthread_mutex_unlock(&srv->lock);
 	msg.rank = rank;
 	if (eng == NULL ||
-	    server_engine_call(eng, DRPC_METHOD_MGMT_PING_RANK, &msg.base, &mgmt__daos_resp__descriptor, 20, &resp) != 0)
+	    server_engine_call(eng, DRPC_METHOD_MGMT_PING_RANK, &msg.base, &mgmt__daos_resp__descriptor, PING_S, &resp) != 0)
 		return in_doubt;
 	alive = ((Mgmt__DaosResp *)resp)->status == 0;
 	protobuf_c_message_free_unpacked(resp, NULL);
 	return alive;
+}
+
+/** The same. A new process of a crashed engine answers pings too, but counts only when it has joined. */
+static bool
+answers(struct server *srv, uint32_t rank, bool in_doubt)
+{
+	const struct ms_member *member;
+	struct server_roster    roster;
+	enum ms_reach           reach = MS_REACH_NO;
+	int                     rc;
+
+	pthread_mutex_lock(&srv->lock);
+	rc = server_roster_init(&roster, srv, server_roster_doc(srv));
+	pthread_mutex_unlock(&srv->lock);
+	if (rc != 0)
+		return in_doubt;
+	member = ms_roster_find(&roster.roster, rank);
+	if (member != NULL && !server_member_has_ended(srv, member))
+		reach = ms_return_judge(&roster.roster, member);
+	server_roster_fini(&roster);
+	return reach == MS_REACH_UNKNOWN ? answers_any_engine(srv, rank, in_doubt) : reach == MS_REACH_YES;
 }
 
 /** Ranks that were found dead; who is back, or is excluded, is no longer among them. With the lock. */
@@ -149,7 +176,7 @@ settle_dead(struct ms_db *draft, void *arg, struct answer *a)
 	struct second_look *look = arg;
 	struct ms_member   *m = ms_db_edit(draft, ms_db_member(draft, look->rank));
 
-	if (m == NULL || !m->silent)
+	if (!ms_member_is(m, MS_MEMBER_JOINED) || !m->silent)
 		return 0;
 	look->was_silent = true;
 	m->silent = false;
@@ -183,11 +210,56 @@ server_dead_revive(struct server *srv, uint32_t rank, struct answer *a)
 	return 0;
 }
 
-/** The report may be older than a further death, so the rank has to answer now. */
-int
-method_alive(struct server *srv, json_t *req, struct answer *a)
+/** With the lock, which it releases while it asks and while it pauses. */
+static void
+watch_round(struct server *srv)
 {
-	return server_dead_revive(srv, (uint32_t)db_int(req, "rank"), a);
+	struct rank_array dead;
+	struct timespec   until;
+
+	dead_ranks(srv, &dead);
+	for (size_t i = 0; i < dead.n && !srv->quit && server_ms_in_office(srv); i++) {
+		pthread_mutex_unlock(&srv->lock);
+		(void)!server_dead_revive(srv, dead.v[i], NULL);
+		pthread_mutex_lock(&srv->lock);
+	}
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += WATCH_PAUSE_S;
+	while (!srv->quit && pthread_cond_clockwait(&srv->changed, &srv->lock, CLOCK_MONOTONIC, &until) == 0)
+		;
+}
+
+static void
+watch_thread(void *arg)
+{
+	struct server *srv = arg;
+
+	pthread_mutex_lock(&srv->lock);
+	while (!srv->quit) {
+		if (server_ms_in_office(srv) && server_dead_any(srv))
+			watch_round(srv);
+		else
+			pthread_cond_wait(&srv->changed, &srv->lock);
+	}
+	pthread_mutex_unlock(&srv->lock);
+}
+
+int
+server_dead_watch_start(struct server *srv)
+{
+	return plat_thread_create("dead-watch", watch_thread, srv, &srv->dead_watch);
+}
+
+void
+server_dead_watch_stop(struct server *srv)
+{
+	pthread_mutex_lock(&srv->lock);
+	srv->quit = true;
+	pthread_cond_broadcast(&srv->changed);
+	pthread_mutex_unlock(&srv->lock);
+	if (srv->dead_watch != NULL)
+		plat_thread_join(srv->dead_watch);
+	srv->dead_watch = NULL;
 }
 
 /** What self_heal's `exclude` would have done. */
@@ -205,11 +277,15 @@ exclude_dead(struct server *srv, struct answer *a)
 
 		if (rc != 0)
 			return rc;
-		if (!look.alive)
-			server_event(srv,
-				     &(struct server_event){"swim_rank_dead", SEVERITY_ERROR, .state_change = true, .of_rank = true,
-							    .rank = dead.v[i]},
-				     "rank %u does not answer, and is excluded", dead.v[i]);
+		if (look.alive || !look.was_silent)
+			continue;
+		pthread_mutex_lock(&srv->lock);
+		server_engine_end_hung(srv, dead.v[i]);
+		pthread_mutex_unlock(&srv->lock);
+		server_event(srv,
+			     &(struct server_event){"swim_rank_dead", SEVERITY_ERROR, .state_change = true, .of_rank = true,
+						    .rank = dead.v[i]},
+			     "rank %u does not answer, and is excluded", dead.v[i]);
 	}
 	return dead.n > 0 ? server_ms_distribute(srv) : 0;
 }

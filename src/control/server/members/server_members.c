@@ -145,6 +145,24 @@ ms_death_judge(const struct ms_roster *roster, const struct ms_report *report, u
 	return judge_without_witness(roster, accused, reporter);
 }
 
+/** One witness is not enough, because it may be on the member's side of a split. The next report would then undo its word. */
+enum ms_reach
+ms_return_judge(const struct ms_roster *roster, const struct ms_member *member)
+{
+	struct witnesses w = witnesses_choose(roster, member, member);
+	uint32_t         yes_nr = 0, no_nr = 0;
+
+	for (uint32_t i = 0; i < w.nr && 2 * yes_nr < w.nr && 2 * no_nr <= w.nr; i++) {
+		enum ms_reach reach = run_ping(roster, w.chosen[i], member);
+
+		yes_nr += reach == MS_REACH_YES;
+		no_nr += reach == MS_REACH_NO;
+	}
+	if (yes_nr + no_nr == 0)
+		return MS_REACH_UNKNOWN;
+	return yes_nr >= no_nr ? MS_REACH_YES : MS_REACH_NO;
+}
+
 /* ---- joins ---- */
 
 bool

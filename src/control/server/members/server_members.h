@@ -55,6 +55,9 @@ enum ms_death ms_death_screen(const struct ms_roster *roster, const struct ms_re
 /** @ret_witness is the rank whose probe has decided, or report->by. */
 enum ms_death ms_death_judge(const struct ms_roster *roster, const struct ms_report *report, uint32_t *ret_witness);
 
+/** Does @member, which was found dead and has stayed, answer again? MS_REACH_UNKNOWN: no witness takes part. */
+enum ms_reach ms_return_judge(const struct ms_roster *roster, const struct ms_member *member);
+
 /* ---- joins ---- */
 
 struct ms_applicant {

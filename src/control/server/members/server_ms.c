@@ -237,18 +237,6 @@ method_joined(struct server *srv, json_t *req, struct answer *a)
 	return rc;
 }
 
-/** An engine of this host that the others found dead, and that runs, hangs. Its server ends it, and starts it again: the
- *  system could not be told anything by it. With the lock. */
-static void
-end_hung(struct server *srv, uint32_t rank)
-{
-	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
-		if (srv->engines[i].rank == rank && srv->engines[i].state == ENGINE_JOINED) {
-			server_say("engine %u is running, but does not answer the other ranks: restarting it", i);
-			server_engine_kill(&srv->engines[i]);
-		}
-}
-
 /** With the lock, which it releases while @ask_others. Errors: NOTLEADER | NOMEM */
 static int
 judge_report(struct server *srv, const struct ms_report *report, bool ask_others, enum ms_death *ret_verdict)
@@ -283,7 +271,7 @@ confirm_death(struct server *srv, const struct ms_report *report)
 	const struct ms_member *accused = ms_db_member(srv->db->now, report->rank);
 	uint64_t                incarnation = accused != NULL ? accused->incarnation : 0;
 	enum ms_death           verdict;
-	int                     rc = judge_report(srv, report, true, &verdict);
+	int                     rc = judge_report(srv, report, accused == NULL || !accused->silent, &verdict);
 
 	if (rc == 0 && verdict == MS_DEATH_CONFIRMED) { /* either rank may have left or joined again during the probes */
 		struct ms_report probed = *report;
@@ -291,6 +279,8 @@ confirm_death(struct server *srv, const struct ms_report *report)
 		probed.incarnation = incarnation;
 		rc = judge_report(srv, &probed, false, &verdict);
 	}
+	if (rc == 0 && verdict == MS_DEATH_CONFIRMED && ms_db_member(srv->db->now, report->rank)->silent)
+		return -DER_ALREADY; /* Engines repeat their reports, and a new self_heal applies only to later failures. */
 	return rc != 0 ? rc : statuses[verdict];
 }
 
@@ -320,7 +310,6 @@ method_dead(struct server *srv, json_t *req, struct answer *a)
 				      .by_incarnation = db_int(req, "by_incarnation")};
 	struct server_event dead = {"swim_rank_dead", SEVERITY_ERROR,      .state_change = true,
 				    .of_rank = true,  .rank = report.rank, .incarnation = report.incarnation};
-	const char         *outcome = NULL;
 	bool                excludes = false;
 	int                 rc;
 
@@ -328,17 +317,14 @@ method_dead(struct server *srv, json_t *req, struct answer *a)
 	rc = confirm_death(srv, &report);
 	if (rc == 0) {
 		excludes = server_heal_flags(srv->db->now) & SERVER_HEAL_EXCLUDE;
-		if (excludes)
-			outcome = ", and is excluded";
-		else if (!ms_db_member(srv->db->now, report.rank)->silent)
-			outcome = "; it stays in the system because of the self_heal property";
 		rc = server_change_locked(srv, record_death, &report, a);
 	}
 	if (rc == 0 && excludes)
-		end_hung(srv, report.rank);
+		server_engine_end_hung(srv, report.rank);
 	pthread_mutex_unlock(&srv->lock);
-	if (rc == 0 && outcome != NULL)
-		server_event(srv, &dead, "rank %u does not answer rank %u%s", report.rank, report.by, outcome);
+	if (rc == 0)
+		server_event(srv, &dead, "rank %u does not answer rank %u%s", report.rank, report.by,
+			     excludes ? ", and is excluded" : "; it stays in the system because of the self_heal property");
 	if (rc == 0 && excludes)
 		server_ms_distribute(srv);
 	return rc == -DER_ALREADY ? 0 : rc;

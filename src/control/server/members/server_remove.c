@@ -109,7 +109,7 @@ note_progress(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQu
 }
 
 /**
- * Engines of release 3 do not report that a dead rank has returned, and an exclusion would give up what a drain can save.
+ * A dead rank may have returned since the leader last asked it, and an exclusion would give up what a drain can save.
  * Errors: ALREADY one has returned, so rm->db is out of date
  */
 static int

@@ -58,14 +58,27 @@ process_json(const struct ms_member *member)
 	return json_pack("{s:I, s:I}", "rank", (json_int_t)member->rank, "incarnation", (json_int_t)member->incarnation);
 }
 
+/** Does the host of @member say whether its process runs, and is that answer @runs? */
+static bool
+host_says(struct server *srv, const struct ms_member *member, bool runs)
+{
+	json_t *response = call_briefly(srv, member->addr, "host/engine-runs", process_json(member), PING_S + CALL_MARGIN_S);
+	bool    is_so = json_object_get(response, "runs") == json_boolean(runs);
+
+	json_decref(response);
+	return is_so;
+}
+
 bool
 server_member_runs(struct server *srv, const struct ms_member *member)
 {
-	json_t *response = call_briefly(srv, member->addr, "host/engine-runs", process_json(member), PING_S + CALL_MARGIN_S);
-	bool    runs = json_is_true(json_object_get(response, "runs"));
+	return host_says(srv, member, true);
+}
 
-	json_decref(response);
-	return runs;
+bool
+server_member_has_ended(struct server *srv, const struct ms_member *member)
+{
+	return host_says(srv, member, false);
 }
 
 bool

@@ -134,6 +134,7 @@ server_change_locked(struct server *srv, ms_edit_t edit, void *arg, struct answe
 	rc = server_db_change(srv->db, edit_after_facts, &change, a);
 	if (rc == 0) {
 		server_changes_drop(srv);
+		pthread_cond_broadcast(&srv->changed);
 		if (pools_have_changed(before, srv->db->now))
 			server_known_tell(srv);
 		if (had_failed) /* The clean-up of pools may have waited for this. */

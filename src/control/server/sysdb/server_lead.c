@@ -105,6 +105,7 @@ on_step_up(void *arg, uint64_t term, json_t *doc)
 	server_known_tell(srv);
 	server_known_joined(srv);
 	server_keys_wake(srv);
+	pthread_cond_broadcast(&srv->changed);
 	pthread_mutex_unlock(&srv->lock);
 	if (has_peers)
 		server_say("this host leads the management service");
