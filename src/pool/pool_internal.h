@@ -133,6 +133,8 @@ MAY_YIELD int pool_shard_create(const struct vos_store *on, const uuid_t uuid, c
 MAY_YIELD int pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent) MUST_CHECK;
 /** For a pool with the mark below, before it starts: destroys its shards, unless they may have been used. */
 MAY_YIELD int pool_tgts_settle(struct engine *eng, const uuid_t uuid) MUST_CHECK;
+/** Has a device that mark? After pool_tgts_settle() only a faulty disk keeps it there, and the pool must not start. */
+bool pool_is_marked(const uuid_t uuid);
 /** Of BIO_TGT_SYS: the pool's shards are being made; or they were when the engine ended. */
 #define POOL_MAKING_ROLE BIO_ROLE_DATA
 

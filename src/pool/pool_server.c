@@ -282,7 +282,7 @@ start_found(struct engine *eng, struct found *found)
 
 			for (uint32_t above = t + 1; above < tgts; above++)
 				tried = tried || is_found(&found[above], found[t].v[i]);
-			rc = tried ? 0 : pool_start(eng, found[t].v[i], t + 1);
+			rc = tried || pool_is_marked(found[t].v[i]) ? 0 : pool_start(eng, found[t].v[i], t + 1);
 			if (rc != 0) {
 				D_ERROR("pool " DF_UUID " cannot be started on this engine: " DF_RC, DP_UUID(found[t].v[i]),
 					DP_RC(rc));

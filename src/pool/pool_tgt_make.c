@@ -11,6 +11,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
+#include "bio/bio_fault.h"
 #include "pool/pool_internal.h"
 
 MAY_YIELD int
@@ -77,6 +78,9 @@ unmake_on(void *arg, uint32_t tgt)
  * While shards are being made, a small blob on each of their devices says so. Should the engine end meanwhile, its next start takes
  * away what there is: later nobody could tell pieces that never were whole from damaged shards. No pool starts beside its mark, so
  * a blob on a marked device has never served. One on another device may have, while the marked devices were absent.
+ *
+ * A faulty device keeps its mark, and the pool stays closed on this engine. No shards are made elsewhere meanwhile, because the
+ * device may have blobs of the same names, which could take their place when it works again.
  */
 struct mark {
 	struct bio_dev    *dev;
@@ -106,6 +110,15 @@ mark_destroy(void *arg)
 	struct mark *mark = arg;
 
 	return bio_blob_destroy(mark->dev, &mark->id);
+}
+
+static int
+mark_forget(void *arg)
+{
+	struct mark *mark = arg;
+
+	bio_blob_forget(mark->dev, &mark->id);
+	return 0;
 }
 
 /** The last space of a device is for the pool. */
@@ -155,6 +168,83 @@ marks_clear(const uuid_t uuid)
 	return rc;
 }
 
+bool
+pool_is_marked(const uuid_t uuid)
+{
+	const struct vos_store *own = &dss_self()->dx_store;
+
+	for (uint32_t i = 0; i < own->dev_nr; i++) {
+		struct mark mark = mark_of(uuid, own->devs[i]);
+
+		if (bio_blob_exists(mark.dev, &mark.id))
+			return true;
+	}
+	return false;
+}
+
+/** The marks go last. Errors: NVME_IO a faulty device keeps a part */
+MAY_YIELD static int
+unmake_all(struct engine *eng, const uuid_t uuid)
+{
+	int rc = dss_tgt_collective(eng, unmake_on, &(struct tgts_make){.uuid = uuid});
+
+	return rc != 0 ? rc : marks_clear(uuid);
+}
+
+/** The blobs of shards, on devices with the mark and on others. */
+struct census {
+	uint32_t marked_nr, other_nr;
+};
+
+static void
+census_add(struct census *census, const uuid_t uuid, uint32_t tgt)
+{
+	static const uint32_t   roles[] = {BIO_ROLE_WAL, BIO_ROLE_META, BIO_ROLE_DATA};
+	const struct vos_store *own = &dss_self()->dx_store;
+
+	for (uint32_t i = 0; i < own->dev_nr; i++) {
+		struct mark        mark = mark_of(uuid, own->devs[i]);
+		struct bio_blob_id id = mark.id;
+		uint32_t          *nr = bio_blob_exists(mark.dev, &mark.id) ? &census->marked_nr : &census->other_nr;
+
+		id.tgt = tgt;
+		for (size_t k = 0; k < ARRAY_NR(roles); k++) {
+			id.role = roles[k];
+			*nr += bio_blob_exists(mark.dev, &id);
+		}
+	}
+}
+
+/** Errors: BUSY the shard has a container, or it does not open and may have one */
+MAY_YIELD static int
+check_unused_on(void *uuid, uint32_t tgt)
+{
+	struct vos_pool_info info;
+	struct vos_pool     *shard;
+	struct census        census = {0};
+
+	census_add(&census, uuid, tgt);
+	if (vos_pool_open(&dss_self()->dx_store, uuid, &shard) != 0)
+		return census.other_nr == 0 ? 0 : -DER_BUSY;
+	vos_pool_query(shard, &info);
+	vos_pool_close(shard);
+	return info.cont_nr > 0 ? -DER_BUSY : 0;
+}
+
+/** An earlier attempt has left marks, because a device was faulty. That device may have been replaced or removed since. */
+MAY_YIELD static int
+remains_remove(struct engine *eng, const uuid_t uuid)
+{
+	int rc;
+
+	if (!pool_module_of(eng)->set_up || !pool_is_marked(uuid))
+		return 0;
+	rc = dss_tgt_collective(eng, check_unused_on, (void *)uuid);
+	if (rc == -DER_BUSY)
+		return -DER_EXIST;
+	return rc != 0 ? rc : unmake_all(eng, uuid);
+}
+
 static void
 make_fini(struct tgts_make *make)
 {
@@ -182,7 +272,9 @@ make_all(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vo
 
 	if (tgt_nr == 0 || tgt_nr > dss_tgt_nr(eng))
 		return -DER_INVAL;
-	rc = dss_tgt_collective(eng, check_on, &make);
+	rc = remains_remove(eng, uuid);
+	if (rc == 0)
+		rc = dss_tgt_collective(eng, check_on, &make);
 	if (rc == 0)
 		rc = make_init(eng, &make);
 	if (rc != 0) {
@@ -201,8 +293,7 @@ make_all(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vo
 		if (undo == 0)
 			undo = marks_clear(uuid);
 		if (undo != 0)
-			D_ERROR("pool " DF_UUID ": shards of a failed creation remain: " DF_RC ". Destroy the pool.",
-				DP_UUID(uuid), DP_RC(undo));
+			D_ERROR("pool " DF_UUID ": shards of a failed creation remain: " DF_RC, DP_UUID(uuid), DP_RC(undo));
 	}
 	make_fini(&make);
 	return rc;
@@ -241,7 +332,6 @@ pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent)
 {
 	struct pool_module    *pm = pool_module_of(eng);
 	struct pool_destroyed *note = &pm->destroyed[pm->destroyed_nr++ % ARRAY_NR(pm->destroyed)];
-	struct tgts_make       make = {.uuid = uuid};
 	int                    rc;
 
 	D_ASSERT_SYS_XS();
@@ -249,53 +339,41 @@ pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent)
 	note->sent = sent;
 	ult_mutex_lock(turn_of(pm, uuid));
 	pool_stop(eng, uuid);
-	rc = dss_tgt_collective(eng, unmake_on, &make);
-	if (rc == 0)
-		rc = marks_clear(uuid);
+	rc = unmake_all(eng, uuid);
 	ult_mutex_unlock(turn_of(pm, uuid));
 	return rc;
 }
 
-/** Does each blob of this target's shard lie on a device with the mark? */
-static bool
-is_all_marked(const uuid_t uuid)
+/** For marks on devices without a blob of the shards. One on a faulty device stays there, and is found idle again. */
+MAY_YIELD static int
+idle_marks_drop(const uuid_t uuid)
 {
-	static const uint32_t   roles[] = {BIO_ROLE_WAL, BIO_ROLE_META, BIO_ROLE_DATA};
 	const struct vos_store *own = &dss_self()->dx_store;
+	int                     rc = marks_clear(uuid);
 
 	for (uint32_t i = 0; i < own->dev_nr; i++) {
-		struct mark        mark = mark_of(uuid, own->devs[i]);
-		struct bio_blob_id id = mark.id;
+		struct mark mark = mark_of(uuid, own->devs[i]);
 
-		id.tgt = own->tgt;
-		for (size_t k = 0; k < ARRAY_NR(roles); k++) {
-			id.role = roles[k];
-			if (bio_blob_exists(mark.dev, &id) && !bio_blob_exists(mark.dev, &mark.id))
-				return false;
-		}
+		if (bio_dev_is_faulty(mark.dev))
+			(void)!ult_offload(mark_forget, &mark);
 	}
-	return true;
-}
-
-/** Errors: BUSY the shard has a container, or it does not open and may have one */
-MAY_YIELD static int
-check_unused_on(void *uuid, uint32_t tgt)
-{
-	struct vos_pool_info info;
-	struct vos_pool     *shard;
-
-	if (vos_pool_open(&dss_self()->dx_store, uuid, &shard) != 0)
-		return is_all_marked(uuid) ? 0 : -DER_BUSY;
-	vos_pool_query(shard, &info);
-	vos_pool_close(shard);
-	return info.cont_nr > 0 ? -DER_BUSY : 0;
+	return pool_is_marked(uuid) ? rc : 0;
 }
 
 MAY_YIELD int
 pool_tgts_settle(struct engine *eng, const uuid_t uuid)
 {
-	int rc = dss_tgt_collective(eng, check_unused_on, (void *)uuid);
+	struct census census = {0};
+	int           rc;
 
+	for (uint32_t tgt = 0; tgt < dss_tgt_nr(eng); tgt++)
+		census_add(&census, uuid, tgt);
+	/* The write of a mark can fail and still reach the disk. A later attempt has then made these shards without that disk. */
+	if (census.marked_nr == 0 && census.other_nr > 0) {
+		D_NOTE("pool " DF_UUID ": the mark of unfinished shards is on no disk of its shards, so they stay", DP_UUID(uuid));
+		return idle_marks_drop(uuid);
+	}
+	rc = dss_tgt_collective(eng, check_unused_on, (void *)uuid);
 	if (rc == -DER_BUSY) { /* The disks with the mark may have been absent, while the shards on the others have served. */
 		D_NOTE("pool " DF_UUID ": its shards are marked as unfinished, but may be in use, so they stay", DP_UUID(uuid));
 		return marks_clear(uuid);
@@ -304,5 +382,10 @@ pool_tgts_settle(struct engine *eng, const uuid_t uuid)
 		return rc;
 	D_NOTE("pool " DF_UUID ": the engine ended while its shards were being made; what there is of them is removed",
 	       DP_UUID(uuid));
-	return pool_tgts_destroy(eng, uuid, 0);
+	rc = pool_tgts_destroy(eng, uuid, 0);
+	if (rc == -DER_NVME_IO)
+		D_WARN("pool " DF_UUID ": a faulty disk keeps unfinished shards, so this rank cannot join the pool; replace or "
+		       "remove that disk",
+		       DP_UUID(uuid));
+	return rc == -DER_NVME_IO ? 0 : rc;
 }

@@ -4,6 +4,7 @@ import contextlib, os, pathlib, subprocess
 import pytest
 import cluster
 from cluster import wait_until
+from test_deletions import SERVICE, blobs_of, mark_as_unfinished
 
 
 @pytest.fixture(scope='module')
@@ -169,3 +170,46 @@ def test_a_full_file_system_loses_nothing_of_a_pool_without_redundancy(bad_disk)
             m = c.mount()
             write(m, range(10, 20))
             check(m, 20)
+
+
+@pytest.mark.parametrize('is_repaired', [True, False])
+def test_a_mark_on_a_disk_that_has_failed_erases_no_shards_of_a_later_extension(bad_disk, is_repaired):
+    """The write of the mark of unfinished shards has failed, but the mark has reached the disk."""
+    with System(engines=2) as c:
+        pool, good = c.up().pool('tank', '200MB', '--ranks=0')['uuid'], c.dir / f'disk{c.server_of(1)}b'
+        with c.first_disk_behind(bad_disk, 1) as switch:
+            switch('fail').touch()
+            c.dmg('pool', 'extend', 'tank', '--ranks=1')
+            c.dmg('pool', 'extend', 'tank', '--ranks=1', '--wait', check=True)
+            c.dmg('system', 'stop', '--force', check=True)
+            shards = blobs_of(good, pool)
+            assert {0, 1} <= {target for target, _ in shards}
+            if is_repaired:
+                switch('fail').unlink()
+            mark_as_unfinished(c.dir / 'real', pool)
+            c.dmg('system', 'start', check=True)
+            assert shards.items() <= blobs_of(good, pool).items()
+            assert ((SERVICE, 4) not in blobs_of(c.dir / 'real', pool)) == is_repaired
+            c.wait_whole()
+
+
+def test_a_faulty_disk_with_unfinished_shards_keeps_its_rank_out_of_that_pool_alone(bad_disk):
+    def extend():
+        return c.dmg('pool', 'extend', 'tank', '--ranks=1', '--wait')
+    with System(engines=2) as c:
+        pool = c.up().pool('tank', '200MB', '--ranks=0')['uuid']
+        with c.first_disk_behind(bad_disk, 1) as switch:
+            switch('slow').touch()
+            first = c.start('extend', 'dmg', '-o', c.dir / 'dmg.yml', 'pool', 'extend', 'tank', '--ranks=1')
+            wait_until('a shard is begun', lambda: len(blobs_of(c.dir / 'real', pool)) > 1)
+            switch('fail').touch()
+            switch('slow').unlink()
+            assert first.wait() == 1
+            c.restart(1)
+            assert 'replace or remove the disk' in extend().err
+            c.pool('pond', '100MB', '--ranks=1')
+            [disk] = c.faulty()
+            c.dmg('storage', 'remove', 'disk', '-l', f'localhost:{10001 + c.server_of(1)}', disk['uuid'], check=True)
+            assert extend().rc == 0
+            c.restart(1)
+            c.wait_whole()

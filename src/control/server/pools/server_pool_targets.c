@@ -66,6 +66,12 @@ explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 				   "resynchronized. A rank that was excluded after them must return first: reintegrate it too. "
 				   "`dmg pool query` shows the missing ranks",
 				   label);
+	if (rc == -DER_NVME_IO && change == CHANGE_EXTEND)
+		return answer_fail(
+			a, rc,
+			"pool %s: a disk of a new rank is faulty or missing, and may have shards of the pool; replace or "
+			"remove the disk that `dmg status` names, and extend the pool again",
+			label);
 	if (rc == -DER_NONEXIST)
 		return answer_fail(a, rc, "pool %s: there is no such rank or target in the pool, or it has lost its shards", label);
 	return rc;
