@@ -263,7 +263,7 @@ def test_faulty_device():
         assert any('is faulty' in f.read_text(errors='replace') for f in c.dir.glob('*.log'))
         c.dmg('system', 'stop', '--force', check=True)
         c.dmg('system', 'start', check=True)
-        wait_until('the pool is there again', lambda: c.dmg('pool', 'query', 'tank').rc == 0)
+        c.dmg('pool', 'query', 'tank', check=True)
         assert [d['state'] for d in devices(c)] == ['ok']
 
 

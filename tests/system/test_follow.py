@@ -243,9 +243,8 @@ def test_kills_and_promotion(sites):
 
 
 def start_and_evict(site):
-    before = site.join_nr()
     site.start_server()
-    wait_until('the engine joins', lambda: site.join_nr() != before, 90)  # `system query` says so before the server uses it
+    site.wait_joined()
     site.dmg('pool', 'evict', 'tank', check=True)
 
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts with a faulty network, and hosts that exist twice, are kept out of the system, and do not harm the others."""
-import os, shutil, signal
+import os, shutil, signal, socket
 from cluster import Cluster, stopped, wait_until
 from hosts import Hosts, sh
 
@@ -48,8 +48,7 @@ class Network(Hosts):
         return self.dmg('-l', f'10.0.0.{i + 1}', 'storage', 'format', timeout=300)
 
     def let_in(self, rank):
-        """Works around `commands-meet-a-changing-rank`: one of the server's own attempts may still meet the fault."""
-        self.repeat_while('cannot join the system', 'dmg', 'system', 'start', f'--ranks={rank}', limit=300)
+        self.dmg('system', 'start', f'--ranks={rank}', check=True)
         assert members(self)[rank]['state'] == 'Joined'
 
 
@@ -65,6 +64,20 @@ def test_a_host_with_a_closed_port_is_refused():
         c.block_port(1, tag=2, verb='del')
         c.let_in(1)
         assert events(c, 'swim_rank_dead') == events(c, 'engine_died') == []
+
+
+def test_a_start_does_not_give_the_refusal_of_an_earlier_attempt():
+    """The first engine is frozen during the test of its ports, so that its attempt fails although the network is repaired."""
+    with Network(nr=2) as c:
+        assert c.add_host(0).rc == 0
+        c.start_server(1)
+        closed_port = 'to 10.0.0.1 ipproto tcp sport 31518 blackhole'
+        sh(f'ip -n host1 rule add {closed_port}')
+        c.start('format', 'dmg', '-o', c.dir / 'dmg.yml', '-l', '10.0.0.2', 'storage', 'format')
+        wait_until('the port is tested', lambda: ':31518' in c.run(*c.on_host(0), 'ss', '-tn', 'state', 'syn-sent').out)
+        os.kill(wait_until('the engine runs', lambda: c.engine_pid(1)), signal.SIGSTOP)
+        sh(f'ip -n host1 rule del {closed_port}')
+        c.let_in(1)
 
 
 def test_a_host_that_cannot_connect_to_the_others_is_refused():
@@ -164,9 +177,42 @@ def test_a_silent_rank_counts_again_although_no_engine_reports_its_return():
         c.up().dmg('system', 'set-prop', 'self_heal:none', check=True)
         rank = next(rank for rank, m in members(c).items() if m['addr'].endswith(':10002'))
         with stopped(c.engine_pid(1)):
-            assert post('system/dead', {'rank': rank, 'by': 1 - rank})['status'] == 0
+            assert c.post('system/dead', {'rank': rank, 'by': 1 - rank}, 'server')['status'] == 0
             assert 'found dead' in members(c)[rank]['info']
         wait_until('the mark has ended', lambda: members(c)[rank]['info'] == '', 30)
+
+
+def test_a_new_pool_leaves_out_a_host_that_has_died_unnoticed():
+    with Cluster(engines=4, targets=1) as c:
+        c.env.update(SWIM)
+        c.up()
+        rank_of = {int(m['addr'][-1]) - 1: rank for rank, m in members(c).items()}
+        c.lose(3)
+        pool = c.pool('tank', '300MB')
+        assert pool['tgt_ranks'] == sorted(rank_of[i] for i in range(3)), pool
+        if 'did not finish' in c.console('server0'):  # On a busy machine, the system may have noticed the death first.
+            assert f'rank {rank_of[3]}' in pool['warning'], pool
+
+        c.dmg('system', 'set-prop', 'self_heal:none', check=True)
+        c.lose(2)
+        assert c.pool('pond', '50%')['tgt_ranks'] == sorted(rank_of[i] for i in range(2))
+
+
+def test_an_engine_serves_commands_as_soon_as_it_is_shown_as_joined():
+    """Both requests are sent at once, because the moment is short. The server answers them in their order."""
+    def ask():
+        requests = ('system/query', '{}', 'keep-alive'), ('pool/create', '{"label": "?"}', 'close')
+        with socket.create_connection(('localhost', 10001)) as server:
+            server.sendall(''.join(f'POST /v1/{method} HTTP/1.1\r\nHost: localhost\r\nConnection: {then}\r\n'
+                                   f'Content-Length: {len(body)}\r\n\r\n{body}' for method, body, then in requests).encode())
+            return server.makefile().read()
+    with Cluster(targets=1, disk='256MiB') as c:
+        c.up()
+        for _ in range(10):
+            c.dmg('system', 'stop', check=True)
+            c.post('host/start-ranks', {'no_wait': True}, 'server')
+            answers = next(text for text in (ask() for _ in range(100000)) if '"Joined"' in text)
+            assert 'not a valid label' in answers, answers
 
 
 def test_a_clone_is_refused_and_a_host_that_moved_is_not():

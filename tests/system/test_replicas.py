@@ -15,7 +15,7 @@ SOON = float(os.environ.get('SOON', 30))  # seconds until the others have taken 
 def goes_on(c, lost, label, joins=None):
     """Within SOON a client connects, and a leader misses the lost host. Then a pool is made, and the stopped rank @joins joins."""
     wait_until('clients connect', lambda: c.daos('cont', 'list', f'on{(lost + 1) % 3}').rc == 0, SOON)
-    c.wait_replica_down(f'10.0.0.{lost + 1}:10001', SOON)  # Until then, a new pool would include its rank.
+    c.wait_replica_down(f'10.0.0.{lost + 1}:10001', SOON)
     c.pool(label, '100MB', '--properties=rd_fac:0')
     if joins is not None:
         c.dmg('system', 'start', f'--ranks={joins}', check=True)

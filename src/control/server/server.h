@@ -33,10 +33,10 @@ struct plat_thread;
 enum engine_state {
 	ENGINE_AWAIT_FORMAT, /**< its storage isn't formatted */
 	ENGINE_STOPPED,
-	ENGINE_STARTING,     /**< runs, not ready yet */
-	ENGINE_READY,        /**< said so; is being joined */
-	ENGINE_JOINED,
-	ENGINE_ERRORED,      /**< ended by itself */
+	ENGINE_STARTING, /**< runs, not ready yet */
+	ENGINE_READY,    /**< said so; is being joined */
+	ENGINE_JOINED,   /**< is set up, and serves */
+	ENGINE_ERRORED,  /**< ended by itself */
 };
 const char *engine_state_name(enum engine_state state);
 
@@ -71,7 +71,9 @@ struct server_engine {
 	struct plat_thread                *thread, *waiter;
 	pthread_cond_t                     cond;
 
-	bool awaits_import; /**< it may join when the disks of the other hosts are imported */
+	bool awaits_import;       /**< it may join when the disks of the other hosts are imported */
+	bool awaits_confirmation; /**< it is ENGINE_JOINED and serves, but the system may not have recorded that yet */
+	bool is_wanted_anew;      /**< a command has asked for its start since its last attempt to join began */
 };
 
 struct server_fact;
@@ -89,7 +91,7 @@ struct server {
 	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
 	_Atomic uint32_t         agent_key_serial; /**< of the last agent key that this server has issued */
 	pthread_mutex_t         lock;
-	pthread_cond_t          changed;   /**< any engine's state, the system database, or quit */
+	pthread_cond_t           changed; /**< any engine's state, the system database, or quit */
 	bool                    quit;
 	bool                     formats; /**< server_auto_format() runs when the server has started */
 	struct server_engine   *engines;
@@ -114,7 +116,7 @@ struct server {
 	json_t                  *creations;             /**< on the MS: {uuid: true} of the pools that requests are creating */
 	struct server_request   *requests;              /**< on the MS: those with an ID that are running */
 	pthread_cond_t          tell;
-	struct plat_thread     *teller, *dead_watch;
+	struct plat_thread      *teller, *dead_watch;
 	struct server_db_copier *copier;
 	struct server_keys      *keys; /**< keys/server_keys.h; NULL without certificates */
 	struct server_clock     *clock;

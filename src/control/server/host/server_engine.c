@@ -409,6 +409,24 @@ join_request(const struct server_engine *eng, const char *uuid)
 	return req;
 }
 
+/** The engine takes calls here before any query can show it as joined. Without the lock. */
+static int
+confirm_join(struct server_engine *eng, const char *uuid)
+{
+	struct answer a = {0};
+	json_t       *req = json_pack("{s:s}", "uuid", uuid);
+	int           rc;
+
+	pthread_mutex_lock(&eng->srv->lock);
+	eng->awaits_confirmation = true;
+	set_state(eng, ENGINE_JOINED);
+	pthread_mutex_unlock(&eng->srv->lock);
+	rc = server_ms_call(eng->srv, "system/joined", req, &a);
+	json_decref(req);
+	json_decref(a.response);
+	return rc;
+}
+
 /** It is ready: ask the MS for its rank, tell it, set it up. Without the lock. */
 static int
 join_engine(struct server_engine *eng)
@@ -457,13 +475,8 @@ join_engine(struct server_engine *eng)
 	if (rc == 0)
 		rc = call_status(eng, DRPC_METHOD_MGMT_SET_UP, &empty.base);
 	json_decref(a.response);
-	if (rc == 0) {
-		a = (struct answer){0};
-		req = json_pack("{s:s}", "uuid", uuid);
-		rc = server_ms_call(srv, "system/joined", req, &a);
-		json_decref(req);
-		json_decref(a.response);
-	}
+	if (rc == 0)
+		rc = confirm_join(eng, uuid);
 	pthread_mutex_lock(&srv->lock);
 	if (rc != 0 && !eng->refused)
 		snprintf(eng->error, sizeof(eng->error), "rank %u could not be set up: %s", eng->rank, d_errdesc(rc));
@@ -532,6 +545,9 @@ child_gone(struct server_engine *eng)
 		server_say("engine %u (rank %d) stopped", eng->idx, (int)eng->rank);
 		eng->restart_nr = 0;
 		set_state(eng, ENGINE_STOPPED);
+	} else if (refused && eng->is_wanted_anew) { /* The cause may be gone, so the command gets an attempt of its own. */
+		server_say("engine %u (rank %d) %s; trying again", eng->idx, (int)eng->rank, eng->error);
+		set_state(eng, ENGINE_ERRORED);
 	} else {
 		if (ran_ns > eng->srv->cfg->engine_auto_restart_min_delay * NSEC_PER_SEC)
 			eng->restart_nr = 0;
@@ -560,13 +576,15 @@ do_join(struct server_engine *eng)
 	int      rc;
 
 	while (eng->state == ENGINE_READY && !eng->exited && eng->want && !eng->srv->quit) {
+		eng->is_wanted_anew = false;
 		pthread_mutex_unlock(&eng->srv->lock);
 		rc = join_engine(eng);
 		pthread_mutex_lock(&eng->srv->lock);
-		eng->awaits_import = rc == -DER_INPROGRESS;
-		pthread_cond_broadcast(&eng->srv->changed);
+		eng->awaits_import = rc == -DER_INPROGRESS && !eng->is_wanted_anew;
+		eng->awaits_confirmation = false;
+		set_state(eng, rc == 0 && !eng->exited ? ENGINE_JOINED : ENGINE_READY);
 		/* The management service starts an excluded engine when it may come back. A copy must not wait for its chance. */
-		if (rc == -DER_EXCLUDED || (rc == -DER_EXIST && eng->refused)) {
+		if (!eng->is_wanted_anew && (rc == -DER_EXCLUDED || (rc == -DER_EXIST && eng->refused))) {
 			server_say("engine %u is stopping: %s", eng->idx, eng->error);
 			eng->want = false;
 			return;
@@ -577,11 +595,10 @@ do_join(struct server_engine *eng)
 				pthread_cond_wait(&eng->cond, &eng->srv->lock);
 			return;
 		}
-		if (rc == 0 && !eng->exited) {
+		if (eng->state == ENGINE_JOINED) {
 			eng->refusal[0] = '\0';
 			server_say("engine %u joined as rank %u", eng->idx, eng->rank);
 			eng->error[0] = '\0';
-			set_state(eng, ENGINE_JOINED);
 			server_known_joined(eng->srv);
 			pthread_mutex_unlock(&eng->srv->lock);
 			if (server_leads(eng->srv)) /* the first one here: ranks elsewhere have not been told of it yet */
@@ -643,6 +660,7 @@ server_engine_want(struct server_engine *eng, bool want)
 		eng->restart_nr = 0;
 		eng->all_stop = false;
 		eng->awaits_import = false;
+		eng->is_wanted_anew = true;
 	}
 	pthread_cond_broadcast(&eng->cond);
 }
@@ -682,7 +700,7 @@ server_engine_wait(struct server_engine *eng, bool running, uint32_t timeout_s)
 	int            rc = 0;
 
 	pthread_mutex_lock(&srv->lock);
-	while (running ? eng->state != ENGINE_JOINED : eng->pid != 0) {
+	while (running ? eng->state != ENGINE_JOINED || eng->awaits_confirmation : eng->pid != 0) {
 		uint64_t now = plat_now_ns();
 
 		if (running &&

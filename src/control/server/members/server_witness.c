@@ -114,6 +114,15 @@ probe_through_server(const struct server_roster *roster, struct ms_probe *probe)
 	json_decref(response);
 }
 
+bool
+server_member_responds(struct server *srv, const struct ms_member *member)
+{
+	struct ms_probe self = {.from = member, .to = member, .kind = MS_PROBE_PING};
+
+	probe_through_server(&(struct server_roster){.srv = srv}, &self);
+	return self.reach == MS_REACH_YES;
+}
+
 /** An engine that hangs would hold up the long probe until its timeout, so it first has to ping itself. */
 static void
 roster_probe(void *arg, struct ms_probe *probe)

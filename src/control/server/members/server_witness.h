@@ -21,6 +21,8 @@ void    server_roster_fini(struct server_roster *roster);
 bool server_member_runs(struct server *srv, const struct ms_member *member);
 /** Does its host say that this process has ended? Without the lock. */
 bool server_member_has_ended(struct server *srv, const struct ms_member *member);
+/** Does its engine respond to its own server? False if that server does not tell. Without the lock. */
+bool server_member_responds(struct server *srv, const struct ms_member *member);
 /** Does the server at its address answer, and have its storage? Without the lock. */
 bool server_member_is_present(struct server *srv, const struct ms_member *member);
 /** Explains a failed MS_PROBE_PORTS of this roster to an administrator. */

@@ -12,6 +12,7 @@
 #include "base/crc32c.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
+#include "control/server/members/server_witness.h"
 #include "control/server/server_resend.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_db_copy.h"
@@ -25,6 +26,9 @@
 #include "drpc/drpc_modules.h"
 #include "mgmt/mgmt_claim.h"
 #include "platform/platform.h"
+
+#define VERDICT_NS (40 * NSEC_PER_SEC) /* for the system to find a rank dead */
+#define LOOK_US    250000              /* between two looks at such a rank */
 
 /* ---- create ---- */
 
@@ -40,19 +44,26 @@ struct create {
 	uint32_t            leader; /**< of the new service */
 };
 
+/** @member may be NULL. With the lock. */
+static bool
+is_eligible(struct server *srv, const struct ms_member *member)
+{
+	return ms_member_is(member, MS_MEMBER_JOINED) && !member->silent && !server_is_silent(srv, member->addr);
+}
+
 /** The ranks it will span: those named, or num_ranks of the joined ones, or all of them. */
 static int
 choose_ranks(struct server *srv, const json_t *req, struct create *c, struct answer *a)
 {
-	struct rank_array joined = {0};
-	uint64_t          num = db_int(req, "num_ranks");
+	struct rank_array       joined = {0};
+	uint64_t                num = db_int(req, "num_ranks");
 	const struct ms_member *m;
 	size_t                  i, k;
 
 	pthread_mutex_lock(&srv->lock);
 	for (i = 0; i < 65536 && joined.n < srv->db->now->members.n && joined.n < RANKS_MAX; i++) {
 		m = ms_db_member(srv->db->now, (uint32_t)i);
-		if (m != NULL && m->state == MS_MEMBER_JOINED && !server_is_silent(srv, m->addr))
+		if (is_eligible(srv, m))
 			joined.v[joined.n++] = (uint32_t)i;
 	}
 	pthread_mutex_unlock(&srv->lock);
@@ -61,7 +72,8 @@ choose_ranks(struct server *srv, const json_t *req, struct create *c, struct ans
 		for (k = 0; k < joined.n && joined.v[k] != c->ranks.v[i]; k++)
 			;
 		if (k == joined.n)
-			return answer_fail(a, -DER_NONEXIST, "rank %u has not joined; see `dmg system query`", c->ranks.v[i]);
+			return answer_fail(a, -DER_NONEXIST,
+					   "rank %u has not joined, or does not answer; see `dmg system query -v`", c->ranks.v[i]);
 	}
 	if (c->ranks.n == 0)
 		c->ranks = joined;
@@ -95,7 +107,7 @@ uint32_t
 pool_node_of(struct server *srv, uint32_t rank)
 {
 	const struct ms_member *self = ms_db_member(srv->db->now, rank);
-	uint32_t node = rank;
+	uint32_t                node = rank;
 
 	MS_EACH(m, srv->db->now->members)
 		if (self != NULL && share_node(self, m))
@@ -160,8 +172,7 @@ choose_svc(struct server *srv, const json_t *req, struct create *c, struct answe
 	uint64_t wanted = db_int(req, "num_svc_reps");
 
 	if (wanted == 0)
-		wanted = c->ranks.n >= 5 ? 5 : c->ranks.n >= 3 ? 3
-							       : 1;
+		wanted = c->ranks.n >= 5 ? 5 : c->ranks.n >= 3 ? 3 : 1;
 	if (wanted > c->ranks.n)
 		return answer_fail(a, -DER_INVAL, "%llu service replicas were requested, but the pool has only %zu ranks",
 				   (unsigned long long)wanted, c->ranks.n);
@@ -181,11 +192,11 @@ meta_percent_of(const json_t *req)
 static int
 choose_sizes(struct server *srv, const json_t *req, struct create *c, struct answer *a)
 {
-	const json_t *tiers = json_object_get(req, "tier_bytes");
-	double        meta_pct = meta_percent_of(req), pct = json_number_value(json_object_get(req, "total_percent"));
+	const json_t        *tiers = json_object_get(req, "tier_bytes");
+	double               meta_pct = meta_percent_of(req), pct = json_number_value(json_object_get(req, "total_percent"));
 	uint64_t             total = db_int(req, "total_bytes") / c->ranks.n;
 	struct ms_pool_bytes room;
-	int           rc;
+	int                  rc;
 
 	if (json_array_size(tiers) > 0) {
 		c->msg.meta_bytes = (uint64_t)json_integer_value(json_array_get(tiers, 0));
@@ -213,7 +224,7 @@ choose_sizes(struct server *srv, const json_t *req, struct create *c, struct ans
 static int
 explain_space(struct server *srv, const json_t *req, const struct create *c, int rc, char *buf, size_t bytes)
 {
-	struct answer a = {0};
+	struct answer        a = {0};
 	struct ms_pool_bytes room = {0};
 	char                 text[32];
 	bool                 has_figures = (rc == -DER_NOSPACE || rc == -DER_NOMEM) &&
@@ -238,9 +249,7 @@ principal(char *buf, size_t bytes, const char *given)
 {
 	struct passwd *pw = given[0] ? NULL : getpwuid(geteuid());
 
-	snprintf(buf, bytes, "%s%s", given[0] ? given : pw ? pw->pw_name
-							   : "root",
-		 strchr(given, '@') ? "" : "@");
+	snprintf(buf, bytes, "%s%s", given[0] ? given : pw ? pw->pw_name : "root", strchr(given, '@') ? "" : "@");
 }
 
 /** Without entries, the pool gets the default list. */
@@ -501,8 +510,56 @@ create_run(struct server_engine *eng, const json_t *req, struct create *c, struc
 	return rc;
 }
 
-int
-method_pool_create(struct server *srv, json_t *req, struct answer *a)
+/** Waits until @rank responds, or is out of service. Returns whether it is out. */
+static bool
+await_verdict(struct server *srv, uint32_t rank, uint64_t until_ns)
+{
+	for (;;) {
+		const struct ms_db *db;
+		bool                is_out, is_over;
+
+		pthread_mutex_lock(&srv->lock);
+		db = ms_db_hold(srv->db->now);
+		is_out = !is_eligible(srv, ms_db_member(db, rank));
+		is_over = is_out || srv->quit || plat_now_ns() >= until_ns;
+		pthread_mutex_unlock(&srv->lock);
+		is_over = is_over || !server_leads(srv) || server_member_responds(srv, ms_db_member(db, rank));
+		ms_db_release(db);
+		if (is_over)
+			return is_out;
+		usleep(LOOK_US);
+	}
+}
+
+/**
+ * The creation @c has failed with @rc, perhaps because it has chosen a dead rank before the system knew. Returns such a rank if the
+ * creation can run again without it, or NO_RANK. One missed reply must not make a pool smaller, so the rules of membership decide.
+ */
+static uint32_t
+find_dead_choice(struct server *srv, const json_t *req, const struct create *c, int rc)
+{
+	uint64_t            until_ns = plat_now_ns() + VERDICT_NS;
+	uint32_t            dead = NO_RANK;
+	const struct ms_db *db;
+
+	if (json_array_size(json_object_get(req, "ranks")) > 0 || text_is_uuid(db_str(req, "uuid")) ||
+	    (!pool_call_is_silence(rc) && rc != -DER_CANCELED))
+		return NO_RANK;
+	MS_EACH(rank, pool_ranks_view(&c->ranks))
+		if (await_verdict(srv, *rank, until_ns))
+			dead = *rank;
+	if (dead == NO_RANK || !server_leads(srv))
+		return NO_RANK;
+	db = server_db_get(srv);
+	if (ms_db_pool(db, c->uuid) != NULL) /* its shards have not shown yet that it is incomplete */
+		dead = NO_RANK;
+	ms_db_release(db);
+	return dead;
+}
+
+/** @ret_dead, unless NULL, is set as by find_dead_choice() after a failure. */
+static int
+create_once(struct server *srv, json_t *req, uint32_t *ret_dead, struct answer *a)
 {
 	struct server_engine *eng = pool_any_engine(srv, a);
 	struct create        *c;
@@ -526,9 +583,34 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 		complete_answer(srv, c->uuid, a);
 		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",
 			     c->msg.label);
+	} else if (ret_dead != NULL) {
+		*ret_dead = find_dead_choice(srv, req, c, rc);
 	}
 	create_free(c);
 	return rc;
+}
+
+/** There is no third attempt, because the creation itself may be what ends the engines. */
+int
+method_pool_create(struct server *srv, json_t *req, struct answer *a)
+{
+	uint32_t    dead = NO_RANK;
+	int         rc = create_once(srv, req, &dead, a);
+	const char *warning;
+
+	if (dead == NO_RANK)
+		return rc;
+	a->status = 0;
+	a->error[0] = '\0';
+	rc = create_once(srv, req, NULL, a);
+	if (rc != 0)
+		return rc;
+	warning = db_str(a->response, "warning");
+	json_object_set_new(
+		a->response, "warning",
+		json_sprintf("rank %u failed during the creation, so the ranks were chosen again; see `dmg system query`%s%s", dead,
+			     warning[0] != '\0' ? "; " : "", warning));
+	return 0;
 }
 
 /** The shards decide what has become of the earlier attempt. If it is dropped, the clean-up frees its space for the next one. */
