@@ -239,8 +239,9 @@ refresh_run(void *arg)
 	int		  rc;
 
 	rc = dc_attach_get(cl->sock_path, cl->want_sys, atomic_exchange(&cl->wants_uncached, false) || was_refused, &att);
+	/* Hosts take a step of the time or a new secret one after the other. A client that waits through outages outwaits that too. */
 	if (rc == 0 && att->pass != NULL)
-		crt_pass_set(cl->crt, att->pass, was_refused && !att->is_cached);
+		crt_pass_set(cl->crt, att->pass, was_refused && !att->is_cached && !cl->waits);
 	if (rc == 0)
 		rc = crt_group_set(cl->crt, MAX_OF(att->map_version, 1u), att->member_nr,
 				   att->members);

@@ -545,17 +545,18 @@ void dfuse_mark_kept(void *arg, ino_t dir, bool begins);
 
 /** As dfs_session_prepare(). */
 int dfuse_session_prepare(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
-/** Does a program of this mount hold a lock on it? */
+/** Does a program of this mount hold a lock on it, or on a file that guards it? */
 bool dfuse_is_locked(const struct dfuse_inode *inode);
+/** The kernel must not cache the size of such a file, because it would answer a read beyond that size by itself. */
+bool dfuse_has_lost_locks(const struct dfuse_inode *inode);
 /** An open file ends, and the locks that were taken through it. */
 MAY_YIELD void dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh);
 /** Before data changes. EIO: programs believe that they have it locked, and others may have by now */
 MAY_YIELD int dfuse_locks_check(struct dfuse_inode *inode) MUST_CHECK;
 /** After a write. The engines hold back that of an evicted mount until it has joined again. ESTALE: the file was freed by then */
 MAY_YIELD int dfuse_pin_check(struct dfuse_inode *inode) MUST_CHECK;
-struct dfuse_running_req;
-/** Follows each read. EIO: the locks are lost, so the bytes may be the next holder's */
-int dfuse_locks_check_read(struct dfuse_inode *inode) MUST_CHECK;
+/** Follows each read. EIO: the locks are lost, so the bytes or the size may be the next holder's */
+MAY_YIELD int dfuse_locks_check_read(struct dfuse_inode *inode) MUST_CHECK;
 MAY_YIELD void dfuse_op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl);
 MAY_YIELD void dfuse_op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl, int waits);
 MAY_YIELD void dfuse_op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op);

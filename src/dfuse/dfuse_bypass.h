@@ -88,8 +88,8 @@ struct dfuse_bypass_lock_mark {
  */
 #define DFUSE_IOCTL_BYPASS_CONFIRM _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 36)
 /**
- * After a read past the mount, unless the count that the last reply has named is 0. EIO: the mount has lost a lock that guards the
- * file | ENOTTY: an older mount
+ * Before a read past the mount, unless the count that the last reply has named is 0. EXDEV: a lock guards the file, so read through
+ * the mount | EIO: the mount has lost that lock | ENOTTY: an older mount
  */
 #define DFUSE_IOCTL_BYPASS_READ _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 37, struct dfuse_bypass_lock_mark)
 /*

@@ -59,7 +59,7 @@ is_cont_root(const struct dfuse_inode *inode)
 double
 dfuse_attr_timeout(const struct dfuse_inode *inode)
 {
-	if (inode->cont == NULL || inode->cont->live == NULL)
+	if (inode->cont == NULL || inode->cont->live == NULL || dfuse_has_lost_locks(inode))
 		return 0;
 	return MIN_OF(inode->cont->caching.attr_sec, is_cont_root(inode) ? ROOT_ATTR_SEC : DFUSE_FOREVER_SEC);
 }

@@ -3,7 +3,7 @@
  * The kernel or a write-behind buffer can know more of a file than the engines do: data that is not sent yet, and times. Such
  * files are marked in memory that libpil4dfs reads (dfuse_bypass.h), from before the first change until the kernel forgets them.
  * So are directories under a lease, which a lookup at the engines would end.
- * A file that a lock may guard has a second mark, which makes both libraries confirm each read with the mount.
+ * A file that a lock may guard has a second mark, which makes both libraries ask the mount before each read.
  * The segment is removed at once, so that it ends with its last user; Linux lets others attach it all the same.
  */
 #include "dfuse/dfuse.h"

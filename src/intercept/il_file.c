@@ -172,7 +172,7 @@ il_file_get(int fd, size_t bytes, const struct statx *stx)
 
 /** A new daemon sets all marks of the last one. So the next read asks, and learns of the new marks. */
 int
-il_file_confirm_read(struct il_file *file, int fd)
+il_file_may_read(struct il_file *file, int fd)
 {
 	const _Atomic uint16_t          *mark = file->lock_mark;
 	const struct dfuse_bypass_marks *marks;

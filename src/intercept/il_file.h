@@ -33,7 +33,7 @@ bool il_file_is_candidate(int fd, bool write, size_t bytes, struct statx *ret_st
 /** Inside: the file of a candidate, with a reference. NULL: it is left to the kernel. */
 struct il_file *il_file_get(int fd, size_t bytes, const struct statx *stx);
 void il_file_put(struct il_file *file);
-/** Inside, after a read from the engines. Returns an errno. EIO: the mount has lost a lock, so the bytes may be another holder's */
-int il_file_confirm_read(struct il_file *file, int fd);
+/** Inside, before a read from the engines. Returns an errno. EXDEV: the file is locked, so the mount must read it | EIO */
+int il_file_may_read(struct il_file *file, int fd);
 /** The descriptor counts as new. Safe in a signal handler. */
 void il_file_forget(int fd);

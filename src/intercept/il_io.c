@@ -167,7 +167,7 @@ part_admit(struct call *c, size_t end)
 	for (int i = 0; i < c->part_nr; i++)
 		if (!il_memory_prepare(c->part[i].iov_base, c->part[i].iov_len, !c->write))
 			return false;
-	rc = mount_ask(c, end);
+	rc = (c->write ? 0 : il_file_may_read(c->file, c->fd)) ?: mount_ask(c, end);
 	c->error = rc == EXDEV ? 0 : rc;
 	return rc == 0;
 }
@@ -234,9 +234,6 @@ read_by_client(struct call *c, size_t end)
 		client_failed(c, rc);
 		return part_by_kernel(c, end);
 	}
-	c->error = il_file_confirm_read(c->file, c->fd);
-	if (c->error != 0)
-		return false;
 	il_report_call(false, c->bytes);
 	c->done += bytes;
 	return part_by_kernel(c, end); /* after a short read, only the mount knows whether the file ends here or was removed */

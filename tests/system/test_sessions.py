@@ -228,18 +228,42 @@ def evicted_unawares(c, mnt):
 
 
 def test_a_mount_that_has_not_heard_of_its_eviction_reads_nothing_of_the_next_holder(c, mount, file, request):
-    mnt, rival, other = mount(env=LOGS_WAITS), file(c.one), file(c.one, '.2')
-    store(rival, b'older')
-    cached, direct, unlocked = file(mnt), file(mnt, flags=os.O_RDWR | os.O_DIRECT), file(mnt, '.2')
-    with intercepted(c, mnt / request.node.name) as call, concurrent.futures.ThreadPoolExecutor() as pool:
-        assert gets(cached) and os.pread(cached, 5, 0) == b'older' and call('os.pread(fd, 5, 0)') == "b'older'"
+    mnt, rival, rival_cut, other = mount(env=LOGS_WAITS), file(c.one), file(c.one, '.cut'), file(c.one, '.2')
+    for fd in rival, rival_cut:
+        store(fd, b'older')
+    cached, direct, cut, unlocked = file(mnt), file(mnt, flags=os.O_RDWR | os.O_DIRECT), file(mnt, '.cut'), file(mnt, '.2')
+    with intercepted(c, mnt / request.node.name) as call, concurrent.futures.ThreadPoolExecutor(5) as pool:
+        assert gets(cached) and gets(cut)
+        assert os.pread(cached, 5, 0) == os.pread(cut, 5, 0) == b'older' and call('os.pread(fd, 5, 0)') == "b'older'"
         with evicted_unawares(c, mnt) as reads:
-            assert gets(rival)
+            assert gets(rival) and gets(rival_cut)
             store(rival, b'newer')
+            os.ftruncate(rival_cut, 0)
             store(other, b'shared')
             assert os.pread(unlocked, 6, 0) == b'shared'
-            reads += [*(pool.submit(outcome, os.pread, fd, 5, 0) for fd in (cached, direct)), pool.submit(call, 'os.pread(fd, 5, 0)')]
-        assert [read.result() for read in reads] == ['EIO'] * 3
+            reads += [pool.submit(outcome, os.pread, fd, 5, 0) for fd in (cached, direct, cut)]
+            reads += [pool.submit(call, 'os.pread(fd, 5, 0)'), pool.submit(outcome, os.copy_file_range, cached, unlocked, 5, 0, 0)]
+        assert [read.result() for read in reads] == ['EIO'] * 5 and os.pread(other, 6, 0) == b'shared'
+    assert os.fstat(cut).st_size == os.stat(mnt / f'{request.node.name}.cut').st_size == 0
+    assert outcome(os.pread, cut, 5, 0) == outcome(os.lseek, cached, 0, os.SEEK_HOLE) == 'EIO'
+
+
+def test_a_fenced_mount_that_has_lost_its_rights_does_not_wait(c, stack):
+    c.cont('tank', 'taken')
+    stack.callback(c.umount, mnt := c.mount('tank', 'taken', '--disable-caching', name='taken'))
+    (c.dir / 'acl').write_text('A:G:nogroup@:rwtT\n')
+    with ready(mnt, 'import fcntl; fd = os.open("file", os.O_RDWR | os.O_CREAT); os.write(fd, b"older"); fcntl.flock(fd, fcntl.LOCK_EX)',
+               'for call in lambda: os.pread(fd, 5, 0), lambda: os.pwrite(fd, b"newer", 0):\n'
+               '    try: sys.exit(call())\n    except PermissionError: pass') as program:
+        [client] = c.daos('-j', 'filesystem', 'clients', 'tank', 'taken', check=True).json['response']['clients']
+        with thread_paused(daemon_of(mnt), 'dfs-session'):
+            c.daos('filesystem', 'clients', 'tank', 'taken', '--evict', client['id'], check=True)
+            c.daos('cont', 'overwrite-acl', 'tank', 'taken', '--acl-file', c.dir / 'acl', check=True)
+        begin_or_finish_call(program)
+        try:
+            assert program.wait(60) == 0
+        finally:
+            c.daos('cont', 'update-acl', 'tank', 'taken', '-e', 'A::OWNER@:rwdtTaAo', check=True)
 
 
 @pytest.mark.skipif(NAME == 'one-host', reason='the clients use shared memory')

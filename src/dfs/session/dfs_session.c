@@ -271,7 +271,7 @@ fence_of_read(struct dc_fence *fence, daos_obj_id_t oid)
 	struct dfs_session *session = CONTAINER_OF(fence, struct dfs_session, fence);
 	uint64_t            generation = session->generation; /* first, as for a change */
 
-	return daos_is_array(oid) && session_lock_guards(session, dfs_oid2ino(oid)) ? generation : 0;
+	return daos_is_array(oid) && dfs_lock_state(session->dfs, dfs_oid2ino(oid)) == DFS_LOCKED ? generation : 0;
 }
 
 static void

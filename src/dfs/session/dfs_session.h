@@ -63,7 +63,7 @@ int  dfs_session_pin(dfs_obj_t *file) MUST_CHECK;
 void dfs_session_unpin(dfs_obj_t *file);
 /**
  * Programs can lock one file to guard another. The caller gives the pinned @file a @key, and names the key of its @guard, or 0.
- * While the locks of that guard are lost, those of @file count as lost too. Both values end with the last pin.
+ * The locks of that guard count as locks of @file too, also when they are lost. Both values end with the last pin.
  */
 void dfs_session_set_guard(dfs_obj_t *file, uint64_t key, uint64_t guard);
 /** Pins a number that no file has, until the session ends. */
@@ -113,12 +113,10 @@ enum dfs_lock_state {
 	DFS_LOCKED,
 	DFS_LOCKS_LOST, /**< Another client may have had them. Reads and changes of the file fail until all of them are released. */
 };
-/** Of this mount. It never waits. Call it after a read: if the locks are lost, the bytes may be those of the next holder. */
-enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
 /**
- * Call this before dfs_lock_state() if the read has used another container handle, which the engines do not fence. It sends a
- * request if a lock guards the file, and returns when the session knows of each earlier loss.
+ * Of this mount, for the file or its guard. It never waits.
+ * Call it after a read: if the locks are lost, the bytes may be those of the next holder.
  */
-int dfs_lock_confirm(dfs_obj_t *file) MUST_CHECK;
+enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
 /** Between dfs_session_prepare() and dfs_session_start(). EEXIST: the file has locks already */
 int dfs_lock_restore(dfs_t *dfs, const struct dfs_saved_locks *locks) MUST_CHECK;

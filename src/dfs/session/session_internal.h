@@ -103,7 +103,5 @@ void session_locks_recall(struct dfs_session *session, uint64_t ino);
 /** The file has lost its last pin, so its delegation is returned. */
 void session_locks_close(struct dfs_session *session, uint64_t ino);
 void session_locks_lose(struct dfs_session *session);
-/** Has the mount a lock on the file or on its guard, which it does not know to be lost? It never waits. */
-bool session_lock_guards(struct dfs_session *session, uint64_t ino);
 bool session_has_locks(struct dfs_session *session);
 void session_locks_free(struct dfs_session *session);

@@ -12,7 +12,6 @@
 #include "dfs/session/session_internal.h"
 
 #include "base/invariants.h"
-#include "client/client_array.h"
 #include "dc/dc_outage.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -560,58 +559,18 @@ is_guarded(struct dfs_session *session, uint64_t ino, enum dfs_lock_state state)
 	return found;
 }
 
-static bool
-is_lost(struct dfs_session *session, uint64_t ino)
-{
-	return session->lost_nr > 0 && is_guarded(session, ino, DFS_LOCKS_LOST);
-}
-
-bool
-session_lock_guards(struct dfs_session *session, uint64_t ino)
-{
-	return session->file_nr > 0 && is_guarded(session, ino, DFS_LOCKED);
-}
-
 enum dfs_lock_state
 dfs_lock_state(dfs_t *dfs, uint64_t ino)
 {
-	struct dfs_session       *session = dfs->session;
-	const struct locked_file *file;
-	enum dfs_lock_state       state;
+	struct dfs_session *session = dfs->session;
+	bool                is_locked;
 
 	if (session == NULL || session->file_nr == 0)
 		return DFS_UNLOCKED;
-	if (is_lost(session, ino))
+	is_locked = is_guarded(session, ino, DFS_LOCKED); /* first, so that a loss between the two tests is not missed */
+	if (session->lost_nr > 0 && is_guarded(session, ino, DFS_LOCKS_LOST))
 		return DFS_LOCKS_LOST;
-	pthread_mutex_lock(&session->lock);
-	file = (struct locked_file *)session_item_find(&session->files, ino);
-	state = file == NULL ? DFS_UNLOCKED : file->state;
-	pthread_mutex_unlock(&session->lock);
-	return state;
-}
-
-/** Any request for the file carries the generation. This one goes to a single target, and fetches no bytes. */
-int
-dfs_lock_confirm(dfs_obj_t *file)
-{
-	struct dfs_session *session = file->dfs->session;
-	uint64_t            first_chunk = 1;
-	daos_recx_t         first_byte = {.rx_nr = 1};
-	daos_iod_t          iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = DAOS_REC_ANY, .iod_nr = 1, .iod_recxs = &first_byte};
-	daos_handle_t       oh;
-	d_iov_t             dkey;
-	int                 rc;
-
-	if (session == NULL || session->state == SESSION_LOCAL || !session_lock_guards(session, dfs_oid2ino(file->oid)))
-		return 0;
-	d_iov_set(&dkey, &first_chunk, sizeof(first_chunk));
-	client_array_akey(&iod.iod_name);
-	rc = daos_obj_open(file->dfs->coh, file->oid, DAOS_OO_RO, &oh, NULL);
-	if (rc == 0) {
-		rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, NULL, NULL, NULL);
-		(void)daos_obj_close(oh, NULL);
-	}
-	return daos_der2errno(rc);
+	return is_locked ? DFS_LOCKED : DFS_UNLOCKED;
 }
 
 /* ---- for the session ---- */

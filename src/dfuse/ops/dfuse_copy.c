@@ -43,7 +43,7 @@ piece_copy(struct copy *c, char *buf, off_t at, size_t bytes)
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
 	size_t      got = 0;
-	int         rc = dfuse_file_read(c->d, c->from, buf, bytes, c->from_at + at, &got);
+	int         rc = dfuse_file_read(c->d, c->from, buf, bytes, c->from_at + at, &got) ?: dfuse_locks_check_read(c->from);
 
 	if (rc != 0)
 		return rc;
@@ -115,7 +115,7 @@ leading_hole(const struct copy *c, off_t *ret_bytes)
 	*ret_bytes = rc == ENXIO ? c->bytes : MIN_OF((off_t)data_at - c->from_at, c->bytes);
 	if (rc != 0 && rc != ENXIO)
 		return rc;
-	return *ret_bytes > 0 ? dfuse_file_confirm(c->d, c->from) : 0;
+	return *ret_bytes > 0 ? dfuse_file_confirm(c->d, c->from) ?: dfuse_locks_check_read(c->from) : 0;
 }
 
 /** c->bytes becomes what was copied. */
@@ -153,7 +153,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
 		dfuse_priv_kill(d, c.to, fuse_req_ctx(req));
 	dfuse_inode_accessed(d, c.from, O_RDONLY);
-	rc = dfuse_locks_check_read(c.from) ?: range_copy(&c) ?: dfuse_locks_check_read(c.from);
+	rc = range_copy(&c) ?: dfuse_locks_check_read(c.from);
 	if (rc == 0 && c.bytes > 0)
 		dfuse_file_reached(c.to, to_at + c.bytes);
 	if (rc != 0)

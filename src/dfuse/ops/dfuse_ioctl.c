@@ -6,7 +6,6 @@
 #include <linux/fuse.h>
 #include <unistd.h>
 #include "client/client_time.h"
-#include "dfs/session/dfs_session.h"
 #include "dfuse/dfuse_bypass.h"
 #include "dfuse/dfuse_top.h"
 #include "dfuse/restart/restart.h"
@@ -312,11 +311,12 @@ static MAY_YIELD void
 reply_bypass_read(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 {
 	struct dfuse_bypass_lock_mark mark = {d->marks == NULL ? 0 : d->marks->token, d->marks_id, dfuse_lock_mark_idx(inode)};
-	int                           rc;
+	int                           rc = 0;
 
-	if (dfuse_is_locked(inode))
+	if (dfuse_is_locked(inode)) { /* The engines can fence only the reads of the session. */
 		dfuse_lock_mark_set(d, inode);
-	rc = dfs_lock_confirm(inode->obj) ?: dfuse_locks_check_read(inode);
+		rc = dfuse_locks_check_read(inode) ?: EXDEV;
+	}
 	if (rc == 0)
 		fuse_reply_ioctl(req, 0, &mark, sizeof(mark));
 	else

@@ -279,6 +279,13 @@ dfuse_is_locked(const struct dfuse_inode *inode)
 	return dfs_lock_state(inode->cont->dfs, number_of(inode)) != DFS_UNLOCKED;
 }
 
+bool
+dfuse_has_lost_locks(const struct dfuse_inode *inode)
+{
+	return inode->cont != NULL && S_ISREG(inode->st.st_mode) &&
+	       dfs_lock_state(inode->cont->dfs, number_of(inode)) == DFS_LOCKS_LOST;
+}
+
 MAY_YIELD int
 dfuse_pin_check(struct dfuse_inode *inode)
 {
@@ -291,10 +298,9 @@ dfuse_locks_check(struct dfuse_inode *inode)
 	return dfs_lock_state(inode->cont->dfs, number_of(inode)) == DFS_LOCKS_LOST ? EIO : dfuse_pin_check(inode);
 }
 
-int
+/** SQLite would die of SIGBUS on its index, before its next lock can fail. */
+MAY_YIELD int
 dfuse_locks_check_read(struct dfuse_inode *inode)
 {
-	if (dfs_lock_state(inode->cont->dfs, number_of(inode)) != DFS_LOCKS_LOST)
-		return 0;
-	return dfuse_wal_is_index(inode) ? 0 : EIO; /* SQLite would die of SIGBUS, before its next lock can fail. */
+	return dfuse_has_lost_locks(inode) && !dfuse_wal_is_index(inode) ? EIO : 0;
 }

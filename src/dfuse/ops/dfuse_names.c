@@ -152,6 +152,8 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		ticket = readlease_ticket(inode->cont);
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
 	}
+	if (rc == 0 && fi != NULL)
+		rc = dfuse_locks_check_read(inode);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else

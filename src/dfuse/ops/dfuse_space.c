@@ -263,6 +263,7 @@ dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fus
 		rc = off < 0 ? ENXIO : seek_in_file(inode, (daos_off_t)off, whence, &found);
 		if (off >= 0 && (rc == 0 || rc == ENXIO))
 			rc = seek_confirm(d, inode, whence, off, rc == 0 ? (off_t)found : -1);
+		rc = dfuse_locks_check_read(inode) ?: rc;
 	}
 	if (rc != 0)
 		dfuse_reply_err(req, rc);

@@ -417,6 +417,8 @@ readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_
 		dfuse_attrs_drop(rl->d, inode);
 		return 0;
 	}
+	if (dfuse_has_lost_locks(inode))
+		return 0;
 	if (inode->gone_set) /* it has no entry that another client could change */
 		return ADJUSTED_SEC;
 	readlease_lock(rl);

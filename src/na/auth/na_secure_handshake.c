@@ -36,7 +36,7 @@ secure_warn(struct secure_ep *g, const char *text)
 
 /* ---- both ends ---- */
 
-/** After NO_PERM, a client that has just asked its agent gives up. After AGAIN, clients of all releases ask once more. */
+/** After NO_PERM, a client can give up. After AGAIN, clients of all releases ask once more. */
 int
 secure_refusal_of(const struct secure_ep *g, const struct na_ticket *ticket, int rc)
 {

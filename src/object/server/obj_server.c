@@ -385,8 +385,8 @@ admit_change(struct obj_call *call)
 	if (!call->member && !call->part) {
 		int rc = ds_cont_change_begin(call->hdl, call->in->epoch);
 
-		if (rc != 0)
-			return rc;
+		if (rc != 0) /* A session without rights cannot join, so its client must not wait for that. */
+			return check_access(call, OBJ_CHANGES) ?: rc;
 		call->is_counted = true;
 	}
 	return obj_call_warm(call);
@@ -576,7 +576,7 @@ result_of(struct obj_call *call, int rc)
 	uint64_t generation = call->access == OBJ_READS && !call->copies ? call->in->settled >> OBJ_READER_GENERATION_SHIFT : 0;
 	int      wait_rc;
 
-	if (UNLIKELY(generation != 0) && call->hdl != NULL)
+	if (UNLIKELY(generation != 0) && call->hdl != NULL && rc != -DER_NO_PERM) /* Without rights, its session cannot join. */
 		rc = ds_cont_read_check(call->hdl, generation) ?: rc;
 	if (rc == -DER_EP_OLD && call->access == OBJ_CHANGES && !call->member)
 		rc = -DER_AGAIN; /* a snapshot was taken, or space reclaimed, since it began; it needs a new epoch */
