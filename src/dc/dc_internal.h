@@ -150,6 +150,7 @@ struct dc_task_rec {
 	struct dc_waiter *waiter;
 	crt_rpc_t        *rpc;     /* in flight, for aborting it; no reference */
 	void             *user_priv;
+	void             *voucher; /* dc_voucher.h */
 	bool              wait;    /* a waiting call */
 	bool              ended;
 	bool              aborted;

@@ -10,6 +10,7 @@
 #define D_LOGFAC LOG_FAC_CLIENT
 #include "base/log.h"
 #include "dc/dc_internal.h"
+#include "dc/dc_voucher.h"
 
 struct dc_task_rec *
 dc_task_rec(tse_task_t *task)
@@ -275,6 +276,18 @@ void
 dc_task_set_opc(tse_task_t *task, daos_opc_t opc)
 {
 	dc_task_rec(task)->opc = opc;
+}
+
+void
+dc_task_set_voucher(tse_task_t *task, struct dc_voucher *voucher)
+{
+	dc_task_rec(task)->voucher = voucher;
+}
+
+struct dc_voucher *
+dc_task_get_voucher(tse_task_t *task)
+{
+	return dc_task_rec(task)->voucher;
 }
 
 void *

@@ -54,6 +54,7 @@ struct ult {
 	uint64_t            wait_id;       /**< ult_wait_id() */
 	struct ult         *joiner;        /**< of the same xstream; others wait for ended */
 	uint64_t           *bill;          /**< ult_bill() */
+	void               *local;         /**< ult_local() */
 	struct ult_eventual ended;
 	char               *map;
 	size_t              map_bytes;

@@ -36,6 +36,7 @@
 #define D_LOGFAC LOG_FAC_ULT
 #include "base/invariants.h"
 #include "ult/ult_internal.h"
+#include "ult/ult_local.h"
 #include "platform/platform_spin.h"
 
 #include "base/log.h"
@@ -63,6 +64,14 @@ struct ult *
 ult_self(void)
 {
 	return xs_self == NULL ? NULL : xs_self->current;
+}
+
+void **
+ult_local(void)
+{
+	static thread_local void *of_thread;
+
+	return ult_self() == NULL ? &of_thread : &ult_self()->local;
 }
 
 /** Counters have one writer. */
@@ -211,6 +220,7 @@ ult_create(struct ult_xs *xs, enum ult_pool pool, ult_fn_t fn, void *arg, size_t
 	ult->detached = ret_ult == NULL;
 	ult->joiner = NULL;
 	ult->bill = NULL;
+	ult->local = NULL;
 	ult->is_patient = false;
 	ult->wait_id = 0;
 	ult_eventual_init(&ult->ended);

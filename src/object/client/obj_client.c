@@ -48,6 +48,7 @@ obj_client_fini(struct client *cl)
 
 	if (oc == NULL)
 		return;
+	obj_keepers_expire(oc, true);
 	D_ASSERT(d_list_empty(&oc->changes));
 	for (uint32_t i = 0; i < oc->split_map_nr; i++)
 		obj_split_map_put(oc->split_maps[i]);

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include "base/list.h"
 #include "container/cont_client.h"
+#include "dc/dc_voucher.h"
 #include "object/client/obj_client.h"
 #include "object/ec/ec.h"
 #include "object/obj_rpc.h"
@@ -113,12 +114,16 @@ struct obj_part {
 	struct dtx_id  dti;   /**< of a change, from its first copy on */
 	d_list_t       link;  /**< of a change without an answer: on the client's changes */
 	uint32_t       first, nr; /**< the kind's own: its keys */
+
+	uint64_t kept_until_ns; /**< of a keeper: obj_client_voucher.c */
 };
 
 /** What differs from one kind of operation to another. */
 struct obj_op_kind {
 	uint32_t opc;     /**< enum obj_opc */
 	bool     changes; /**< needs a writable object, is never carried out twice */
+
+	bool borrows_name; /**< `prepare` gives it the name of an earlier change, perhaps of another client */
 	/** Check the arguments, set what @op shares with its rounds, make the parts. Once. */
 	int  (*prepare)(struct obj_op *op) MUST_CHECK;
 	/** Fill in the request but its header; for each copy. */
@@ -170,6 +175,8 @@ struct obj_op {
 
 	bool wait_logged; /**< the log has said what it waits for */
 
+	struct dc_voucher *voucher; /**< of the first part of a change, or NULL; borrowed until the task ends */
+
 	enum { OBJ_RENEWAL_NONE, OBJ_RENEWAL_DUE, OBJ_RENEWAL_DONE } renewal; /**< of the credential, after a refusal */
 
 	uint32_t                  req_flags; /**< enum obj_req_flags */
@@ -215,6 +222,17 @@ void obj_anchor_take(daos_anchor_t *anchor, const daos_anchor_t *shard_anchor);
 int  obj_op_set_all_grps(struct obj_op *op) MUST_CHECK;
 /** Does the group count as empty, because it has no leader, and daos_cont_salvage() was called? */
 bool obj_grp_is_skipped(struct dc_obj *obj, uint32_t grp);
+
+/* ---- vouchers (obj_client_voucher.c); each @op has one ---- */
+
+/** Its first part has a name, and is about to be sent. */
+void obj_voucher_sending(const struct obj_op *op);
+/** That part has its result. Call this before the engines may forget its name. */
+void obj_voucher_answered(const struct obj_op *op, int rc);
+/** The task ends. If the part has no result, the engines must keep its name. */
+void obj_voucher_keep(const struct obj_op *op);
+/** Frees the keepers that lead the list of changes and are too old, or @all of them. The caller holds the lock. */
+void obj_keepers_expire(struct obj_client *oc, bool all);
 
 /* ---- erasure code (ec_client.c); nothing happens to other objects ---- */
 

@@ -658,6 +658,7 @@ prepare_commit(struct obj_op *op)
 	const struct obj_tx  *tx = op->tx->dt_data;
 	int                   rc = ops_sorted(tx, op);
 
+	op->voucher = tx->voucher;
 	if (d_list_first(&tx->ops, struct tx_op, link)->assumes_unsplit)
 		op->req_flags |= role_flags[tx->split_role];
 	return rc == 0 && (op->req_flags & OBJ_RF_CSUM) ? obj_csum_commit(op, op->buf, op->part1.nr) : rc;

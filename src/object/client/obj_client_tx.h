@@ -33,6 +33,7 @@ struct obj_tx {
 	daos_epoch_t    epoch; /**< 0: nothing was read, except by probes */
 
 	enum dc_split_role split_role;
+	struct dc_voucher *voucher; /**< of the commit, or NULL */
 };
 
 void obj_tx_op_put(struct tx_op *op);

@@ -92,7 +92,10 @@ change_name(struct obj_part *part)
 	struct obj_client *oc = obj_client_of(cl);
 	uint64_t           settled;
 
+	if (part->op->kind->borrows_name)
+		return 0;
 	pthread_mutex_lock(&oc->lock);
+	obj_keepers_expire(oc, false);
 	if (part->dti.hlc == 0) {
 		part->dti.hlc = hlc_get(client_hlc(cl));
 		part->dti =
@@ -102,6 +105,8 @@ change_name(struct obj_part *part)
 	settled = d_list_first(&oc->changes, struct obj_part, link)->dti.hlc;
 	pthread_mutex_unlock(&oc->lock);
 	D_ASSERT(settled <= part->dti.hlc); /* it is on the list itself */
+	if (part->op->voucher != NULL && part == part->op->parts)
+		obj_voucher_sending(part->op);
 	return settled;
 }
 
@@ -122,7 +127,7 @@ change_settle(struct obj_part *part)
 static bool
 names_have_expired(const struct obj_op *op)
 {
-	return op->kind->changes && plat_now_ns() - op->begin_ns > obj_client_of(op->obj->cl)->resend_ns;
+	return op->kind->changes && !op->kind->borrows_name && plat_now_ns() - op->begin_ns > obj_client_of(op->obj->cl)->resend_ns;
 }
 
 /** An old name must not be used again: one member of a group may have forgotten it while another one still knows it. */
@@ -175,6 +180,9 @@ op_task_ended(tse_task_t *task, void *arg)
 
 	D_ASSERT(op->task == task);
 	op->task = NULL;
+	if (op->voucher != NULL)
+		obj_voucher_keep(op);
+	op->voucher = NULL;
 	if (op->kind->opc == OBJ_OPC_TX)
 		obj_tx_commit_ended(op->tx);
 	obj_op_put(op);
@@ -276,6 +284,8 @@ part_settle(struct obj_part *part, int rc)
 
 	part->rc   = rc;
 	part->done = !daos_rc_is_transient(rc) && !may_be_back(op, rc);
+	if (part->done && op->voucher != NULL && part == op->parts)
+		obj_voucher_answered(op, rc);
 	if (part->done)
 		change_settle(part);
 	if (!part->done) {
@@ -903,6 +913,7 @@ op_create(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, 
 			      .conds    = conds,
 			      .begin_ns = plat_now_ns()};
 	op->heard_ns = op->begin_ns;
+	op->voucher = kind->changes ? dc_task_get_voucher(task) : NULL;
 	op->parts = &op->part1;
 	op->obj = obj;
 	if (obj != NULL && obj->cont->dc_sealer != NULL)
