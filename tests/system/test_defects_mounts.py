@@ -322,8 +322,7 @@ def test_a_file_that_loses_its_name_during_a_restart_does_not_get_it_again(c, na
     assert os.listdir(there) == ([] if how == 'open' else ['new'])
 
 
-@pytest.mark.known_defect('doubted-batch-returns')
 def test_a_directory_that_is_removed_during_a_restart_stays_removed(c, name):
     with crash_in_batch(c, name, lambda fd: os.mkdir('sub', dir_fd=fd), is_stored=True) as there:
         (there / 'sub').rmdir()
-    expect_right(not os.listdir(there), 'the directory has returned')
+    assert not os.listdir(there)

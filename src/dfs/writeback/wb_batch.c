@@ -10,6 +10,8 @@
  * In both cases the transaction fails if another client changes those entries before the commit. It also fails if a directory that
  * it removes is not empty, or if its own directory was removed. The next attempt then merges the batch with the changes
  * of the other client (wb_conflict.c).
+ *
+ * If a commit gets no reply, its voucher tells the next attempt whether the batch is stored.
  */
 #include "dfs/writeback/wb_cache.h"
 
@@ -18,6 +20,7 @@
 #include "dfs/names/dfs_record.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/writeback/wb_journal.h"
+#include "object/client/obj_client_voucher.h"
 #include "platform/platform.h"
 
 #define WRITE_NR      32u /* files whose data is in flight at the same time */
@@ -194,10 +197,11 @@ struct batch_tx {
 	enum batch_record record;
 	daos_handle_t     oh, th;
 	bool              compares;
-	bool              missed_dir; /* a try found no directory. It may have read before the name of that was stored. */
-	struct wb_merge   merge;
-	struct wb_charges charges;
-	bool              found; /* the engines already had the wanted entries, from an earlier attempt */
+	bool               missed_dir; /* a try found no directory. It may have read before the name of that was stored. */
+	struct wb_merge    merge;
+	struct wb_charges  charges;
+	struct dc_voucher *voucher;
+	bool               found; /* the engines already had the wanted entries, from an earlier attempt */
 	daos_epoch_t      epoch;
 };
 
@@ -398,6 +402,7 @@ names_try(struct batch_tx *s)
 
 	if (rc != 0)
 		return rc;
+	dc_tx_set_voucher(client_current(), s->th, s->voucher);
 	s->merge.th = s->th;
 	s->merge.substitute = DAOS_OBJ_NIL;
 	rc = names_verify(s);
@@ -429,10 +434,12 @@ names_try(struct batch_tx *s)
 static MAY_YIELD int
 names_store(struct batch_tx *s)
 {
-	int rc = dfs_holder_open(s->wb->dfs->coh, s->dir->oid, DAOS_OO_RW, &s->oh);
+	int rc =
+		dc_voucher_redeem(s->wb->dfs->coh, s->voucher) ?: dfs_holder_open(s->wb->dfs->coh, s->dir->oid, DAOS_OO_RW, &s->oh);
 
 	if (rc != 0)
 		return rc;
+	s->merge.is_stored = s->voucher->state == DC_VOUCHER_DONE;
 	s->obj.oh = s->oh;
 	rc = -DER_TX_RESTART;
 	for (uint32_t nr = 0; rc == -DER_TX_RESTART && nr < TRY_NR_MAX; nr++) {
@@ -636,6 +643,7 @@ batch_end(struct batch_tx *s, int rc)
 		dir->mtime_state = WB_MTIME_UNKNOWN;
 		wb_lease_end(wb, dir->lease);
 	}
+	dc_voucher_drop(client_current(), wb_journal_voucher(wb, dir));
 	wb_journal_done(wb, dir);
 	while ((file = d_list_first(&dir->batch_unlinked, struct wb_file, link)) != NULL) {
 		file->has_data |= !lease_valid && S_ISREG(file->mode); /* another client may have written to the file */
@@ -689,6 +697,9 @@ batch_store(struct batch_tx *s)
 	s->obj = wb_dir_object(wb, dir);
 	s->merge = (struct wb_merge){.dir = dir, .dir_obj = &s->obj};
 	s->record = record_choose(dir);
+	s->voucher = wb_journal_voucher(wb, dir);
+	if (dir->batch_state != WB_BATCH_COMMITTING) /* It is that of the last batch, until the journal has this one. */
+		s->voucher->state = DC_VOUCHER_BLANK;
 	dir->batch_state = WB_BATCH_COMMITTING;
 	wb_journal_commit(wb, dir);
 	wb_unlock(wb);

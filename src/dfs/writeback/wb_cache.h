@@ -25,6 +25,7 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/planted.h"
+#include "dc/dc_voucher.h"
 #include "dfs/quota/quota_ledger.h"
 #include "dfs/writeback/wb_conflict.h"
 #include "dfs/writeback/wb_ops.h"
@@ -128,6 +129,7 @@ struct wb_dir {
 	uint64_t            done_nr;        /**< counts the batches that were stored or lost */
 	daos_epoch_t        epoch;          /**< the epoch of the last batch */
 	bool                commit_in_doubt; /**< a commit of the batch got no answer */
+	struct dc_voucher   voucher;         /**< of the last commit, unless the journal has it: wb_journal_voucher() */
 
 	enum wb_mtime_state mtime_state;
 	struct timespec     mtime;
@@ -389,6 +391,7 @@ struct wb_merge {
 	struct wb_dir *dir;
 	dfs_obj_t     *dir_obj;
 	daos_handle_t  th;
+	bool           is_stored; /**< the voucher of an earlier attempt says so */
 	bool           dir_is_removed;
 	daos_obj_id_t  substitute; /**< the directory that gets the new names of a removed one; nil: there is none yet */
 
@@ -457,6 +460,8 @@ void wb_journal_dir(struct wb_cache *wb, struct wb_dir *dir);
 void wb_journal_names(struct wb_cache *wb, struct wb_name *name, struct wb_name *second);
 /** Saves the size of @file, and the @bytes at @at. */
 void wb_journal_data(struct wb_cache *wb, struct wb_file *file, size_t at, size_t bytes);
+/** Returns the voucher of the batch of @dir. */
+struct dc_voucher *wb_journal_voucher(struct wb_cache *wb, struct wb_dir *dir);
 /** The batch of @dir has stored its data, and is about to send its names. */
 void wb_journal_commit(struct wb_cache *wb, struct wb_dir *dir);
 /** The batch of @dir is stored or lost. */

@@ -241,9 +241,12 @@ wb_merge_judge(struct wb_merge *m)
 		lacks_data |= name->lacks_data;
 		is_unsent |= name->had && name->found == WB_FOUND_UNCHANGED && name->fate == WB_FATE_STORE;
 	}
-	rc = is_unsent ? ENOENT : batch_trace(m); /* another client may have moved our files, and they must not get a second name */
-	if (rc != ENOENT)
-		return rc != 0 ? rc : EALREADY;
+	/* Another client may have moved our files, and they must not get a second name. The voucher expires, but this does not. */
+	rc = is_unsent && !m->is_stored ? ENOENT : batch_trace(m);
+	if (rc != 0 && rc != ENOENT)
+		return rc;
+	if (rc == 0 || m->is_stored)
+		return EALREADY;
 	d_list_for_each(name, &m->dir->batch, link)
 		name->fate = D_PLANTED(D_PLANTED_NO_COMPARE) ? WB_FATE_STORE : fate_of(m, name, lacks_data);
 	while (renames_drop(m->dir))

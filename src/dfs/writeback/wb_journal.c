@@ -174,6 +174,12 @@ wb_journal_names(struct wb_cache *wb, struct wb_name *name, struct wb_name *seco
 	(void)wb_journal_free(wb, second_old);
 }
 
+struct dc_voucher *
+wb_journal_voucher(struct wb_cache *wb, struct wb_dir *dir)
+{
+	return has_changes(wb) ? &dir->record->voucher : &dir->voucher;
+}
+
 /** Once its name is stored, other clients can write to a file. The next process must then not write the old data again. */
 void
 wb_journal_commit(struct wb_cache *wb, struct wb_dir *dir)

@@ -35,6 +35,8 @@ struct wb_dir_record {
 	uint32_t         has_record, mtime_state;
 	struct timespec  mtime;
 	daos_epoch_t     epoch;
+
+	struct dc_voucher voucher; /**< of the last commit of the changes up to sent_nr */
 };
 
 /** The unsent data of a file. Updated in place: a write that was cut short had no reply, and runs again. */

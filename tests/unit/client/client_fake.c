@@ -19,6 +19,7 @@
 #include "object/obj_changes.h"
 #include "object/client/obj_client.h"
 #include "object/client/obj_client_split.h"
+#include "object/client/obj_client_voucher.h"
 #include "object/obj_pipe.h"
 #include "object/session/obj_client_read_lease.h"
 #include "object/obj_survey.h"
@@ -281,6 +282,22 @@ dc_obj_anchor_is_in_tail(const daos_anchor_t *anchor)
 
 void
 dc_tx_set_split_role(struct client *cl, daos_handle_t th, enum dc_split_role role)
+{
+}
+
+void
+dc_tx_set_voucher(struct client *cl, daos_handle_t th, struct dc_voucher *voucher)
+{
+}
+
+int
+dc_voucher_redeem(daos_handle_t coh, struct dc_voucher *voucher)
+{
+	return 0;
+}
+
+void
+dc_voucher_drop(struct client *cl, const struct dc_voucher *voucher)
 {
 }
 
