@@ -148,8 +148,6 @@ int client_array_get_usage(daos_handle_t oh, struct client_array_usage *ret_usag
  * Errors: NONEXIST there is no data behind @from
  */
 int client_array_seek(daos_handle_t oh, uint64_t from, bool data, uint64_t *ret_cell) MUST_CHECK;
-/** Make an array of bytes at least that long: what others write beyond @size at the same time stays. */
-int client_array_extend(daos_handle_t oh, uint64_t size) MUST_CHECK;
 /** How many cells of [from, from + len) have no data. */
 int client_array_missing(daos_handle_t oh, uint64_t from, uint64_t len, uint64_t *ret_cells) MUST_CHECK;
 #define CLIENT_ARRAY_END_UNKNOWN UINT64_MAX

@@ -22,6 +22,7 @@
 #include "client/client_array.h"
 #include "client/client_array_append.h"
 #include "client/client_array_receipt.h"
+#include "client/client_array_voucher.h"
 #include "object/client/obj_client.h"
 #include "platform/platform.h"
 
@@ -357,19 +358,21 @@ stray_find(struct client_array *array, daos_handle_t oh, uint64_t size)
 }
 
 int
-client_array_truncate(daos_handle_t oh, uint64_t size)
+client_array_truncate(daos_handle_t oh, uint64_t size, struct array_size_vouchers *vouchers)
 {
 	struct client_array *array = client_array_get(client_current(), oh);
 	int                  rc = array == NULL ? -DER_NO_HDL : -DER_EXIST;
 
+	if (array != NULL && vouchers != NULL && vouchers->last.state == DC_VOUCHER_DONE)
+		rc = 0;
 	for (unsigned nr = 0; rc == -DER_EXIST && nr < CUT_NR_MAX; nr++)
-		rc = daos_array_set_size(oh, DAOS_TX_NONE, size, NULL) ?: stray_find(array, oh, size);
+		rc = client_array_resize(oh, size, nr == 0 ? vouchers : NULL) ?: stray_find(array, oh, size);
 	client_array_put(array);
 	return rc == -DER_EXIST ? 0 : rc;
 }
 
 int
-client_array_extend(daos_handle_t oh, uint64_t size)
+client_array_extend(daos_handle_t oh, uint64_t size, struct array_size_vouchers *vouchers)
 {
 	static char          zero;
 	struct client_array *array = client_array_get(client_current(), oh);
@@ -383,7 +386,7 @@ client_array_extend(daos_handle_t oh, uint64_t size)
 		.th = DAOS_TX_NONE, .dkey = &dkey, .nr = 1, .iods = &iod, .sgls = &sgl};
 	int rc = array == NULL ? -DER_NO_HDL : daos_array_get_size(oh, DAOS_TX_NONE, &end, NULL);
 
-	if (rc == 0 && end < size) {
+	if (rc == 0 && end < size && (vouchers == NULL || vouchers->last.state != DC_VOUCHER_DONE)) {
 		dkey_nr = (size - 1) / array->chunk_cells + 1;
 		recx.rx_idx = (size - 1) % array->chunk_cells;
 		d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
@@ -391,7 +394,8 @@ client_array_extend(daos_handle_t oh, uint64_t size)
 		d_iov_set(&iov, &zero, 1);
 		rc = array_chunk_prepare(array, dkey_nr, &args.oh);
 		if (rc == 0)
-			rc = client_run(dc_obj_update_beyond_task, &args, sizeof(args), NULL);
+			rc = client_run_with(dc_obj_update_beyond_task, &args, sizeof(args),
+					     vouchers == NULL ? NULL : &vouchers->last);
 		rc = rc == -DER_EXIST ? 0 : rc; /* somebody was faster */
 	}
 	client_array_put(array);

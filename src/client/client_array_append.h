@@ -14,5 +14,3 @@ int client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_
 			void *arg) MUST_CHECK;
 /** How many of @bytes one append can store atomically. It refuses more. */
 size_t client_array_append_fit(daos_handle_t oh, size_t bytes);
-/** Sets the size. An append at the same time is removed whole, or follows the new end. */
-int client_array_truncate(daos_handle_t oh, uint64_t size) MUST_CHECK;

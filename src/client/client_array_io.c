@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "client/client_array.h"
+#include "client/client_array_voucher.h"
 #include "object/client/obj_client.h"
 
 #define FOUND_NR_MIN 8 /* room for the extents found, beside one an extent asked for */
@@ -32,6 +33,8 @@ struct array_io_part {
 	d_iov_t		    dkey_iov;
 	daos_iod_t	    iod;
 	daos_iom_t	    iom;
+
+	struct dc_voucher *voucher;
 };
 
 struct array_io {
@@ -47,6 +50,9 @@ struct array_io {
 	bool                  uses_tail; /* the array is known to be spread */
 	uint64_t	      size;
 	uint32_t              size_nr; /* the queries for it so far */
+
+	struct array_range_voucher *vouchers; /* the one of a dkey is at its remainder by voucher_nr */
+	uint32_t                    voucher_nr;
 };
 
 /** From the first piece to the last: all pieces have a part, and somebody ends the operation. */
@@ -273,9 +279,8 @@ array_io_part_start(struct array_io_part *part)
 		part->iom.iom_nr_out = 0;
 		args.ioms = &part->iom;
 	}
-	return client_part_start(io->task,
-				 io->kind == ARRAY_READ ? dc_obj_fetch_task : dc_obj_update_task,
-				 &args, sizeof(args), array_io_part_done, part);
+	return client_part_start_with(io->task, io->kind == ARRAY_READ ? dc_obj_fetch_task : dc_obj_update_task, &args,
+				      sizeof(args), part->voucher, array_io_part_done, part);
 }
 
 /** Room for the extents that a read of bytes finds. */
@@ -324,6 +329,36 @@ array_io_reaches_tail(const struct array_io *io)
 	return false;
 }
 
+/** Two pieces must not share a voucher, because the outcome of one would count for the other. */
+static bool
+array_io_fits_vouchers(const struct array_io *io)
+{
+	const struct array_piece *pieces = io->plan.pieces;
+
+	for (uint32_t i = 1; i < io->plan.piece_nr; i++)
+		if (pieces[i].dkey <= pieces[i - 1].dkey || pieces[i].dkey - pieces[0].dkey >= io->voucher_nr)
+			return false;
+	return true;
+}
+
+/** Gives @part its voucher. False: that shows that an earlier run has carried the piece out. */
+static bool
+array_io_voucher_take(const struct array_io *io, struct array_io_part *part)
+{
+	struct array_range_voucher *range = &io->vouchers[part->dkey % io->voucher_nr];
+	const daos_recx_t          *recxs = array_piece_recxs(&io->plan, part->piece), *last = &recxs[part->piece->recx_nr - 1];
+	uint64_t                    begin = (part->dkey - 1) * io->array->chunk_cells;
+	uint64_t                    from = begin + recxs->rx_idx, to = begin + last->rx_idx + last->rx_nr;
+
+	if (range->voucher.state == DC_VOUCHER_DONE && range->from <= from && to <= range->to)
+		return false;
+	range->voucher.state = DC_VOUCHER_BLANK;
+	range->from = from;
+	range->to = to;
+	part->voucher = &range->voucher;
+	return true;
+}
+
 /** Starts all pieces, unless @rc says that the request for the spread mark has failed. */
 static void
 array_io_start(void *arg, int rc)
@@ -338,13 +373,14 @@ array_io_start(void *arg, int rc)
 			io->holes = true;
 			continue;
 		}
-		array_io_part_add(io, &io->parts[i]);
+		if (io->voucher_nr == 0 || array_io_voucher_take(io, &io->parts[i]))
+			array_io_part_add(io, &io->parts[i]);
 	}
 	array_io_pending_drop(io);
 }
 
 static int
-array_io_run(tse_task_t *task, enum array_io_kind kind)
+array_io_run(tse_task_t *task, enum array_io_kind kind, struct array_range_voucher *vouchers, uint32_t voucher_nr)
 {
 	daos_array_io_t *args = dc_task_get_args(task);
 	struct array_io *io;
@@ -365,6 +401,10 @@ array_io_run(tse_task_t *task, enum array_io_kind kind)
 		array_io_end(io, rc);
 		return rc;
 	}
+	io->vouchers = vouchers;
+	io->voucher_nr = voucher_nr;
+	if (voucher_nr > 0 && !array_io_fits_vouchers(io))
+		io->voucher_nr = 0;
 	io->uses_tail = io->array->is_spread;
 	if (io->uses_tail || !array_io_reaches_tail(io)) {
 		array_io_start(io, 0);
@@ -384,19 +424,41 @@ array_io_run(tse_task_t *task, enum array_io_kind kind)
 int
 client_array_read(tse_task_t *task)
 {
-	return array_io_run(task, ARRAY_READ);
+	return array_io_run(task, ARRAY_READ, NULL, 0);
 }
 
 int
 client_array_write(tse_task_t *task)
 {
-	return array_io_run(task, ARRAY_WRITE);
+	return array_io_run(task, ARRAY_WRITE, NULL, 0);
 }
 
 int
 client_array_punch(tse_task_t *task)
 {
-	return array_io_run(task, ARRAY_PUNCH);
+	return array_io_run(task, ARRAY_PUNCH, NULL, 0);
+}
+
+struct change_args {
+	daos_array_io_t             io; /* first, for array_io_run() */
+	struct array_range_voucher *vouchers;
+	uint32_t                    voucher_nr;
+};
+
+static int
+change_task(tse_task_t *task)
+{
+	const struct change_args *args = dc_task_get_args(task);
+
+	return array_io_run(task, args->io.sgl == NULL ? ARRAY_PUNCH : ARRAY_WRITE, args->vouchers, args->voucher_nr);
+}
+
+int
+client_array_change(daos_handle_t oh, daos_array_iod_t *iod, d_sg_list_t *sgl, struct array_range_voucher *vouchers, uint32_t nr)
+{
+	struct change_args args = {{.oh = oh, .th = DAOS_TX_NONE, .iod = iod, .sgl = sgl}, vouchers, nr};
+
+	return client_run(change_task, &args, sizeof(args), NULL);
 }
 
 int

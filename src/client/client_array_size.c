@@ -8,14 +8,16 @@
  *   3. Punch the far chunks from the highest down, in atomic rounds. The last round also *cuts* the chunk of cell n - 1.
  * If an object has only far chunks, one punch of that object replaces the list. That concerns the tail of a progressive array, and
  * an array without attributes that is set to 0. The spread mark always stays.
- * A concurrent writer may win or lose.
+ * A concurrent writer may win or lose. A repetition after a crash is therefore like a pause, unless the last step was carried out.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
 #include <stdlib.h>
 #include "base/log.h"
 #include "client/client_array.h"
+#include "client/client_array_voucher.h"
 #include "dc/dc_call.h"
 #include "object/client/obj_client.h"
+#include "object/client/obj_client_voucher.h"
 #include "object/obj_rpc.h"
 
 /* ---- finding it ---- */
@@ -173,6 +175,9 @@ struct size_set {
 	uint64_t	     last_dkey;	  /* of cell size - 1; 0 when size is 0 */
 	bool                 last_exists; /* that chunk may have records */
 
+	struct array_size_vouchers *vouchers; /* or NULL */
+	struct dc_voucher          *voucher;  /* of the present step, or NULL */
+
 	/* The remaining steps. */
 	bool      needs_cell, needs_object_punch, needs_cut;
 	uint64_t *far; /* dkeys, ascending once they are all listed */
@@ -218,7 +223,7 @@ static void
 size_set_call(struct size_set *set, int rc, tse_task_func_t func, const void *args, size_t args_bytes, client_part_cb_t done)
 {
 	if (rc == 0)
-		rc = client_part_start(set->task, func, args, args_bytes, done, set);
+		rc = client_part_start_with(set->task, func, args, args_bytes, set->owns_th ? NULL : set->voucher, done, set);
 	if (rc != 0)
 		done(set, rc);
 }
@@ -269,6 +274,8 @@ step_end(void *arg, int rc)
 	struct size_set *set = arg;
 	daos_tx_commit_t args = {.th = set->th};
 
+	if (set->owns_th && rc == 0)
+		dc_tx_set_voucher(set->array->cl, set->th, set->voucher);
 	if (set->owns_th)
 		size_set_call(set, rc, dc_tx_commit_task, &args, sizeof(args), step_committed);
 	else
@@ -349,7 +356,7 @@ static void
 round_begin(struct size_set *set)
 {
 	size_t nr_max = MIN_OF((size_t)SIZE_SET_BATCH * set->grp_nr, (size_t)ROUND_NR_MAX);
-	bool   is_too_wide, spans_groups;
+	bool   is_too_wide, spans_groups, is_last;
 
 	set->round_nr = MIN_OF(set->far_nr - (set->needs_cell ? set->kept_nr : 0), nr_max);
 	set->round_punches_object = set->needs_object_punch && set->far_nr == 0;
@@ -360,6 +367,9 @@ round_begin(struct size_set *set)
 		spans_groups = set->round_nr > 0 || set->round_punches_object;
 	else
 		spans_groups = set->grp_nr > 1 && (set->round_nr > 1 || set->round_punches_object);
+	is_last = !set->needs_cell && set->round_nr == set->far_nr && set->round_punches_object == set->needs_object_punch &&
+		  set->round_cuts == set->needs_cut;
+	set->voucher = is_last && set->vouchers != NULL ? &set->vouchers->last : NULL;
 	step_begin(set, spans_groups && !is_too_wide, round_punch, round_ended);
 }
 
@@ -538,6 +548,8 @@ cell_appended(void *arg, int rc)
 
 	if (rc == 0)
 		set->needs_cut = false;
+	if (set->voucher != NULL && (set->needs_cut || set->voucher == &set->vouchers->cell))
+		set->voucher = NULL; /* Another way to write the cell does not spare the cut. */
 	if (rc == -DER_EXIST && set->last_exists)
 		step_begin(set, true, hole_look, cell_tested);
 	else
@@ -548,6 +560,8 @@ cell_appended(void *arg, int rc)
 static void
 cell_write(struct size_set *set)
 {
+	if (set->vouchers != NULL)
+		set->voucher = set->far_nr == 0 && !set->needs_object_punch ? &set->vouchers->last : &set->vouchers->cell;
 	if (daos_handle_is_inval(set->th) && client_array_is_bytes(set->array))
 		cell_call(set, 0, dc_obj_update_beyond_task, cell_appended);
 	else
@@ -574,6 +588,8 @@ cell_look(void *arg, int rc)
 
 	set->needs_cell = set->size > 0;
 	set->needs_cut = set->last_exists && (set->size == 0 || set->size % set->chunk_cells != 0);
+	if (set->vouchers != NULL && set->vouchers->cell.state == DC_VOUCHER_DONE)
+		set->needs_cell = set->needs_cut = false;
 	if (rc == 0 && set->needs_cell && (set->zeroes = calloc(1, set->array->cell_bytes)) == NULL)
 		rc = -DER_NOMEM;
 	if (rc != 0)
@@ -645,8 +661,8 @@ size_set_start(struct size_set *set)
 	return 0;
 }
 
-int
-client_array_set_size(tse_task_t *task)
+static int
+size_set_run(tse_task_t *task, struct array_size_vouchers *vouchers)
 {
 	daos_array_set_size_t *args = dc_task_get_args(task);
 	struct size_set	      *set = calloc(1, sizeof(*set));
@@ -660,9 +676,38 @@ client_array_set_size(tse_task_t *task)
 	set->task = task;
 	set->th = args->th;
 	set->size = args->size;
+	set->vouchers = vouchers;
 	set->array = client_array_get(dc_task2client(task), args->oh);
 	rc = set->array == NULL ? -DER_NO_HDL : size_set_start(set);
 	if (rc != 0)
 		size_set_end(set, rc);
+	return rc;
+}
+
+int
+client_array_set_size(tse_task_t *task)
+{
+	return size_set_run(task, NULL);
+}
+
+struct resize_args {
+	daos_array_set_size_t       set; /* first, for size_set_run() */
+	struct array_size_vouchers *vouchers;
+};
+
+static int
+resize_task(tse_task_t *task)
+{
+	return size_set_run(task, ((struct resize_args *)dc_task_get_args(task))->vouchers);
+}
+
+int
+client_array_resize(daos_handle_t oh, uint64_t size, struct array_size_vouchers *vouchers)
+{
+	struct resize_args args = {{.oh = oh, .th = DAOS_TX_NONE, .size = size}, vouchers};
+	int                rc = client_run(resize_task, &args, sizeof(args), NULL);
+
+	if (rc == 0 && vouchers != NULL) /* It may have needed no change. */
+		vouchers->last.state = DC_VOUCHER_DONE;
 	return rc;
 }

@@ -19,6 +19,12 @@ int client_run(tse_task_func_t func, const void *args, size_t args_bytes, daos_e
 typedef void (*client_part_cb_t)(void *arg, int rc);
 int client_part_start(tse_task_t *parent, tse_task_func_t func, const void *args, size_t args_bytes,
 		      client_part_cb_t done, void *arg) MUST_CHECK;
+struct dc_voucher;
+/** The same for an update or a punch that fills in @voucher, if that is not NULL. */
+int client_part_start_with(tse_task_t *parent, tse_task_func_t func, const void *args, size_t args_bytes,
+			   struct dc_voucher *voucher, client_part_cb_t done, void *arg) MUST_CHECK;
+/** client_run() for such a change. It waits. */
+int client_run_with(tse_task_func_t func, const void *args, size_t args_bytes, struct dc_voucher *voucher) MUST_CHECK;
 
 struct obj_pipe;
 /** dc_obj_pipe_task() on the client, of arguments that dc_obj_pipe_is_local() has checked; it ends as a part does. */

@@ -12,6 +12,7 @@
 #include "client/client_oit.h"
 #include "container/cont_client.h"
 #include "dc/dc.h"
+#include "dc/dc_voucher.h"
 #include "object/client/obj_client.h"
 #include "pool/pool_client.h"
 
@@ -220,8 +221,8 @@ client_call(daos_opc_t opc, const void *args, daos_event_t *ev)
 	return dc_task_schedule(task, true);
 }
 
-int
-client_run(tse_task_func_t func, const void *args, size_t args_bytes, daos_event_t *ev)
+static int
+task_run(tse_task_func_t func, const void *args, size_t args_bytes, struct dc_voucher *voucher, daos_event_t *ev)
 {
 	tse_task_t *task;
 	int         rc;
@@ -231,7 +232,20 @@ client_run(tse_task_func_t func, const void *args, size_t args_bytes, daos_event
 	if (rc != 0)
 		return rc;
 	memcpy(dc_task_get_args(task), args, args_bytes);
+	dc_task_set_voucher(task, voucher);
 	return dc_task_schedule(task, true);
+}
+
+int
+client_run(tse_task_func_t func, const void *args, size_t args_bytes, daos_event_t *ev)
+{
+	return task_run(func, args, args_bytes, NULL, ev);
+}
+
+int
+client_run_with(tse_task_func_t func, const void *args, size_t args_bytes, struct dc_voucher *voucher)
+{
+	return task_run(func, args, args_bytes, voucher, NULL);
 }
 
 /* ---- parts ---- */
@@ -263,6 +277,13 @@ int
 client_part_start(tse_task_t *parent, tse_task_func_t func, const void *args, size_t args_bytes,
 		  client_part_cb_t done, void *arg)
 {
+	return client_part_start_with(parent, func, args, args_bytes, NULL, done, arg);
+}
+
+int
+client_part_start_with(tse_task_t *parent, tse_task_func_t func, const void *args, size_t args_bytes, struct dc_voucher *voucher,
+		       client_part_cb_t done, void *arg)
+{
 	struct client_part part = {.done = done, .arg = arg};
 	tse_task_t	  *task;
 	int		   rc;
@@ -272,6 +293,7 @@ client_part_start(tse_task_t *parent, tse_task_func_t func, const void *args, si
 	if (rc != 0)
 		return rc;
 	memcpy(dc_task_get_args(task), args, args_bytes);
+	dc_task_set_voucher(task, voucher);
 	rc = tse_task_register_comp_cb(task, client_part_ended, &part, sizeof(part));
 	if (rc != 0) {
 		dc_task_free(task);

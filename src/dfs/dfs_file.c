@@ -8,10 +8,9 @@
 #include "client/client_array.h"
 #include "client/client_array_append.h"
 #include "dfs/diff/diff_hint.h"
+#include "dfs/names/dfs_voucher.h"
 #include "dfs/session/dfs_session.h"
 #include "dfs/session/read_leases.h"
-
-#define PUNCH_CHUNK_NR 16 /* at a time */
 
 enum io_kind { IO_READ, IO_WRITE };
 
@@ -93,6 +92,19 @@ io_start(dfs_obj_t *obj, const daos_array_iod_t *iod, const daos_range_t *range,
 	return daos_der2errno(rc);
 }
 
+/** Writes, or punches if @sgl is NULL. */
+static int
+ranges_change(dfs_obj_t *obj, daos_array_iod_t *iod, d_sg_list_t *sgl)
+{
+	struct dfs_vouchers *vouchers = dfs_vouchers_get();
+
+	if (vouchers != NULL)
+		return dfs_vouchers_redeem(obj->dfs, vouchers)
+			       ?: daos_der2errno(client_array_change(obj->oh, iod, sgl, vouchers->ranges, vouchers->range_nr));
+	return daos_der2errno(sgl == NULL ? daos_array_punch(obj->oh, DAOS_TX_NONE, iod, NULL)
+					  : daos_array_write(obj->oh, DAOS_TX_NONE, iod, sgl, NULL));
+}
+
 /** One range, or else those of @iod. */
 static int
 io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_list_t *sgl, enum io_kind kind,
@@ -102,8 +114,9 @@ io_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, d_sg_li
 
 	if (range != NULL)
 		iod->arr_rgs = (daos_range_t *)range;
-	rc = kind == IO_WRITE ? daos_array_write(obj->oh, DAOS_TX_NONE, iod, sgl, NULL)
-			      : daos_array_read(obj->oh, DAOS_TX_NONE, iod, sgl, NULL);
+	if (kind == IO_WRITE)
+		return ranges_change(obj, iod, sgl);
+	rc = daos_array_read(obj->oh, DAOS_TX_NONE, iod, sgl, NULL);
 	if (rc == 0 && ret_bytes != NULL)
 		*ret_bytes = iod->arr_nr_read;
 	return daos_der2errno(rc);
@@ -313,6 +326,30 @@ dfs_get_size_by_oid(dfs_t *dfs, daos_obj_id_t oid, daos_size_t chunk_size, daos_
 	return daos_der2errno(rc);
 }
 
+static struct array_size_vouchers *
+size_vouchers(void)
+{
+	return dfs_vouchers_get() == NULL ? NULL : &dfs_vouchers_get()->size;
+}
+
+static int
+array_truncate(daos_handle_t oh, uint64_t size)
+{
+	return client_array_truncate(oh, size, size_vouchers());
+}
+
+static int
+array_extend(daos_handle_t oh, uint64_t size)
+{
+	return client_array_extend(oh, size, size_vouchers());
+}
+
+static int
+size_change(dfs_obj_t *obj, daos_size_t size, int (*fn)(daos_handle_t oh, uint64_t size))
+{
+	return dfs_vouchers_redeem(obj->dfs, dfs_vouchers_get()) ?: dfs_charge_resize(obj, size, fn);
+}
+
 int
 dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 {
@@ -323,7 +360,7 @@ dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 	if (size == 0 && !client_array_is_head(obj->oid) && obj->findable_ns == DFS_HINT_STORED) /* This punches the hint, too. */
 		obj->findable_ns = 0;
 	dfs_loss_before_write(obj);
-	rc = dfs_charge_resize(obj, size, client_array_truncate) ?: dfs_loss_punched(obj, size, UINT64_MAX);
+	rc = size_change(obj, size, array_truncate) ?: dfs_loss_punched(obj, size, UINT64_MAX);
 	return change_confirm(obj, dfs_hint_after(obj, rc));
 }
 
@@ -335,17 +372,25 @@ punch_chunks(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 
 	if (len == 0)
 		return 0;
-	return dfs_hint_after(obj, daos_der2errno(daos_array_punch(obj->oh, DAOS_TX_NONE, &iod, NULL)));
+	if (dfs_vouchers_get() != NULL)
+		dfs_vouchers_get()->hole_at = offset + 1;
+	return dfs_hint_after(obj, ranges_change(obj, &iod, NULL));
 }
 
 /** Each chunk that is punched is a request, whether it exists or not: holes in a long range are skipped. */
 static int
 punch_data(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 {
-	daos_size_t step = MIN_OF(obj->chunk_size, DFS_MAX_FSIZE / PUNCH_CHUNK_NR) * PUNCH_CHUNK_NR;
+	daos_size_t step = MIN_OF(obj->chunk_size, DFS_MAX_FSIZE / DFS_PUNCH_CHUNK_NR) * DFS_PUNCH_CHUNK_NR;
 	daos_off_t  end = offset + len;
 	int         rc = 0;
 
+	if (dfs_vouchers_get() != NULL && dfs_vouchers_get()->hole_at > offset && dfs_vouchers_get()->hole_at <= end) {
+		offset = dfs_vouchers_get()->hole_at - 1;
+		len = MIN_OF(end - offset, step);
+		rc = punch_chunks(obj, offset, len);
+		offset += len;
+	}
 	while (rc == 0 && end - offset > step) {
 		rc = client_array_seek(obj->oh, offset, true, &offset);
 		if (rc == -DER_NONEXIST || (rc == 0 && offset >= end))
@@ -392,18 +437,25 @@ dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	char                     zero = 0;
 	d_iov_t                  iov;
 	d_sg_list_t              sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	struct dfs_vouchers     *vouchers = dfs_vouchers_get();
 	daos_size_t              size;
 	int                      rc;
 
 	rc = io_check(dfs, obj, &none, IO_WRITE);
 	if (rc == 0)
 		rc = dfs_get_size(dfs, obj, &size);
+	if (rc == 0 && vouchers != NULL) {
+		if (vouchers->hole_size == 0)
+			vouchers->hole_size = size + 1;
+		size = vouchers->hole_size - 1;
+	}
 	if (rc != 0 || offset >= size || len == 0)
 		return rc;
 	if (len < size - offset)
 		return punch_range(obj, offset, len);
 	d_iov_set(&iov, &zero, 1);
-	rc = dfs_write(dfs, obj, &sgl, size - 1, NULL);
+	if (vouchers == NULL || vouchers->hole_at == 0) /* The punches have taken the voucher of this write. */
+		rc = dfs_write(dfs, obj, &sgl, size - 1, NULL);
 	return rc == 0 ? punch_range(obj, offset, size - 1 - offset) : rc;
 }
 
@@ -504,7 +556,7 @@ dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size)
 		rc = wb_obj_uncache(obj);
 	if (rc == 0)
 		dfs_loss_before_write(obj);
-	return rc != 0 ? rc : dfs_hint_after(obj, dfs_charge_resize(obj, size, client_array_extend));
+	return rc != 0 ? rc : dfs_hint_after(obj, size_change(obj, size, array_extend));
 }
 
 int

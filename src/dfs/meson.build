@@ -11,6 +11,7 @@ dfs_sources = files(
   'dir/dfs_dir.c', 'dir/dfs_filter.c', 'dir/dfs_listing.c', 'dir/dfs_names.c', 'dir/dfs_sorted.c', 'dir/dfs_split.c',
   'dir/dfs_types.c',
   'names/dfs_confirm.c', 'names/dfs_entry.c', 'names/dfs_item.c', 'names/dfs_link.c', 'names/dfs_place.c', 'names/dfs_receipt.c',
+  'names/dfs_voucher.c',
   'names/dfs_outbox.c', 'names/dfs_record.c', 'names/dfs_rename.c', 'names/dfs_table.c', 'names/dfs_txn.c',
   'orphans/orphan_list.c', 'orphans/orphan_reaper.c',
   'quota/quota_admin.c', 'quota/quota_charge.c', 'quota/quota_intent.c', 'quota/quota_ledger.c',

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A supervised mount outlives its daemon: after a crash or an upgrade, programs go on and nothing is lost or done twice."""
-import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, random, shutil, signal, sqlite3, subprocess, sys
-import time
+import concurrent.futures, contextlib, ctypes, errno, fcntl, io, mmap, os, pathlib, random, shutil, signal, sqlite3, subprocess
+import sys, time
 import pytest
 import cluster
-from cluster import expect_right, wait_until
+from cluster import wait_until
 from configurations import System
 from defects import paused, write_synced
 
 pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
-AT_FDCWD, RENAME_EXCHANGE = -100, 2
+AT_FDCWD, RENAME_EXCHANGE, PUNCH_HOLE = -100, 2, 3
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -360,7 +360,7 @@ def test_a_link_that_another_client_moves_during_a_restart_is_not_repeated(uncac
     error = crash_before_reply(uncached, lambda: name_give(fd, here / 'new'), (there / 'new').exists,
                                lambda: os.rename(there / 'new', there / 'cur'))
     os.close(fd)
-    assert error == (0 if source == 'unnamed' else errno.EIO)
+    assert error == 0
     assert not (there / 'new').exists() and (there / 'cur').read_text() == 'mail'
 
 
@@ -372,7 +372,7 @@ def test_a_link_that_another_client_removes_during_a_restart_stays_removed(uncac
         os.link(here / 'tmp', here / name)
     error = crash_before_reply(uncached, lambda: name_give(fd, here / 'new'), (there / 'new').exists, (there / 'new').unlink)
     os.close(fd)
-    assert (error, set(os.listdir(there))) == (errno.EIO, set(names))
+    assert (error, set(os.listdir(there))) == (0, set(names))
 
 
 def test_a_link_that_replaces_the_first_name_during_a_restart_is_not_repeated(uncached, there):
@@ -380,7 +380,16 @@ def test_a_link_that_replaces_the_first_name_during_a_restart_is_not_repeated(un
     (there / 'tmp').touch()
     error = crash_before_reply(uncached, lambda: os.link(here / 'tmp', here / 'new'), (there / 'new').exists,
                                lambda: (os.rename(there / 'new', there / 'cur'), os.unlink(there / 'tmp')))
-    assert (error, os.listdir(there)) == (errno.EIO, ['cur'])
+    assert (error, os.listdir(there)) == (0, ['cur'])
+
+
+@pytest.mark.parametrize('change', ['move', 'move_back', 'remove'])
+def test_a_rename_succeeds_once_whatever_another_client_does_during_a_restart(uncached, there, change):
+    here, names = uncached.mnt / there.name, {'move': ['cur'], 'move_back': ['tmp'], 'remove': []}[change]
+    (there / 'tmp').touch()
+    error = crash_before_reply(uncached, lambda: os.rename(here / 'tmp', here / 'new'), (there / 'new').exists,
+                               lambda: os.rename(there / 'new', there / names[0]) if names else os.unlink(there / 'new'))
+    assert (error, os.listdir(there)) == (0, names)
 
 
 TRUNCATIONS = {
@@ -405,7 +414,7 @@ def test_a_truncation_keeps_what_another_client_writes_after_it_during_a_restart
     error = crash_before_reply(uncached, lambda: TRUNCATIONS[how](uncached.mnt / there.name / 'f'),
                                lambda: (there / 'f').exists() and (there / 'f').stat().st_size == 0, write)
     assert (there / 'f').read_bytes() == b'new'
-    assert error in (0, errno.EIO)
+    assert error == 0 or (error == errno.EIO and change == 'replace' and how != 'truncate')
 
 
 @pytest.mark.parametrize('how', ['truncate', 'open'])
@@ -425,24 +434,67 @@ def test_an_extension_spares_a_file_that_takes_the_name_during_a_restart(uncache
     write_synced(there / 'f', b'')
     error = crash_before_reply(uncached, lambda: os.truncate(uncached.mnt / there.name / 'f', 100),
                                lambda: (there / 'f').stat().st_size == 100, replace)
-    assert (error, (there / 'f').read_bytes()) == (errno.EIO, b'new')
+    assert (error, (there / 'f').read_bytes()) == (0, b'new')
 
 
-@pytest.mark.known_defect('restart-repeats-an-extension')
-def test_a_file_that_another_client_shortens_during_a_restart_stays_short(uncached, there):
+@pytest.mark.parametrize('size', [100, 3 << 20])
+@pytest.mark.parametrize('how', ['truncate', 'fallocate'])
+def test_a_file_that_another_client_shortens_during_a_restart_stays_short(uncached, there, how, size):
     write_synced(there / 'f', b'old')
-    crash_before_reply(uncached, lambda: os.truncate(uncached.mnt / there.name / 'f', 100),
-                       lambda: (there / 'f').stat().st_size == 100, lambda: os.truncate(there / 'f', 3))
-    expect_right((there / 'f').read_bytes() == b'old', 'the file has grown twice')
+    with open(uncached.mnt / there.name / 'f', 'r+b', 0) as f:
+        error = crash_before_reply(uncached, lambda: f.truncate(size) if how == 'truncate' else os.posix_fallocate(f.fileno(), 0, size),
+                                   lambda: (there / 'f').stat().st_size == size, lambda: os.truncate(there / 'f', 3))
+    assert (error, (there / 'f').read_bytes()) == (0, b'old')
 
 
-@pytest.mark.known_defect('restart-repeats-a-write')
-def test_a_write_keeps_what_another_client_writes_after_it_during_a_restart(uncached, there):
-    write_synced(there / 'f', b'one')
-    with open(uncached.mnt / there.name / 'f', 'r+b', buffering=0) as here, open(there / 'f', 'r+b', buffering=0) as other:
-        crash_before_reply(uncached, lambda: here.write(b'two'), lambda: os.pread(other.fileno(), 3, 0) == b'two',
-                           lambda: other.write(b'new'))
-    expect_right((there / 'f').read_bytes() == b'new', 'the write has run twice')
+def test_a_truncation_continues_after_a_crash_between_its_steps(uncached, there):
+    """Its first step stores a zero as the new last byte."""
+    with open(there / 'f', 'w+b', 0) as f:
+        os.pwrite(f.fileno(), b'far', 5 << 20)
+        error = crash_before_reply(uncached, lambda: os.truncate(uncached.mnt / there.name / 'f', 2 << 20),
+                                   lambda: os.lseek(f.fileno(), 0, os.SEEK_DATA) < 2 << 20, lambda: None)
+    assert (error, (there / 'f').stat().st_size, any((there / 'f').read_bytes())) == (0, 2 << 20, False)
+
+
+def hole_punch(fd, offset, size):
+    assert libc.fallocate(fd, PUNCH_HOLE, ctypes.c_long(offset), ctypes.c_long(size)) == 0, os.strerror(ctypes.get_errno())
+
+
+# Each call changes the first bytes of a file that contains "one.". The second member is what the file contains afterwards.
+OVERWRITES = {
+    'write': (lambda fd, source: os.write(fd, b'two'), b'two.'),
+    'buffered': (lambda fd, source: (os.pwrite(fd, b't', 0), os.pwrite(fd, b'o', 2), os.fsync(fd)), b'tno.'),
+    'mapped': (lambda fd, source: os.fsync(fd), b'two.'),
+    'copy': (lambda fd, source: os.copy_file_range(source, fd, 3), b'two.'),
+    'hole': (lambda fd, source: hole_punch(fd, 0, 3), b'\0\0\0.'),
+    'last_hole': (lambda fd, source: hole_punch(fd, 0, 9), bytes(4)),
+}
+
+
+@pytest.mark.parametrize('how', OVERWRITES)
+def test_a_write_keeps_what_another_client_writes_after_it_during_a_restart(request, there, how):
+    m, (call, result) = request.getfixturevalue('m' if how in ('buffered', 'mapped') else 'uncached'), OVERWRITES[how]
+    write_synced(there / 'f', b'one.')
+    write_synced(there / 'source', b'two')
+    here = m.mnt / there.name
+    with open(here / 'f', 'r+b', 0) as f, open(here / 'source', 'rb', 0) as source, open(there / 'f', 'r+b', 0) as other:
+        memory = mmap.mmap(f.fileno(), 0) if how == 'mapped' else io.BytesIO()
+        memory.write(b'two')
+        error = crash_before_reply(m, lambda: call(f.fileno(), source.fileno()), lambda: os.pread(other.fileno(), 9, 0) == result,
+                                   lambda: other.write(b'newer'))
+        memory.close()
+    assert (error, (there / 'f').read_bytes()) == (0, b'newer')
+
+
+def test_a_long_copy_continues_after_a_crash(uncached, there):
+    """It has more pieces than lanes, and ends in a hole. The other client changes the first piece, which is stored."""
+    here, data = uncached.mnt / there.name, random.Random(1).randbytes(11 << 20) + bytes(1 << 20)
+    write_synced(there / 'source', data)
+    with open(here / 'f', 'wb', 0) as f, open(here / 'source', 'rb', 0) as source, open(there / 'f', 'r+b', 0) as other:
+        error = crash_before_reply(uncached, lambda: os.copy_file_range(source.fileno(), f.fileno(), len(data)),
+                                   lambda: os.pread(other.fileno(), 9, 0) == data[:9], lambda: other.write(b'new'))
+    is_right = (there / 'f').read_bytes() == b'new' + data[3:]
+    assert error == 0 and is_right
 
 
 def test_busy_programs_notice_nothing(here, there, m):

@@ -105,7 +105,8 @@ def test_an_append_follows_an_end_that_has_moved_to_another_chunk(c, name, chang
         assert (c.direct / name / '0').stat().st_size == size + 2
 
 
-def test_an_sqlite_commit_takes_eight_requests():
+@pytest.mark.parametrize('options', [[], ['--supervise']], ids=['alone', 'supervised'])
+def test_an_sqlite_commit_takes_eight_requests(options):
     """It has a system of its own, because the journals are freed in the background. The unmount waits for that."""
     def run():
         with contextlib.closing(sqlite3.connect(mount / 'db', isolation_level=None)) as db:
@@ -113,10 +114,13 @@ def test_an_sqlite_commit_takes_eight_requests():
             for _ in range(100):
                 db.execute('insert into t values(1)')
         c.umount(mount)
+    if options and cluster.kernel_version() < (6, 9):
+        pytest.skip('--supervise needs Linux 6.9')
     with Cluster(disk='1200MiB') as c:
         c.up().pool('tank', '600MB', '--tier-ratio', '30')
         c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', check=True)
-        mount = c.mount('tank', 'home', env={'DFS_TEST_NO_FLUSH_TIMER': '1'})  # its requests follow the clock, and not the commits
+        # The requests of the timer follow the clock, and not the commits.
+        mount = c.mount('tank', 'home', *options, env={'DFS_TEST_NO_FLUSH_TIMER': '1'})
         cost = cost_of(c, run)
         print(f'{cost / 101:.2f} requests for a commit')
         assert cost <= 8 * 101

@@ -11,6 +11,8 @@
 #include "base/invariants.h"
 #include "container/cont_client.h"
 #include "dfs/dfs_bucket.h"
+#include "dfs/names/dfs_voucher.h"
+#include "object/client/obj_client_voucher.h"
 #include "object/client/obj_client.h"
 #include "object/obj_rpc.h"
 #include "platform/platform.h"
@@ -273,6 +275,8 @@ tx_try(const struct tx_job *job)
 
 	if (rc != 0)
 		return rc;
+	if (job->dirs[0] != NULL && dfs_vouchers_get() != NULL)
+		dc_tx_set_voucher(client_current(), th, &dfs_vouchers_get()->names);
 	rc = job->fn(th, job->arg);
 	if (rc == 0)
 		rc = tx_commit(job, th);

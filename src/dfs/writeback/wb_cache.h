@@ -219,7 +219,6 @@ struct wb_file {
 	daos_size_t          chunk_size;
 	struct timespec      mtime;
 	_Atomic daos_epoch_t epoch;     /**< the epoch at which the data was stored */
-	_Atomic bool         is_dated;  /**< a program has set the mtime */
 	bool                 has_data;  /**< the engines may hold data that must be destroyed */
 	bool                 named;     /**< a batch has stored a name for the file */
 	bool                 is_aside;  /**< that name is not the one that the program has chosen */
@@ -460,6 +459,9 @@ void wb_journal_dir(struct wb_cache *wb, struct wb_dir *dir);
 void wb_journal_names(struct wb_cache *wb, struct wb_name *name, struct wb_name *second);
 /** Saves the size of @file, and the @bytes at @at. */
 void wb_journal_data(struct wb_cache *wb, struct wb_file *file, size_t at, size_t bytes);
+/** wb_journal_data() after a truncation, and wb_journal_names() after a rename. They fill in the vouchers of the call. */
+void wb_journal_truncation(struct wb_cache *wb, struct wb_file *file);
+void wb_journal_rename(struct wb_cache *wb, struct wb_name *from, struct wb_name *to);
 /** Returns the voucher of the batch of @dir. */
 struct dc_voucher *wb_journal_voucher(struct wb_cache *wb, struct wb_dir *dir);
 /** The batch of @dir has stored its data, and is about to send its names. */

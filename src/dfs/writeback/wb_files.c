@@ -40,12 +40,6 @@ wb_data_epoch(const dfs_obj_t *obj)
 	return obj->wb_file == NULL ? 0 : obj->wb_file->epoch;
 }
 
-bool
-wb_is_dated(const dfs_obj_t *obj)
-{
-	return obj->wb_file != NULL && obj->wb_file->is_dated;
-}
-
 MAY_YIELD int
 wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data)
 {
@@ -284,7 +278,6 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 		memcpy(file->buf + at, iov->iov_buf, iov->iov_len);
 		file->size = MAX_OF(file->size, at + iov->iov_len);
 		file->mtime = wb_now(obj);
-		file->is_dated = false;
 		wb_journal_data(wb, file, at, iov->iov_len);
 		*off = at;
 	} else {
@@ -292,19 +285,6 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 	}
 	wb_unlock(wb);
 	return rc;
-}
-
-MAY_YIELD bool
-wb_is_unsent(dfs_obj_t *obj)
-{
-	bool is_unsent;
-
-	if (obj->wb_file == NULL)
-		return false;
-	wb_lock(obj->dfs->wb);
-	is_unsent = file_reserve(obj->dfs->wb, obj->wb_file, 0, 0);
-	wb_unlock(obj->dfs->wb);
-	return is_unsent;
 }
 
 MAY_YIELD int
@@ -320,8 +300,7 @@ wb_truncate(dfs_obj_t *obj, daos_size_t size)
 	if (file_reserve(wb, file, size, 0) && wb_quota_resize(wb, file, size)) {
 		file->size = size;
 		file->mtime = wb_now(obj);
-		file->is_dated = false;
-		wb_journal_data(wb, file, 0, 0);
+		wb_journal_truncation(wb, file);
 	} else {
 		rc = file_bypass(wb, file);
 	}

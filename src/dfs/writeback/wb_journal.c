@@ -2,6 +2,8 @@
 /** Writes the journal while the cache changes. wb_replay.c reads it. */
 #include "dfs/writeback/wb_records.h"
 
+#include "dfs/names/dfs_voucher.h"
+
 static bool
 has_changes(const struct wb_cache *wb)
 {
@@ -90,6 +92,19 @@ wb_journal_data(struct wb_cache *wb, struct wb_file *file, size_t at, size_t byt
 	(void)wb_journal_free(wb, old);
 }
 
+/** The next process stores what the journal has. So the call has taken effect, although no engine knows of it yet. */
+void
+wb_journal_truncation(struct wb_cache *wb, struct wb_file *file)
+{
+	struct dfs_vouchers *vouchers = dfs_vouchers_get();
+
+	if (vouchers != NULL)
+		vouchers->size.last.state = DC_VOUCHER_UNKNOWN;
+	wb_journal_data(wb, file, 0, 0);
+	if (vouchers != NULL)
+		vouchers->size.last.state = DC_VOUCHER_DONE;
+}
+
 /* ---- names ---- */
 
 static void *
@@ -172,6 +187,19 @@ wb_journal_names(struct wb_cache *wb, struct wb_name *name, struct wb_name *seco
 	name->dir->record->last_nr++;
 	(void)wb_journal_free(wb, old);
 	(void)wb_journal_free(wb, second_old);
+}
+
+/** See wb_journal_truncation(). */
+void
+wb_journal_rename(struct wb_cache *wb, struct wb_name *from, struct wb_name *to)
+{
+	struct dfs_vouchers *vouchers = dfs_vouchers_get();
+
+	if (vouchers != NULL)
+		vouchers->names.state = DC_VOUCHER_UNKNOWN;
+	wb_journal_names(wb, from, to);
+	if (vouchers != NULL)
+		vouchers->names.state = DC_VOUCHER_DONE;
 }
 
 struct dc_voucher *

@@ -529,7 +529,7 @@ wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, const struc
 	    name_is_permitted(to, &permits[1]) &&
 	    (to->state == WB_NAME_MISSING || (name_can_unlink(to, 0) && name_unlink(wb, parent, to, ret_gone)))) {
 		name_move(wb, parent, from, to);
-		wb_journal_names(wb, from, to);
+		wb_journal_rename(wb, from, to);
 		*ret_oid = to->entry.oid;
 		rc = 0;
 	}
@@ -589,7 +589,6 @@ name_time_set(struct wb_cache *wb, struct wb_name *name, const struct dfs_entry 
 		return false;
 	if (name->file != NULL && name->file->data <= WB_DATA_CLEAN) {
 		name->file->mtime = entry->mtime;
-		name->file->is_dated = true;
 	} else if (how == WB_SET_MTIME_AND_EPOCH) {
 		name->entry.epoch = entry->epoch;
 	} else if (S_ISREG(name->entry.mode)) {

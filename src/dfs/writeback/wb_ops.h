@@ -71,12 +71,8 @@ MAY_YIELD int wb_charge_get(dfs_obj_t *obj, struct dfs_charge *ret_charge) MUST_
 MAY_YIELD int wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off) MUST_CHECK;
 MAY_YIELD int wb_read(dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size_t *ret_bytes) MUST_CHECK;
 MAY_YIELD int wb_truncate(dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
-/** Is the data of @obj only in memory, where it can still change? */
-MAY_YIELD bool wb_is_unsent(dfs_obj_t *obj);
 /** Returns the newest epoch at which cached data of @obj was stored, or 0. */
 daos_epoch_t wb_data_epoch(const dfs_obj_t *obj);
-/** Has a program set the cached mtime of @obj? */
-bool wb_is_dated(const dfs_obj_t *obj);
 
 /* ---- flushing before a call goes to the engines ---- */
 

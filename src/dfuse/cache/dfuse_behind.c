@@ -265,7 +265,12 @@ batch_write_singly(struct dfuse_inode *inode, const struct extent_batch *batch)
 	int first_rc = 0, rc = 0;
 
 	for (uint32_t i = 0; i < batch->nr && rc != ENOSPC; i++) {
-		rc = write_at(inode, batch->extents[i]->buf, batch->extents[i]->bytes, batch->extents[i]->from);
+		struct extent *extent = batch->extents[i];
+
+		rc = write_at(inode, extent->buf, extent->bytes, extent->from);
+		if (rc == 0) /* The next extent can take its voucher, so the next daemon gets none of its bytes. */
+			restart_extent_save(inode, &extent->record, &(struct restart_extent){extent->from, .buf = extent->buf}, 0,
+					    0);
 		first_rc = first_rc != 0 ? first_rc : rc;
 	}
 	return first_rc;
@@ -316,13 +321,26 @@ batch_store(struct dfuse_behind *file, struct extent_batch *batch)
 	}
 }
 
+static struct restart_record *
+batch_save(struct dfuse_inode *inode, const struct extent_batch *batch)
+{
+	struct restart_record *records[EXTENT_NR_MAX];
+	uint32_t               nr = 0;
+
+	for (uint32_t i = 0; i < batch->nr; i++)
+		if (batch->extents[i]->record != NULL)
+			records[nr++] = batch->extents[i]->record;
+	return restart_batch_begin(inode, records, nr);
+}
+
 static MAY_YIELD void
 batch_run(void *arg)
 {
 	struct extent_batch *batch = arg;
 	struct dfuse_behind *file = batch->extents[0]->file;
 	struct dfuse_inode  *inode = file->inode;
-	int                  rc;
+	struct restart_record *record = batch_save(inode, batch);
+	int                    rc;
 
 	readlease_change_count(inode, 0);
 	rc = batch_store(file, batch);
@@ -340,6 +358,7 @@ batch_run(void *arg)
 		extent_buf_free(batch->extents[i]);
 		free(batch->extents[i]);
 	}
+	restart_batch_end(inode, record);
 	file->extent_nr -= batch->nr;
 	if (file->extent_nr == 0)
 		file->stored_ticket = readlease_ticket(inode->cont);
@@ -661,7 +680,7 @@ piece_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t fro
 
 /** Returns false if the caller has to store all of the range itself. */
 static MAY_YIELD bool
-range_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t from)
+range_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t from, _Atomic uint32_t *progress)
 {
 	for (size_t done = 0, piece; done < bytes; done += piece) {
 		off_t at = from + (off_t)done;
@@ -669,6 +688,8 @@ range_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t fro
 		piece = MIN_OF(bytes - done, (size_t)(DFUSE_IO_BYTES - at % DFUSE_IO_BYTES));
 		if (!piece_buffer(file, buf + done, piece, at))
 			return false;
+		if (progress != NULL)
+			*progress += (uint32_t)piece;
 	}
 	return true;
 }
@@ -688,6 +709,8 @@ wants_buffer(struct dfuse_inode *inode, const struct fuse_file_info *fi)
 	bool is_cached;
 
 	if (!(fi->fh & DFUSE_FH_BUFFERED) || fi->writepage || (fi->flags & (O_DSYNC | O_DIRECT)))
+		return false;
+	if (dfs_vouchers_are_used(dfs_vouchers_get())) /* A dead daemon may have stored these bytes, and a buffer would not ask. */
 		return false;
 	if (inode->behind != NULL)
 		return true;
@@ -723,9 +746,9 @@ write_through(struct dfuse_behind *file, uint64_t fh, const void *buf, size_t by
 	return rc;
 }
 
-MAY_YIELD int
-dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, const void *buf, size_t bytes,
-		   off_t off)
+static MAY_YIELD int
+range_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, const void *buf, size_t bytes, off_t off,
+	    _Atomic uint32_t *progress)
 {
 	struct dfuse_behind *file = wants_buffer(inode, fi) ? behind_get(d, inode) : NULL;
 	uint64_t             last_serial;
@@ -738,12 +761,29 @@ dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 	}
 	ult_mutex_lock(&file->lock);
 	last_serial = file->last_serial;
-	if (!range_buffer(file, buf, bytes, off))
+	if (!range_buffer(file, buf, bytes, off, progress))
 		rc = write_through(file, fi->fh, buf, bytes, off);
 	has_new_extent = file->last_serial != last_serial;
 	ult_mutex_unlock(&file->lock);
 	if (has_new_extent) /* an older one keeps the gate closed already */
 		dfuse_gate_close(&d->gate);
+	return rc;
+}
+
+/** This daemon has already stored the bytes that its predecessor had buffered or cached for the same request. */
+MAY_YIELD int
+dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, const void *buf, size_t bytes,
+		   off_t off)
+{
+	_Atomic uint32_t *progress = dfs_vouchers_get() == NULL ? NULL : &dfs_vouchers_get()->taken_bytes;
+	size_t            taken = progress == NULL ? 0 : *progress;
+	int               rc;
+
+	if (taken > 0 && taken >= bytes)
+		return 0;
+	rc = range_write(d, inode, fi, (const char *)buf + taken, bytes - taken, off + (off_t)taken, progress);
+	if (rc == 0 && progress != NULL)
+		*progress = (uint32_t)bytes;
 	return rc;
 }
 

@@ -8,20 +8,22 @@
 
 #include <fcntl.h>
 #include "dfs/dfs_loss.h"
+#include "dfuse/restart/restart.h"
 
 #define PIECE_BYTES  ((off_t)DFUSE_IO_BYTES)
 #define CALL_BYTES   (256 * PIECE_BYTES) /* of data; the program calls again, and can take a signal in between */
-#define AT_A_TIME_NR 8
 
 struct copy {
 	struct dfuse_inode *from, *to;
 	off_t               from_at, to_at;
 	off_t               bytes;
-	off_t               next;       /* bytes that were given to a ULT */
 	uint64_t            data_bytes; /* that were written */
-	bool                ends_in_hole;
 	int                 rc;
 	struct dfuse       *d;
+
+	const struct dfuse_running_req *run;
+	struct restart_copy            *progress; /* after a crash, that of the first run */
+	unsigned                        lane_nr;  /* that have begun */
 };
 
 static bool
@@ -33,7 +35,7 @@ is_zeros(const char *buf, size_t bytes)
 static int
 hole_copy(struct copy *c, off_t at, off_t bytes)
 {
-	c->ends_in_hole |= at + bytes == c->bytes;
+	c->progress->ends_in_hole |= at + bytes == c->bytes;
 	return dfs_punch_hole(c->to->cont->dfs, c->to->obj, (daos_off_t)(c->to_at + at), (daos_size_t)bytes);
 }
 
@@ -57,30 +59,70 @@ piece_copy(struct copy *c, char *buf, off_t at, size_t bytes)
 }
 
 /** Pieces end where chunks of the usual size do in the second file, so that each is one write. */
+static off_t
+piece_bytes(const struct copy *c, off_t at)
+{
+	return MIN_OF(c->bytes - at, PIECE_BYTES - (c->to_at + at) % PIECE_BYTES);
+}
+
+/** Copies the piece of @lane, if it has one. */
+static MAY_YIELD int
+lane_finish(struct copy *c, unsigned lane, char *buf)
+{
+	struct dfs_vouchers *vouchers = restart_copy_vouchers(c->run, lane);
+	off_t                at = c->progress->lanes[lane] - 1;
+	int                  rc = 0;
+
+	if (at >= 0) {
+		c->progress->next = MAX_OF((off_t)c->progress->next, at + piece_bytes(c, at));
+		dfs_vouchers_begin(vouchers);
+		rc = piece_copy(c, buf, at, (size_t)piece_bytes(c, at));
+		dfs_vouchers_end();
+	}
+	if (rc == 0)
+		c->progress->lanes[lane] = 0;
+	if (rc == 0 && vouchers != NULL && c->progress->next < c->bytes)
+		dfs_vouchers_clear(vouchers);
+	return rc;
+}
+
 static MAY_YIELD void
 pieces_copy(void *arg)
 {
 	struct copy *c = arg;
+	unsigned     lane = c->lane_nr++;
 	char        *buf = dfuse_io_buf_get();
 	int          rc = buf == NULL ? ENOMEM : 0;
 
-	while (rc == 0 && c->rc == 0 && c->next < c->bytes) {
-		off_t at = c->next, bytes = MIN_OF(c->bytes - at, PIECE_BYTES - (c->to_at + at) % PIECE_BYTES);
-
-		c->next += bytes;
-		rc = piece_copy(c, buf, at, (size_t)bytes);
+	while (rc == 0 && c->rc == 0 && c->progress->next < c->bytes) {
+		c->progress->lanes[lane] = c->progress->next + 1;
+		rc = lane_finish(c, lane, buf);
 	}
 	if (c->rc == 0)
 		c->rc = rc;
 	dfuse_io_buf_put(buf);
 }
 
+/** Finishes the pieces that were in flight at a crash. */
+static MAY_YIELD int
+lanes_resume(struct copy *c)
+{
+	char *buf = dfuse_io_buf_get();
+	int   rc = buf == NULL ? ENOMEM : 0;
+
+	for (unsigned lane = 0; rc == 0 && lane < RESTART_COPY_LANE_NR; lane++)
+		rc = lane_finish(c, lane, buf);
+	dfuse_io_buf_put(buf);
+	return rc;
+}
+
 static MAY_YIELD int
 data_copy(struct copy *c)
 {
-	struct ult *ults[AT_A_TIME_NR - 1];
+	struct ult *ults[RESTART_COPY_LANE_NR - 1];
 	unsigned    nr = 0;
 
+	c->rc = lanes_resume(c);
 	while (nr < ARRAY_NR(ults) && (nr + 1) * PIECE_BYTES < c->bytes &&
 	       ult_create(NULL, ULT_POOL_IO, pieces_copy, c, 0, &ults[nr]) == 0)
 		nr++;
@@ -118,23 +160,38 @@ leading_hole(const struct copy *c, off_t *ret_bytes)
 	return *ret_bytes > 0 ? dfuse_file_confirm(c->d, c->from) ?: dfuse_locks_check_read(c->from) : 0;
 }
 
+static MAY_YIELD int
+copy_plan(struct copy *c)
+{
+	off_t hole_bytes = 0;
+	int   rc = end_find(c) ?: leading_hole(c, &hole_bytes);
+
+	if (rc != 0)
+		return rc;
+	c->progress->is_hole = hole_bytes >= PIECE_BYTES;
+	c->progress->bytes = c->progress->is_hole ? hole_bytes : MIN_OF(c->bytes, CALL_BYTES);
+	return 0;
+}
+
 /** c->bytes becomes what was copied. */
 static MAY_YIELD int
 range_copy(struct copy *c)
 {
-	off_t hole_bytes = 0;
-	int   rc = dfuse_locks_check(c->to);
+	int rc = dfuse_locks_check(c->to);
 
-	if (rc == 0)
-		rc = end_find(c);
-	if (rc == 0)
-		rc = leading_hole(c, &hole_bytes);
+	if (rc == 0 && c->progress->bytes == 0)
+		rc = copy_plan(c);
+	c->bytes = c->progress->bytes;
 	if (rc != 0 || c->bytes == 0)
 		return rc;
-	c->bytes = hole_bytes >= PIECE_BYTES ? hole_bytes : MIN_OF(c->bytes, CALL_BYTES);
-	rc = hole_bytes >= PIECE_BYTES ? hole_copy(c, 0, c->bytes) : data_copy(c);
-	if (rc == 0 && c->ends_in_hole)
+	if (!c->progress->is_hole)
+		rc = data_copy(c);
+	dfs_vouchers_begin(restart_copy_vouchers(c->run, 0));
+	if (c->progress->is_hole)
+		rc = hole_copy(c, 0, c->bytes);
+	if (rc == 0 && c->progress->ends_in_hole)
 		rc = dfs_extend(c->to->cont->dfs, c->to->obj, (daos_size_t)(c->to_at + c->bytes));
+	dfs_vouchers_end();
 	dfuse_file_wrote(c->to, c->data_bytes);
 	return rc ?: dfuse_pin_check(c->to);
 }
@@ -145,9 +202,13 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 {
 	struct dfuse *d = dfuse_of(req);
 	struct copy   c = {dfuse_inode_of(d, from), dfuse_inode_of(d, to), from_at, to_at, (off_t)MIN_OF(bytes, (size_t)INT32_MAX)};
+	const struct dfuse_running_req *run = dfuse_request_self();
+	struct restart_copy             progress = {0};
 	int           rc;
 
 	c.d = d;
+	c.run = run;
+	c.progress = restart_copy_of(run) ?: &progress;
 	dfuse_itable_get(d->itable, &c.from->ie); /* the request outlives a program that is killed */
 	dfuse_itable_get(d->itable, &c.to->ie);
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */

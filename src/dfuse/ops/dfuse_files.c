@@ -40,10 +40,8 @@ truncate_open(const struct dfuse_running_req *run, struct dfuse_inode *inode)
 {
 	int rc = dfuse_locks_check(inode);
 
-	if (rc == 0 && !run->is_done) {
-		restart_truncation_begin(run);
+	if (rc == 0 && !run->is_done)
 		rc = dfs_punch(inode->cont->dfs, inode->obj, 0, DFS_MAX_FSIZE);
-	}
 	if (rc != 0)
 		return rc;
 	ult_rwlock_wrlock(&inode->lock);

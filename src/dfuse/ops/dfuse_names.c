@@ -302,14 +302,26 @@ truncation_refuse(struct dfuse_inode *inode, struct stat *st)
 }
 
 static MAY_YIELD int
-set_size(const struct dfuse_running_req *run, struct dfuse_inode *inode, struct stat *st, int flags, bool is_by_path)
+set_size(struct dfuse_inode *inode, struct stat *st, int flags, bool is_by_path)
 {
-	int rc = is_by_path ? dfuse_name_confirm(inode) : 0;
+	return (is_by_path ? dfuse_name_confirm(inode) : 0) ?: set_attr(inode, st, flags, 0);
+}
 
-	if (rc != 0)
+/** A daemon that has crashed has set the size. The call succeeds even if another client has removed the file since. */
+static MAY_YIELD int
+set_size_finish(struct dfuse_inode *inode, struct stat *st, int flags)
+{
+	off_t size = st->st_size;
+	int   rc = set_attr(inode, st, flags & ~DFS_SET_ATTR_SIZE, 0);
+
+	if (dfuse_inode_error(rc) != ESTALE)
 		return rc;
-	restart_truncation_begin(run);
-	return set_attr(inode, st, flags, 0);
+	ult_rwlock_wrlock(&inode->lock);
+	inode->st.st_size = inode->kernel_size = size;
+	*st = inode->st;
+	restart_node_save(inode);
+	ult_rwlock_unlock(&inode->lock);
+	return 0;
 }
 
 MAY_YIELD void
@@ -335,11 +347,11 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
 	else if (run->is_done)
-		rc = set_attr(inode, &st, flags & ~DFS_SET_ATTR_SIZE, 0);
+		rc = set_size_finish(inode, &st, flags);
 	else if (flags == DFS_SET_ATTR_SIZE && fi != NULL && dfuse_direct_take_failure(inode, fi->fh))
 		rc = truncation_refuse(inode, &st);
 	else if (flags & DFS_SET_ATTR_SIZE)
-		rc = set_size(run, inode, &st, flags | (to_set & FUSE_SET_ATTR_MTIME_NOW ? DFS_SET_ATTR_MTIME_NOW : 0), fi == NULL);
+		rc = set_size(inode, &st, flags | (to_set & FUSE_SET_ATTR_MTIME_NOW ? DFS_SET_ATTR_MTIME_NOW : 0), fi == NULL);
 	else
 		rc = set_attr(inode, &st, flags, needs_owner(to_set) ? fuse_req_ctx(req)->uid : 0);
 	if (rc == DFS_NOT_OWNER)

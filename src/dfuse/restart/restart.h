@@ -6,6 +6,7 @@
 #pragma once
 
 #include <sys/uio.h>
+#include "dfs/names/dfs_voucher.h"
 #include "dfuse/dfuse.h"
 
 #define RESTART_RESENT (1ULL << 63) /* in the number of a request that an earlier daemon has read */
@@ -83,6 +84,10 @@ struct restart_extent {
 /** The @bytes at index @at of @extent have changed. *@record is its copy, and is NULL at first. */
 void restart_extent_save(struct dfuse_inode *inode, struct restart_record **record, const struct restart_extent *extent, size_t at,
 			 size_t bytes);
+/** This ULT is about to store the extents with these @nr records. Its writes use vouchers until restart_batch_end(). */
+struct restart_record *restart_batch_begin(struct dfuse_inode *inode, struct restart_record *const *extents, uint32_t nr);
+/** Call it after the records of the extents are freed. Takes NULL. */
+void restart_batch_end(struct dfuse_inode *inode, struct restart_record *batch);
 /** Saves the arguments for dfuse_behind_fail(). */
 void restart_write_error_save(struct dfuse_inode *inode, struct restart_record **record, int error, uint64_t fh_nr);
 /** For the records of both functions. Takes NULL. */
@@ -99,8 +104,19 @@ MAY_YIELD void restart_resume(struct dfuse *d);
 
 /** Sees a request before libfuse does, and may rewrite it. False: the request is answered. */
 MAY_YIELD bool restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf, bool is_change);
-/** The request is about to truncate its file, whose write-behind buffers are stored. */
-MAY_YIELD void restart_truncation_begin(const struct dfuse_running_req *run);
+#define RESTART_COPY_LANE_NR 8
+
+/** How far copy_file_range(2) has come. Each *lane* copies one piece at a time. */
+struct restart_copy {
+	_Atomic int64_t  bytes; /**< of the whole call; 0: it has changed nothing yet */
+	_Atomic int64_t  next;  /**< the pieces before this offset were given to a lane */
+	_Atomic uint32_t is_hole, ends_in_hole;
+	_Atomic int64_t  lanes[RESTART_COPY_LANE_NR]; /**< 1 more than the offset of its piece; 0: it has none */
+};
+/** Returns the saved progress of the copy that @run asks for, or NULL. */
+struct restart_copy *restart_copy_of(const struct dfuse_running_req *run);
+/** Returns the vouchers of one of its lanes, or NULL. */
+struct dfs_vouchers *restart_copy_vouchers(const struct dfuse_running_req *run, unsigned lane);
 /** Follows each restart_request_begin(). */
 void restart_request_end(struct dfuse *d, struct dfuse_running_req *run);
 /** Like writev(2) of a reply to the device. Saves what the reply tells the kernel first. */

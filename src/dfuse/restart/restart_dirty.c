@@ -257,19 +257,93 @@ restart_extent_free(struct dfuse_inode *inode, struct restart_record *record)
 		restart_record_free(&inode->restart->state, record);
 }
 
-MAY_YIELD int
-restart_extent_replay(struct dfuse *d, struct restart_record *record)
+static struct dfs_vouchers *
+batch_vouchers(struct restart_record *record)
+{
+	struct saved_batch *saved = (void *)record->data;
+
+	return (void *)&saved->extents[saved->extent_nr];
+}
+
+static struct restart_record *
+batch_save(struct dfuse_inode *inode, struct restart_record *const *extents, uint32_t nr)
+{
+	uint32_t               range_nr = dfs_vouchers_range_nr(inode->obj, DFUSE_IO_BYTES, false);
+	struct saved_batch    *saved;
+	struct restart_record *record = restart_record_make(
+		inode->restart, inode->node, sizeof(*saved) + nr * sizeof(*saved->extents) + dfs_vouchers_bytes(range_nr));
+
+	saved = (void *)record->data;
+	saved->extent_nr = nr;
+	for (uint32_t i = 0; i < nr; i++) {
+		saved->extents[i].offset = restart_record_offset(&inode->restart->state, extents[i]);
+		saved->extents[i].serial = extents[i]->serial;
+	}
+	batch_vouchers(record)->range_nr = range_nr;
+	restart_record_publish(record, SAVED_BATCH);
+	return record;
+}
+
+struct restart_record *
+restart_batch_begin(struct dfuse_inode *inode, struct restart_record *const *extents, uint32_t nr)
+{
+	struct restart_record *record = nr == 0 ? NULL : batch_save(inode, extents, nr);
+
+	if (record != NULL)
+		dfs_vouchers_begin(batch_vouchers(record));
+	return record;
+}
+
+void
+restart_batch_end(struct dfuse_inode *inode, struct restart_record *batch)
+{
+	dfs_vouchers_end();
+	restart_extent_free(inode, batch);
+}
+
+static MAY_YIELD int
+extent_store(struct dfuse *d, struct dfuse_inode *inode, struct restart_record *record)
 {
 	const struct saved_extent *saved = (void *)record->data;
-	struct dfuse_inode        *inode = dfuse_saved_inode(d, record->key);
-	int                        rc = inode == NULL ? 0 : dfuse_behind_replay(d, inode, saved->data, saved->bytes, saved->from);
+	int                        rc = dfuse_behind_replay(d, inode, saved->data, saved->bytes, saved->from);
 
 	if (rc != 0)
 		return rc;
-	if (inode == NULL) { /* No descriptor is left to report the loss. */
-		d->loss_nr++;
-		restart_loss_save(d, true);
+	restart_record_free(&d->restart->state, record);
+	d->restart->state.header->stored_nr++;
+	return 0;
+}
+
+MAY_YIELD int
+restart_batch_replay(struct dfuse *d, struct restart_record *record)
+{
+	const struct saved_batch *saved = (void *)record->data;
+	struct dfuse_inode       *inode = dfuse_saved_inode(d, record->key);
+	int                       rc = 0;
+
+	dfs_vouchers_begin(batch_vouchers(record));
+	for (uint64_t i = 0; inode != NULL && rc == 0 && i < saved->extent_nr; i++) {
+		struct restart_record *extent = restart_record_at(&d->restart->state, saved->extents[i].offset, SAVED_EXTENT);
+
+		if (extent != NULL && extent->serial == saved->extents[i].serial)
+			rc = extent_store(d, inode, extent);
 	}
+	dfs_vouchers_end();
+	if (rc == 0)
+		restart_record_free(&d->restart->state, record);
+	return rc;
+}
+
+/** An extent that was not sent yet. This daemon can die too, so it gets a batch. */
+MAY_YIELD int
+restart_extent_replay(struct dfuse *d, struct restart_record *record)
+{
+	struct dfuse_inode *inode = dfuse_saved_inode(d, record->key);
+
+	if (inode != NULL)
+		return restart_batch_replay(d, batch_save(inode, &record, 1));
+	d->loss_nr++; /* No descriptor is left to report the loss. */
+	restart_loss_save(d, true);
 	restart_record_free(&d->restart->state, record);
 	d->restart->state.header->stored_nr++;
 	return 0;

@@ -2,10 +2,12 @@
 /**
  * Carries a request out exactly once, although the kernel repeats it after a crash.
  *
- * Most requests can simply run again. The others change a name, append, truncate, or create or remove an extended attribute.
- * Before such a request runs, the daemon saves its *intent*: what was true before it. The next daemon compares that with what the
- * engines have. If the request took effect, it only gets its reply. If the comparison cannot tell, it fails with EIO.
- * Other clients can append the same bytes, so an append stores a *receipt* together with its bytes.
+ * A request that must not run twice gets an *intent* before it runs. Most intents have vouchers (dfs_voucher.h), with which the next
+ * daemon asks the engines what the request has carried out. A write, a hole, a copy or a change of the size then runs again, but
+ * leaves that part out. A rename or a link that has taken effect only gets its reply.
+ *
+ * An append stores a *receipt* together with its bytes. The other intents say what was true before the request, and the next daemon
+ * compares that with what the engines have.
  */
 #include "dfuse/restart/restart_internal.h"
 
@@ -62,12 +64,20 @@ xattr_name_of(const struct dfuse *d, const struct dfuse_running_req *run)
 	return body + (d->restart->setxattr_is_extended ? sizeof(struct fuse_setxattr_in) : FUSE_COMPAT_SETXATTR_IN_SIZE);
 }
 
+static bool
+is_append(const struct dfuse_running_req *run)
+{
+	return run->opcode == FUSE_WRITE && !run->is_write_back && (((const struct fuse_write_in *)body_of(run))->flags & O_APPEND);
+}
+
 /** Would the request fail, or do harm, if it ran a second time? */
 static bool
 needs_intent(const struct dfuse_running_req *run)
 {
 	const void *body = body_of(run);
 
+	if (run->opcode == FUSE_COPY_FILE_RANGE) /* also between two containers */
+		return run->inodes[1]->cont != NULL && !run->inodes[1]->cont->read_only;
 	if (run->inodes[0]->cont == NULL || (run->inodes[1] != NULL && run->inodes[1]->cont != run->inodes[0]->cont) ||
 	    run->inodes[0]->cont->read_only)
 		return false;
@@ -79,10 +89,11 @@ needs_intent(const struct dfuse_running_req *run)
 	case FUSE_SETATTR:
 		return ((const struct fuse_setattr_in *)body)->valid & FATTR_SIZE;
 	case FUSE_WRITE:
-		return (((const struct fuse_write_in *)body)->flags & O_APPEND) && ((const struct fuse_write_in *)body)->size > 0;
+		return ((const struct fuse_write_in *)body)->size > 0;
 	case FUSE_SETXATTR:
 		return ((const struct fuse_setxattr_in *)body)->flags & XATTR_CREATE;
 	case FUSE_REMOVEXATTR:
+	case FUSE_FALLOCATE:
 		return true;
 	}
 	return name_of(run) != NULL;
@@ -122,16 +133,57 @@ xattr_find(struct dfuse_inode *inode, const char *name, const void *want, size_t
 	return rc == ENODATA ? 0 : rc;
 }
 
-static MAY_YIELD int
-links_read(struct dfuse_inode *inode, struct dfs_links_mark *ret_links)
-{
-	int rc;
+/* ---- vouchers ---- */
 
-	*ret_links = (struct dfs_links_mark){0};
-	ult_rwlock_rdlock(&inode->lock);
-	rc = inode->gone_set ? 0 : dfs_links_mark(inode->obj, ret_links);
-	ult_rwlock_unlock(&inode->lock);
-	return rc;
+/** Returns NULL if @record has none. Those of release 3 end before `receipt`. */
+static struct dfs_vouchers *
+vouchers_of(const struct restart_record *record, unsigned lane)
+{
+	struct saved_intent *intent = record == NULL ? NULL : (void *)record->data;
+	struct dfs_vouchers *first;
+
+	if (intent == NULL || record->bytes <= sizeof(*intent) || lane >= intent->vouchers_nr)
+		return NULL;
+	first = (void *)(intent + 1);
+	return (void *)((char *)first + lane * dfs_vouchers_bytes(first->range_nr));
+}
+
+/** Returns how many struct dfs_vouchers a request needs. */
+static uint32_t
+vouchers_count(const struct dfuse_running_req *run, uint32_t *ret_range_nr)
+{
+	*ret_range_nr = 0;
+	switch (run->opcode) {
+	case FUSE_WRITE:
+		*ret_range_nr =
+			dfs_vouchers_range_nr(run->inodes[0]->obj, ((const struct fuse_write_in *)body_of(run))->size, false);
+		return is_append(run) ? 0 : 1;
+	case FUSE_FALLOCATE:
+		*ret_range_nr = dfs_vouchers_range_nr(run->inodes[0]->obj, 0, true);
+		return 1;
+	case FUSE_COPY_FILE_RANGE:
+		*ret_range_nr = dfs_vouchers_range_nr(run->inodes[1]->obj, DFUSE_IO_BYTES, true);
+		return RESTART_COPY_LANE_NR;
+	case FUSE_OPEN:
+	case FUSE_SETATTR:
+	case FUSE_LINK:
+	case FUSE_RENAME:
+	case FUSE_RENAME2:
+		return 1;
+	}
+	return 0;
+}
+
+struct restart_copy *
+restart_copy_of(const struct dfuse_running_req *run)
+{
+	return run->intent == NULL ? NULL : &((struct saved_intent *)(void *)run->intent->data)->copy;
+}
+
+struct dfs_vouchers *
+restart_copy_vouchers(const struct dfuse_running_req *run, unsigned lane)
+{
+	return vouchers_of(run->intent, lane);
 }
 
 /* ---- before a request ---- */
@@ -147,19 +199,6 @@ place_note(const struct dfuse *d, const struct dfuse_inode *dir, const char *nam
 }
 
 static MAY_YIELD int
-links_note(struct dfuse_inode *inode, struct saved_intent *intent)
-{
-	struct dfs_links_mark links;
-	int                   rc = links_read(inode, &links);
-
-	intent->from.oid = inode->ie.oid;
-	intent->before = links.nr;
-	intent->links_stamp = links.stamp;
-	intent->flags = SAVED_LINKS_COUNTED | SAVED_LINKS_STAMPED;
-	return rc;
-}
-
-static MAY_YIELD int
 intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_intent *intent)
 {
 	struct dfuse_inode *inode = run->inodes[0];
@@ -170,9 +209,13 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 	intent->opcode = run->request->opcode;
 	switch (intent->opcode) {
 	case FUSE_OPEN:
-	case FUSE_SETATTR: /* restart_truncation_begin() follows */
+	case FUSE_SETATTR:
+	case FUSE_FALLOCATE:
+	case FUSE_COPY_FILE_RANGE:
 		return 0;
 	case FUSE_WRITE:
+		if (!is_append(run))
+			return 0;
 		intent->receipt.writer = ((struct saved_cont *)(void *)inode->cont->saved.record->data)->writer;
 		intent->receipt.serial = run->unique & ~RESTART_RESENT;
 		return dfs_receipt_attach(inode->obj, &intent->receipt);
@@ -185,7 +228,8 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 	case FUSE_RMDIR:
 		return place_note(d, inode, name, true, &intent->from);
 	case FUSE_LINK:
-		return links_note(run->inodes[1], intent) ?: place_note(d, inode, name, true, &intent->to);
+		intent->from.oid = run->inodes[1]->ie.oid;
+		return place_note(d, inode, name, true, &intent->to);
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
 		intent->flags = intent->opcode == FUSE_RENAME ? 0 : ((const struct fuse_rename2_in *)body_of(run))->flags;
@@ -200,28 +244,19 @@ static MAY_YIELD int
 intent_save(struct dfuse *d, struct dfuse_running_req *run)
 {
 	struct restart_record *earlier = run->intent;
+	uint32_t               range_nr, vouchers_nr = vouchers_count(run, &range_nr);
 	int                    rc;
 
-	run->intent = restart_record_make(d->restart, run->unique & ~RESTART_RESENT, sizeof(struct saved_intent));
+	run->intent = restart_record_make(d->restart, run->unique & ~RESTART_RESENT,
+					  sizeof(struct saved_intent) + vouchers_nr * dfs_vouchers_bytes(range_nr));
+	((struct saved_intent *)(void *)run->intent->data)->vouchers_nr = vouchers_nr;
+	for (uint32_t lane = 0; lane < vouchers_nr; lane++)
+		vouchers_of(run->intent, lane)->range_nr = range_nr;
 	restart_record_free(&d->restart->state, earlier); /* that try had no effect */
 	rc = intent_fill(d, run, (void *)run->intent->data);
 	if (rc == 0)
 		restart_record_publish(run->intent, SAVED_INTENT);
 	return rc;
-}
-
-MAY_YIELD void
-restart_truncation_begin(const struct dfuse_running_req *run)
-{
-	struct saved_intent *intent;
-
-	if (run->intent == NULL)
-		return;
-	intent = (void *)run->intent->data;
-	if (dfs_truncation_mark(run->inodes[0]->obj, intent->opcode == FUSE_OPEN, &intent->data) == 0)
-		__atomic_store_n(&intent->flags, SAVED_TRUNCATING | SAVED_DATA_MARKED, __ATOMIC_SEQ_CST);
-	else /* a file with lost data can still be truncated */
-		__atomic_store_n(&intent->flags, SAVED_TRUNCATING, __ATOMIC_SEQ_CST);
 }
 
 /* ---- when a daemon resumes: changes of names ---- */
@@ -268,56 +303,50 @@ inode_lose_name(struct dfuse *d, struct dfuse_inode *dir, daos_obj_id_t oid)
 	dfuse_inode_put(d, inode, 1);
 }
 
-static MAY_YIELD enum saved_outcome
-rename_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_now, daos_obj_id_t to_now)
+static MAY_YIELD void
+rename_follow(struct dfuse *d, const struct saved_intent *intent)
 {
 	struct dfuse_inode *from_dir = restart_inode_find(d, intent->from.dir_node),
 			   *to_dir = restart_inode_find(d, intent->to.dir_node);
 
-	if (daos_obj_id_is_nil(intent->from.oid) || is_same_oid(from_now, intent->from.oid))
-		return SAVED_NOT_DONE;
-	if (!is_same_oid(to_now, intent->from.oid)) { /* another client has changed the names since */
-		intent->error = EIO;
-		return SAVED_FAILED;
-	}
-	inode_follow_name(d, to_dir, &intent->to, to_now);
-	if (intent->flags & RENAME_EXCHANGE) {
-		if (is_same_oid(from_now, intent->to.oid))
-			inode_follow_name(d, from_dir, &intent->from, from_now);
-	} else if (!daos_obj_id_is_nil(intent->to.oid) && !is_same_oid(intent->to.oid, to_now)) {
+	inode_follow_name(d, to_dir, &intent->to, intent->from.oid);
+	if (intent->flags & RENAME_EXCHANGE)
+		inode_follow_name(d, from_dir, &intent->from, intent->to.oid);
+	else if (!daos_obj_id_is_nil(intent->to.oid) && !is_same_oid(intent->to.oid, intent->from.oid))
 		inode_lose_name(d, to_dir, intent->to.oid);
-	}
+}
+
+/** For a rename or a link that has taken effect. */
+static MAY_YIELD enum saved_outcome
+move_follow(struct dfuse *d, const struct saved_intent *intent)
+{
+	if (intent->opcode == FUSE_LINK)
+		inode_follow_name(d, restart_inode_find(d, intent->to.dir_node), &intent->to, intent->from.oid);
+	else
+		rename_follow(d, intent);
 	return SAVED_DONE;
 }
 
-/** The new name is not that of the file. The link has had no effect, or another client has moved or removed the name. */
+/** For a rename or a link whose voucher does not tell, or that has none because release 3 has saved it. */
 static MAY_YIELD enum saved_outcome
-moved_link_resolve(struct dfuse *d, struct saved_intent *intent)
+move_resolve(struct dfuse *d, struct saved_intent *intent, bool has_voucher, daos_obj_id_t from_now, daos_obj_id_t to_now)
 {
-	struct dfuse_inode   *dir = restart_inode_find(d, intent->to.dir_node);
-	struct dfuse_inode   *inode = intent->flags & SAVED_LINKS_COUNTED ? inode_by_oid(d, dir, intent->from.oid) : NULL;
-	struct dfs_links_mark links;
-	bool                  was_unnamed;
-	int                   rc;
+	bool is_link = intent->opcode == FUSE_LINK;
 
-	if (inode == NULL)
+	if (is_link ? is_same_oid(to_now, intent->to.oid) && !daos_obj_id_is_nil(to_now) /* the name was taken, and still is */
+		    : daos_obj_id_is_nil(intent->from.oid) || is_same_oid(from_now, intent->from.oid))
 		return SAVED_NOT_DONE;
-	was_unnamed = inode->is_tmpfile;
-	rc = links_read(inode, &links);
-	dfuse_inode_put(d, inode, 1);
-	if (rc == 0 && links.nr <= intent->before && (!(intent->flags & SAVED_LINKS_STAMPED) || links.stamp == intent->links_stamp))
+	if (is_same_oid(to_now, intent->from.oid))
+		return move_follow(d, intent);
+	if (is_link && !has_voucher)
 		return SAVED_NOT_DONE;
-	if (rc != 0 || !was_unnamed || links.nr == 0) { /* another client may have made the change by itself */
-		intent->error = EIO;
-		return SAVED_FAILED;
-	}
-	inode_follow_name(d, dir, &intent->to, intent->from.oid);
-	return SAVED_DONE;
+	intent->error = EIO; /* another client may have changed the names since */
+	return SAVED_FAILED;
 }
 
 /** @from_now and @to_now have the two names of @intent now. */
 static MAY_YIELD enum saved_outcome
-names_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_now, daos_obj_id_t to_now)
+names_resolve(struct dfuse *d, struct saved_intent *intent, bool has_voucher, daos_obj_id_t from_now, daos_obj_id_t to_now)
 {
 	switch (intent->opcode) {
 	case FUSE_UNLINK:
@@ -327,23 +356,19 @@ names_resolve(struct dfuse *d, struct saved_intent *intent, daos_obj_id_t from_n
 		inode_lose_name(d, restart_inode_find(d, intent->from.dir_node), intent->from.oid);
 		return SAVED_DONE;
 	case FUSE_LINK:
-		if (is_same_oid(to_now, intent->to.oid) && !daos_obj_id_is_nil(to_now)) /* the name was taken, and still is */
-			return SAVED_NOT_DONE;
-		if (!is_same_oid(to_now, intent->from.oid))
-			return moved_link_resolve(d, intent);
-		inode_follow_name(d, restart_inode_find(d, intent->to.dir_node), &intent->to, to_now);
-		return SAVED_DONE;
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
-		return rename_resolve(d, intent, from_now, to_now);
+		return move_resolve(d, intent, has_voucher, from_now, to_now);
 	}
 	return dfs_oid_is_after_mark(to_now, intent->mark) ? SAVED_DONE : SAVED_NOT_DONE;
 }
 
 /** The request may never come again, because its program can be killed. So the inodes must not wait for it. */
 MAY_YIELD int
-restart_intent_resolve(struct dfuse *d, struct saved_intent *intent)
+restart_intent_resolve(struct dfuse *d, struct restart_record *record)
 {
+	struct saved_intent      *intent = (void *)record->data;
+	struct dfs_vouchers      *vouchers = vouchers_of(record, 0);
 	const struct saved_place *places[] = {&intent->from, &intent->to};
 	daos_obj_id_t             now[ARRAY_NR(places)] = {0};
 
@@ -351,12 +376,17 @@ restart_intent_resolve(struct dfuse *d, struct saved_intent *intent)
 		return 0;
 	for (size_t i = 0; i < ARRAY_NR(places); i++) {
 		struct dfuse_inode *dir = places[i]->dir_node == 0 ? NULL : restart_inode_find(d, places[i]->dir_node);
-		int                 rc = dir == NULL ? 0 : place_read(dir, places[i]->name, &now[i]);
+		int                 rc = 0;
 
+		if (dir != NULL)
+			rc = dfs_vouchers_redeem(dir->cont->dfs, vouchers) ?: place_read(dir, places[i]->name, &now[i]);
 		if (rc != 0 || (dir == NULL && places[i]->dir_node != 0)) /* without its directory the request fails with ESTALE */
 			return rc;
 	}
-	intent->outcome = names_resolve(d, intent, now[0], now[1]);
+	if (vouchers == NULL || vouchers->names.state == DC_VOUCHER_UNKNOWN)
+		intent->outcome = names_resolve(d, intent, vouchers != NULL, now[0], now[1]);
+	else
+		intent->outcome = vouchers->names.state == DC_VOUCHER_DONE ? move_follow(d, intent) : SAVED_NOT_DONE;
 	return 0;
 }
 
@@ -377,7 +407,7 @@ append_finish(struct dfuse *d, const struct dfuse_running_req *run, const struct
 	const struct fuse_write_in *in = body_of(run);
 	struct dfuse_inode         *inode = run->inodes[0];
 	size_t                      bytes = in->size;
-	bool                        has_receipt = run->intent->bytes >= offsetof(struct saved_intent, links_stamp);
+	bool                        has_receipt = run->intent->bytes > offsetof(struct saved_intent, receipt);
 	int                         rc = !has_receipt ? EIO : dfs_receipt_redeem(inode->obj, &intent->receipt, &bytes);
 
 	if (rc == ENOENT)
@@ -413,24 +443,22 @@ xattr_resolve(struct dfuse *d, const struct dfuse_running_req *run, struct saved
 		intent->outcome = found == creates && (bool)intent->before != creates ? SAVED_DONE : SAVED_NOT_DONE;
 }
 
+/** If nobody can tell, a second truncation could remove what another client has written since. */
 static MAY_YIELD void
-truncation_resolve(struct dfuse_running_req *run, struct saved_intent *intent)
+truncation_resolve(struct dfuse_running_req *run, struct saved_intent *intent, struct dfs_vouchers *vouchers)
 {
-	daos_size_t size = intent->opcode == FUSE_OPEN ? 0 : ((const struct fuse_setattr_in *)body_of(run))->size;
-	bool        is_done = false;
-	int         rc = intent->flags & SAVED_TRUNCATING ? EIO : 0;
+	struct dfuse_inode *inode = run->inodes[0];
+	daos_size_t         size = intent->opcode == FUSE_OPEN ? 0 : ((const struct fuse_setattr_in *)body_of(run))->size;
+	int                 rc = dfs_vouchers_redeem(inode->cont->dfs, vouchers);
 
-	run->may_be_done = intent->flags & SAVED_TRUNCATING;
-	ult_rwlock_rdlock(&run->inodes[0]->lock);
-	if (intent->flags & SAVED_DATA_MARKED)
-		rc = dfs_truncation_redeem(run->inodes[0]->obj, &intent->data, size, &is_done);
-	ult_rwlock_unlock(&run->inodes[0]->lock);
-	if (rc != 0) {
-		intent->error = EIO;
-		intent->outcome = SAVED_FAILED;
-	} else if (is_done) {
-		intent->outcome = SAVED_DONE;
-	}
+	run->may_be_done = vouchers->size.cell.state != DC_VOUCHER_BLANK;
+	if (rc == 0 && vouchers->size.last.state == DC_VOUCHER_BLANK)
+		return;
+	ult_rwlock_rdlock(&inode->lock);
+	rc = vouchers->size.last.state == DC_VOUCHER_DONE ? dfs_truncation_finish(inode->obj, size) : EIO;
+	ult_rwlock_unlock(&inode->lock);
+	intent->error = rc == 0 ? 0 : EIO;
+	intent->outcome = rc == 0 ? SAVED_DONE : SAVED_FAILED;
 }
 
 /** The reply to a request that makes a name is the same as that to a lookup of the name. */
@@ -485,6 +513,21 @@ earlier_intent_take(struct dfuse_restart *restart, uint64_t unique)
 	return record;
 }
 
+/** A request with vouchers keeps those of its first run. Any other one begins anew. */
+static MAY_YIELD int
+intent_continue(struct dfuse *d, struct dfuse_running_req *run, const struct saved_intent *earlier)
+{
+	int rc = 0;
+
+	if (earlier != NULL && earlier->outcome == SAVED_FAILED)
+		return earlier->error;
+	if (earlier == NULL || earlier->outcome != SAVED_BEGUN || vouchers_of(run->intent, 0) == NULL)
+		rc = dfuse_errno(intent_save(d, run));
+	if (rc == 0 && run->opcode != FUSE_COPY_FILE_RANGE) /* Each lane of a copy has its own. */
+		dfs_vouchers_begin(vouchers_of(run->intent, 0));
+	return rc;
+}
+
 MAY_YIELD bool
 restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf)
 {
@@ -495,18 +538,17 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 		return true;
 	run->intent = run->unique & RESTART_RESENT ? earlier_intent_take(d->restart, run->unique) : NULL;
 	earlier = run->intent == NULL ? NULL : (void *)run->intent->data;
-	if (earlier != NULL && earlier->opcode == FUSE_WRITE && append_finish(d, run, earlier))
+	if (earlier != NULL && is_append(run) && append_finish(d, run, earlier))
 		return false;
-	if (earlier != NULL && earlier->outcome == SAVED_BEGUN &&
-	    (earlier->opcode == FUSE_SETXATTR || earlier->opcode == FUSE_REMOVEXATTR))
-		xattr_resolve(d, run, earlier);
-	if (earlier != NULL && earlier->outcome == SAVED_BEGUN && (earlier->opcode == FUSE_OPEN || earlier->opcode == FUSE_SETATTR))
-		truncation_resolve(run, earlier);
+	if (earlier != NULL && earlier->outcome == SAVED_BEGUN) {
+		if (earlier->opcode == FUSE_SETXATTR || earlier->opcode == FUSE_REMOVEXATTR)
+			xattr_resolve(d, run, earlier);
+		else if ((earlier->opcode == FUSE_OPEN || earlier->opcode == FUSE_SETATTR) && vouchers_of(run->intent, 0) != NULL)
+			truncation_resolve(run, earlier, vouchers_of(run->intent, 0));
+	}
 	if (earlier != NULL && earlier->outcome == SAVED_DONE)
 		return done_request_finish(d, run, buf, earlier);
-	if (earlier != NULL && earlier->outcome == SAVED_BEGUN && run->may_be_done) /* a new intent would hide the first run */
-		return true;
-	rc = earlier != NULL && earlier->outcome == SAVED_FAILED ? earlier->error : dfuse_errno(intent_save(d, run));
+	rc = intent_continue(d, run, earlier);
 	if (rc != 0 && run->opcode == FUSE_WRITE)
 		append_note_failure(run);
 	if (rc != 0)
@@ -517,7 +559,8 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 void
 restart_intent_end(struct dfuse *d, struct dfuse_running_req *run)
 {
-	if (run->intent != NULL && run->opcode == FUSE_WRITE)
+	dfs_vouchers_end();
+	if (run->intent != NULL && is_append(run))
 		dfs_receipt_detach(run->inodes[0]->obj, &((struct saved_intent *)(void *)run->intent->data)->receipt);
 	restart_record_free(&d->restart->state, run->intent);
 }

@@ -8,6 +8,7 @@
 #include <linux/fuse.h>
 #include "base/hash.h"
 #include "dfs/names/dfs_receipt.h"
+#include "dfs/names/dfs_voucher.h"
 #include "dfuse/kernel/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/restart/restart_state.h"
@@ -26,6 +27,7 @@ enum saved_kind {
 	SAVED_EXTENT,      /**< struct saved_extent; the key is the node number */
 	SAVED_WRITE_ERROR, /**< struct saved_write_error; the same */
 	SAVED_REQUEST,     /**< an unanswered request, as it came; the key is its number */
+	SAVED_BATCH,       /**< struct saved_batch; the key is the node number */
 
 	SAVED_CLIENT = 16, /**< no data; the key is restart_session_id() */
 };
@@ -54,6 +56,14 @@ struct saved_extent {
 	int64_t          from;
 	_Atomic uint64_t bytes;
 	char             data[];
+};
+
+/** Extents that are being stored together. Their struct dfs_vouchers follows them. */
+struct saved_batch {
+	uint64_t extent_nr;
+	struct {
+		uint64_t offset, serial; /**< of its record, which may have been freed since */
+	} extents[];
 };
 
 struct saved_write_error {
@@ -125,24 +135,19 @@ struct saved_place {
 	char          name[DFS_MAX_NAME + 1];
 };
 
-#define SAVED_LINKS_COUNTED 1 /* in the flags of a link; the intents of earlier releases lack it */
-#define SAVED_LINKS_STAMPED 2 /* the same */
-#define SAVED_TRUNCATING    1 /* in the flags of a truncation: it may have begun */
-#define SAVED_DATA_MARKED   2 /* the same: saved_intent.data is valid */
-
-/** What was true before a request that must not be carried out twice. */
+/** Of a request that must not be carried out twice. One struct dfs_vouchers can follow it, or one for each lane of a copy. */
 struct saved_intent {
 	uint32_t           opcode, flags;
 	_Atomic uint32_t   outcome; /**< enum saved_outcome */
 	int32_t            error;
-	uint64_t           before; /**< of an extended attribute: whether it existed; of a link: the file's link count */
+	uint64_t           before; /**< of an extended attribute: whether it existed */
 	daos_obj_id_t      mark;   /**< of a create: dfs_oid_mark() */
 	struct saved_place from, to;
 
 	struct client_array_receipt receipt; /**< of an append; the records of version 1 end before it */
 
-	uint64_t             links_stamp; /**< of a link; only a flag says that a record has this member, or the next */
-	struct dfs_data_mark data;        /**< of a truncation */
+	uint32_t            vouchers_nr;
+	struct restart_copy copy;
 };
 
 /** An open file or directory. */
@@ -197,6 +202,7 @@ int restart_records_list(struct dfuse *d, enum saved_kind kind, struct restart_l
 int restart_journal_pin(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 /** @param record  of a container */
 MAY_YIELD int restart_journal_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;
+MAY_YIELD int restart_batch_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 MAY_YIELD int restart_extent_replay(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 MAY_YIELD int restart_write_error_restore(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 int restart_request_restore(struct dfuse *d, struct restart_record *record) MUST_CHECK;
@@ -225,7 +231,7 @@ MAY_YIELD bool restart_intent_begin(struct dfuse *d, struct dfuse_running_req *r
 /** The request has its reply. */
 void restart_intent_end(struct dfuse *d, struct dfuse_running_req *run);
 /** After a restart: finds out whether a change of names took effect, and makes the inodes follow it. Returns an errno. */
-MAY_YIELD int restart_intent_resolve(struct dfuse *d, struct saved_intent *intent) MUST_CHECK;
+MAY_YIELD int restart_intent_resolve(struct dfuse *d, struct restart_record *record) MUST_CHECK;
 
 /** Disconnects @handle as if it were ours, through a copy of our own connection @poh to that pool. Returns a DER. */
 int restart_pool_disconnect(daos_handle_t poh, const uuid_t handle) MUST_CHECK;

@@ -194,7 +194,7 @@ reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr)
 	/* The kernel would repeat the call on the file that has the name now. */
 	if ((run->is_done || run->may_be_done) && out->error == -ESTALE)
 		out->error = -EIO;
-	if (run->intent != NULL && run->request->opcode != FUSE_WRITE) { /* the reply to an append says more than that it is done */
+	if (run->intent != NULL && run->opcode != FUSE_WRITE && run->opcode != FUSE_COPY_FILE_RANGE) { /* their replies say more */
 		struct saved_intent *intent = (void *)run->intent->data;
 
 		intent->error = -out->error;
@@ -333,7 +333,7 @@ restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fus
 	run->waits_for_lock = request->opcode == FUSE_SETLKW;
 	if (run->waits_for_lock)
 		restart_busy_add(d, -1);
-	return !is_change || !d->restart->survives_crashes || restart_intent_begin(d, run, buf);
+	return !(is_change || run->is_write_back) || !d->restart->survives_crashes || restart_intent_begin(d, run, buf);
 }
 
 void

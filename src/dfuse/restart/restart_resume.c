@@ -550,7 +550,7 @@ intent_restore(struct dfuse *d, struct restart_record *record)
 {
 	record->live = d->restart->intents;
 	d->restart->intents = record;
-	return restart_intent_resolve(d, (void *)record->data);
+	return restart_intent_resolve(d, record);
 }
 
 /** libfuse serves nothing before it has seen FUSE_INIT. The kernel has its reply already. */
@@ -595,6 +595,7 @@ restart_resume(struct dfuse *d)
 		{SAVED_NODE, false, node_adopt_loss},
 		{SAVED_CONT, false, cont_end_adoptions},
 		{SAVED_WRITE_ERROR, false, restart_write_error_restore},
+		{SAVED_BATCH, false, restart_batch_replay},
 		{SAVED_EXTENT, false, restart_extent_replay},
 		{SAVED_INTENT, false, intent_restore},
 		{SAVED_SESSION, false, loans_await},

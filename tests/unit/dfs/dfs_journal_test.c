@@ -5,9 +5,11 @@
  */
 #include "dfs_mounted.h"
 
-#include "dfs/names/dfs_receipt.h"
+#include "cart/crt_fault.h"
+#include "dfs/names/dfs_voucher.h"
 #include "dfs/writeback/wb_cache.h"
 #include "dfs/writeback/wb_journal.h"
+#include "object/client/obj_client_int.h"
 #include "platform/platform.h"
 
 #define OK(call)     assert_int_equal(call, 0)
@@ -344,77 +346,79 @@ file_open(const char *name)
 	return file;
 }
 
-/** Returns 1 if the truncation has taken effect, 0 if it must run again, or a negative errno. */
-static MAY_YIELD int
-truncation_outcome(const char *name, const struct dfs_data_mark *mark, daos_size_t size)
-{
-	dfs_obj_t *file = file_open(name);
-	bool       is_done;
-	int        rc = dfs_truncation_redeem(file, mark, size, &is_done);
-
-	OK(dfs_release(file));
-	return rc != 0 ? -rc : is_done;
-}
-
-static MAY_YIELD struct dfs_data_mark
-truncation_mark(const char *name)
-{
-	dfs_obj_t           *file = file_open(name);
-	struct dfs_data_mark mark;
-
-	OK(dfs_truncation_mark(file, true, &mark));
-	OK(dfs_release(file));
-	return mark;
-}
-
+/** The cache sends no request, so only the voucher tells the next process that the journal has the change. */
 static MAY_YIELD void
-a_truncation_is_told_from_a_flush_and_from_other_writers(void **state)
+a_cached_truncation_and_a_cached_rename_fill_in_their_vouchers(void **state)
 {
-	struct dfs_data_mark cached, stored;
+	struct dfs_vouchers vouchers = {0};
+	dfs_obj_t          *file;
 
 	mounted_make("/truncated", S_IFDIR | 0755, NULL);
 	process_start("/truncated");
 	file_make("f", "old");
-	cached = truncation_mark("f");
-	process_stop();
-
-	process_start("/truncated");
-	stored = truncation_mark("f");
-	assert_int_equal(truncation_outcome("f", &cached, 0), 0);
-	assert_int_equal(truncation_outcome("f", &stored, 0), 0);
-	mounted_write("/truncated/f", "new");
-	assert_int_equal(truncation_outcome("f", &cached, 0), -EIO);
-	assert_int_equal(truncation_outcome("f", &stored, 0), -EIO);
-	assert_int_equal(truncation_outcome("f", &stored, 3), 1);
-	assert_int_equal(truncation_outcome("f", &stored, 4), 0);
-	process_stop();
-}
-
-static MAY_YIELD void
-mtime_set(dfs_t *dfs, dfs_obj_t *file)
-{
-	OK(dfs_osetattr(dfs, file, &(struct stat){.st_mtim.tv_sec = 1}, DFS_SET_ATTR_MTIME));
+	file = file_open("f");
+	process.commit_nr = 0;
+	dfs_vouchers_begin(&vouchers);
+	OK(dfs_punch(process.dfs, file, 0, DFS_MAX_FSIZE));
+	OK(dfs_move(process.dfs, process.dir, "f", process.dir, "g", NULL));
+	dfs_vouchers_end();
+	assert_int_equal(process.commit_nr, 0);
 	OK(dfs_release(file));
+	process_stop();
+	assert_int_equal(vouchers.size.last.state, DC_VOUCHER_DONE);
+	assert_int_equal(vouchers.names.state, DC_VOUCHER_DONE);
 }
 
-/** Two clients run `cp -p`, so their data has the same size and the same time. */
+/** The client gives up on the commit of the batch, which is lost on its way or loses its reply. */
 static MAY_YIELD void
-a_time_that_was_set_does_not_identify_data(void **state)
+sync_in_outage(enum crt_fault_where where)
 {
-	struct dfs_data_mark mark;
+	struct crt           *crt = where == CRT_FAULT_REQUEST ? client_crt(m.client) : dss_crt(tc_engine(m.tc, 0));
+	struct crt_fault_rule rule = {.where = where,
+				      .what = CRT_FAULT_ERROR,
+				      .arg = -DER_UNREACH,
+				      .opc = OBJ_OPC(OBJ_OPC_TX),
+				      .rank = CRT_FAULT_ANY_RANK,
+				      .prob_ppm = 1000000};
 
-	mounted_make("/copied", S_IFDIR | 0755, NULL);
-	process_start("/copied");
-	file_make("f", "old");
-	mtime_set(process.dfs, file_open("f"));
-	mark = truncation_mark("f");
-	process_stop();
+	obj_client_of(m.client)->retry_ns = 1;
+	crt_faults_reset(crt, 1);
+	OK(crt_fault_set(crt, &rule));
+	crt_faults_enable(crt, true);
+	assert_int_equal(dfs_obj_sync(process.dir), ETIMEDOUT);
+	crt_faults_enable(crt, false);
+	obj_client_of(m.client)->retry_ns = OBJ_RETRY_S_DEFAULT * NSEC_PER_SEC;
+}
 
-	process_start("/copied");
-	mounted_write("/copied/f", "new");
-	mtime_set(m.fs, mounted_open("/copied/f", O_RDWR));
-	assert_int_equal(truncation_outcome("f", &mark, 0), -EIO);
+/** Another client removes the new directory of a batch in doubt, if it exists. Returns whether it exists in the end. */
+static MAY_YIELD bool
+doubted_dir_exists(const char *dir, enum crt_fault_where where, bool crashes)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), "%s/sub", dir);
+	mounted_make(dir, S_IFDIR | 0755, NULL);
+	process_start(dir);
+	file_make("earlier", "its voucher must not count for the next batch");
+	OK(dfs_obj_sync(process.dir));
+	OK(dfs_mkdir(process.dfs, process.dir, "sub", 0755, 0));
+	sync_in_outage(where);
+	if (where == CRT_FAULT_REPLY)
+		mounted_remove(path);
+	if (crashes)
+		crash_and_restart(dir);
+	OK(dfs_obj_sync(process.dir));
 	process_stop();
+	return dfs_sys_access(m.sys, path, F_OK, 0) == 0;
+}
+
+static MAY_YIELD void
+a_batch_in_doubt_is_stored_once(void **state)
+{
+	assert_true(doubted_dir_exists("/unsent", CRT_FAULT_REQUEST, false));
+	assert_true(doubted_dir_exists("/unsent_crash", CRT_FAULT_REQUEST, true));
+	assert_false(doubted_dir_exists("/unanswered", CRT_FAULT_REPLY, false));
+	assert_false(doubted_dir_exists("/unanswered_crash", CRT_FAULT_REPLY, true));
 }
 
 /** Removes UNREADABLE and creates "new" in the cache. Returns the result of a sync whose reads of the first name give @rc. */
@@ -482,8 +486,8 @@ main(void)
 		cmocka_unit_test(the_source_of_a_dropped_copy_stays),
 		cmocka_unit_test(a_lost_claim_keeps_its_scope),
 		cmocka_unit_test(a_claim_is_lost_without_memory_too),
-		cmocka_unit_test(a_truncation_is_told_from_a_flush_and_from_other_writers),
-		cmocka_unit_test(a_time_that_was_set_does_not_identify_data),
+		cmocka_unit_test(a_cached_truncation_and_a_cached_rename_fill_in_their_vouchers),
+		cmocka_unit_test(a_batch_in_doubt_is_stored_once),
 		cmocka_unit_test(a_file_with_damaged_attributes_is_removed),
 		cmocka_unit_test(a_late_batch_leaves_only_a_damaged_entry_alone),
 		cmocka_unit_test(a_batch_ends_with_its_handle),

@@ -65,6 +65,9 @@ if is_variable('testcluster_dep')
       dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=daos_array_write,--wrap=daos_tx_commit,--wrap=daos_obj_fetch,--wrap=daos_obj_list_akey,--wrap=malloc'),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
+  test('dfs/voucher',
+    executable('dfs_voucher_test', 'dfs_voucher_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
+      link_args: '-Wl,--wrap=crt_req_send'), suite: 'dfs', protocol: 'exitcode', timeout: 120)
   test('dfs/faults',
     executable('dfs_faults_test', 'dfs_faults_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 600)
