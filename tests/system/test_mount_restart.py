@@ -392,6 +392,24 @@ def test_a_rename_succeeds_once_whatever_another_client_does_during_a_restart(un
     assert (error, os.listdir(there)) == (0, names)
 
 
+@pytest.mark.parametrize('kind, is_in_root', [('mkdir', False), ('mkdir', True), ('create', False), ('symlink', False)])
+def test_a_new_name_that_another_client_removes_during_a_restart_stays_removed(uncached, there, kind, is_in_root):
+    """The call cannot succeed, because the kernel needs the new file for that."""
+    dir = '' if is_in_root else there.name
+    new = there.parent / dir / 'new'
+    error = crash_before_reply(uncached, lambda: CALLS[kind](uncached.mnt / dir, {}), lambda: os.path.lexists(new),
+                               new.rmdir if kind == 'mkdir' else new.unlink)
+    assert (error, os.path.lexists(new)) == (errno.EIO, False)
+
+
+def test_a_name_that_another_client_restores_during_a_restart_is_not_removed_again(uncached, there):
+    (there / 'a').touch()
+    os.link(there / 'a', there / 'b')
+    error = crash_before_reply(uncached, (uncached.mnt / there.name / 'b').unlink, lambda: not (there / 'b').exists(),
+                               lambda: os.link(there / 'a', there / 'b'))
+    assert (error, sorted(os.listdir(there))) == (0, ['a', 'b'])
+
+
 TRUNCATIONS = {
     'truncate': lambda path: os.truncate(path, 0),
     'open': lambda path: os.close(os.open(path, os.O_WRONLY | os.O_TRUNC)),

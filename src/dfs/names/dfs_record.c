@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include "base/planted.h"
 #include "dfs/check/dfs_tree.h"
+#include "dfs/names/dfs_voucher.h"
 #include "dfs/orphans/orphan_list.h"
 #include "dfs/writeback/wb_ops.h"
 #include "object/client/obj_client.h"
@@ -269,8 +270,9 @@ dfs_dir_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry, 
 	struct inserting in = {dir, name, entry, xattrs, xattr_nr, DC_SPLIT_NO_ROLE};
 	int              rc = wb_bypass_begin(dir->dfs, dir->oid, name, DFS_USE_NAME);
 
-	if (rc == 0 && dfs_is_root(dir->dfs, dir->oid))
-		rc = dfs_entry_insert_with(dir->oh, DAOS_TX_NONE, name, entry, xattrs, xattr_nr);
+	if (rc == 0 && dfs_is_root(dir->dfs, dir->oid)) /* Only a transaction fills in the voucher of names. */
+		rc = dfs_vouchers_get() != NULL ? dfs_tx_run_insert(dir, insert_tx, &in)
+						: dfs_entry_insert_with(dir->oh, DAOS_TX_NONE, name, entry, xattrs, xattr_nr);
 	else if (rc == 0)
 		rc = insert_run(&in);
 	wb_bypass_end(dir->dfs, dir->oid, DFS_USE_NAME, rc);

@@ -2,7 +2,7 @@
 /**
  * Lets a process repeat a call of its dead predecessor, so that the call takes effect once. The caller keeps the vouchers
  * (dc_voucher.h) of each call in memory that outlives it. A repeated write, hole or change of the size leaves out what its vouchers
- * show as done. After a rename or a link, the caller looks at the voucher itself.
+ * show as done. After a change of names, the caller looks at the voucher itself.
  */
 #pragma once
 

@@ -2,12 +2,12 @@
 /**
  * Carries a request out exactly once, although the kernel repeats it after a crash.
  *
- * A request that must not run twice gets an *intent* before it runs. Most intents have vouchers (dfs_voucher.h), with which the next
- * daemon asks the engines what the request has carried out. A write, a hole, a copy or a change of the size then runs again, but
- * leaves that part out. A rename or a link that has taken effect only gets its reply.
+ * A request that must not run twice gets an *intent* before it runs. Most intents have vouchers (dfs_voucher.h), which tell the
+ * next daemon what the request has carried out. A write, a hole, a copy or a change of the size then runs again, but leaves that
+ * part out. A change of names that has taken effect only gets its reply.
  *
- * An append stores a *receipt* together with its bytes. The other intents say what was true before the request, and the next daemon
- * compares that with what the engines have.
+ * An append stores a *receipt* together with its bytes. An intent also says what was true before a change of a name or an
+ * extended attribute. If no voucher tells, the next daemon compares that with what the engines have.
  */
 #include "dfuse/restart/restart_internal.h"
 
@@ -166,12 +166,9 @@ vouchers_count(const struct dfuse_running_req *run, uint32_t *ret_range_nr)
 		return RESTART_COPY_LANE_NR;
 	case FUSE_OPEN:
 	case FUSE_SETATTR:
-	case FUSE_LINK:
-	case FUSE_RENAME:
-	case FUSE_RENAME2:
 		return 1;
 	}
-	return 0;
+	return name_of(run) != NULL ? 1 : 0;
 }
 
 struct restart_copy *
@@ -344,23 +341,36 @@ move_resolve(struct dfuse *d, struct saved_intent *intent, bool has_voucher, dao
 	return SAVED_FAILED;
 }
 
-/** @from_now and @to_now have the two names of @intent now. */
+/**
+ * @from_now and @to_now have the two names of @intent now. The write-back cache fills in the voucher of a rename, but not that of a
+ * creation or a removal. So for those a blank voucher proves nothing.
+ */
 static MAY_YIELD enum saved_outcome
-names_resolve(struct dfuse *d, struct saved_intent *intent, bool has_voucher, daos_obj_id_t from_now, daos_obj_id_t to_now)
+names_resolve(struct dfuse *d, struct saved_intent *intent, const struct dfs_vouchers *vouchers, daos_obj_id_t from_now,
+	      daos_obj_id_t to_now)
 {
+	enum dc_voucher_state state = vouchers == NULL ? DC_VOUCHER_UNKNOWN : vouchers->names.state;
+
 	switch (intent->opcode) {
 	case FUSE_UNLINK:
 	case FUSE_RMDIR:
-		if (daos_obj_id_is_nil(intent->from.oid) || is_same_oid(from_now, intent->from.oid))
+		if (state != DC_VOUCHER_DONE && (daos_obj_id_is_nil(intent->from.oid) || is_same_oid(from_now, intent->from.oid)))
 			return SAVED_NOT_DONE;
 		inode_lose_name(d, restart_inode_find(d, intent->from.dir_node), intent->from.oid);
 		return SAVED_DONE;
 	case FUSE_LINK:
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
-		return move_resolve(d, intent, has_voucher, from_now, to_now);
+		if (state == DC_VOUCHER_UNKNOWN)
+			return move_resolve(d, intent, vouchers != NULL, from_now, to_now);
+		return state == DC_VOUCHER_DONE ? move_follow(d, intent) : SAVED_NOT_DONE;
 	}
-	return dfs_oid_is_after_mark(to_now, intent->mark) ? SAVED_DONE : SAVED_NOT_DONE;
+	if (dfs_oid_is_after_mark(to_now, intent->mark))
+		return SAVED_DONE;
+	if (state != DC_VOUCHER_DONE)
+		return SAVED_NOT_DONE;
+	intent->error = EIO; /* The reply needs the new file, which another client has moved or removed. */
+	return SAVED_FAILED;
 }
 
 /** The request may never come again, because its program can be killed. So the inodes must not wait for it. */
@@ -383,10 +393,7 @@ restart_intent_resolve(struct dfuse *d, struct restart_record *record)
 		if (rc != 0 || (dir == NULL && places[i]->dir_node != 0)) /* without its directory the request fails with ESTALE */
 			return rc;
 	}
-	if (vouchers == NULL || vouchers->names.state == DC_VOUCHER_UNKNOWN)
-		intent->outcome = names_resolve(d, intent, vouchers != NULL, now[0], now[1]);
-	else
-		intent->outcome = vouchers->names.state == DC_VOUCHER_DONE ? move_follow(d, intent) : SAVED_NOT_DONE;
+	intent->outcome = names_resolve(d, intent, vouchers, now[0], now[1]);
 	return 0;
 }
 

@@ -175,7 +175,7 @@ question_ask(struct client *cl, daos_handle_t coh, const struct dc_voucher *vouc
 {
 	struct question q = {.voucher = voucher};
 	tse_task_t     *task;
-	int rc = dc_obj_open(cl, &(daos_obj_open_t){.coh = coh, .oid = voucher->oid, .mode = DAOS_OO_RW, .oh = &q.oh});
+	int             rc = dc_obj_open(cl, &(daos_obj_open_t){.coh = coh, .oid = voucher->oid, .mode = DAOS_OO_RW, .oh = &q.oh});
 
 	if (rc != 0)
 		return rc;
