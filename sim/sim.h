@@ -40,6 +40,7 @@ enum sim_scenario {
 	SIM_SCENARIO_SIBLINGS, /**< the first of sim_stories.c */
 	SIM_SCENARIO_REVIVAL,
 	SIM_SCENARIO_STRAY,
+	SIM_SCENARIO_DROPPED,
 };
 
 struct sim_opts {

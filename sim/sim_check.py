@@ -219,9 +219,8 @@ say(code == 0, f'the pool service of two hosts survives a disk that hangs, seeds
 for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away --ec 2 --seeds 1..4':
     code, out = sim('--disasters', *options.split(), '--jobs', jobs)
     say(code == 0, f'blocks rot on all hosts, and each one with a readable copy is read, {options}: {last(out)}', out[-3000:])
-code, out = sim('--story', 'siblings', '--seeds', '1..2', '--jobs', jobs, '--no-shrink')
-say(code != 0 and 'but a read gives version' in out, 'the known defect old-target-without-witnesses shows', out[-3000:])
-for story, promise in (('revival', 'a destroyed container that an old image brings back is removed'),
+for story, promise in (('siblings', 'a target without witnesses counts as old if another one of its engine is found'),
+                       ('revival', 'a destroyed container that an old image brings back is removed'),
                        ('stray', 'such a container does not stall a rebuild, even if nothing shows that the image is old')):
     code, out = sim('--story', story, '--seeds', '1..2', '--jobs', jobs)
     say(code == 0, promise, out[-3000:])

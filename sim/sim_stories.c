@@ -37,7 +37,7 @@ stories_opts_set(struct sim_opts *opts)
 
 /* ---- an old image of which only one target has a witness ---- */
 
-/** For each target of OLD_HOST, an object with a replica there. The other replica of the second one is on a keeper. */
+/** For each target of OLD_HOST, an object that it leads. The other replica of the second one is on a keeper. */
 static daos_obj_id_t oids[2];
 
 static bool
@@ -49,7 +49,7 @@ is_placed(daos_obj_id_t oid, uint32_t tgt_idx)
 
 	SIM_CHECK(pl_obj_layout(sim_newest_map(), oid, &layout) == 0, "an object has no layout");
 	for (const struct pl_shard *shard = layout->shards; shard < layout->shards + layout->shard_nr; shard++) {
-		has_old |= 1u << shard->rank == OLD_HOST && shard->tgt_idx == tgt_idx;
+		has_old |= 1u << shard->rank == OLD_HOST && shard->tgt_idx == tgt_idx && shard == pl_group_leader(layout, 0);
 		has_other |= (others >> shard->rank & 1) != 0;
 	}
 	free(layout);
@@ -121,11 +121,66 @@ siblings_tell(void)
 	pair_write(2);
 	events_lose(ITS_KEEPERS, psim_now() + SIM_SEC);
 	events_rewind(OLD_HOST, psim_now() + 2 * SIM_SEC);
-	hosts_sleep(60 * SIM_SEC);
+	for (uint32_t i = 0; i < 2; i++) { /* The first read is already waiting when the host boots. */
+		access = (struct access){oids[1]};
+		rc = hosts_client_run(value_access, &access);
+		SIM_CHECK(rc == -DER_DATA_LOSS, "version 2 is on no disk, but a read gives version %u and " DF_RC, access.version,
+			  DP_RC(rc));
+		hosts_sleep(60 * SIM_SEC);
+	}
+}
+
+/* ---- a host returns with a prepared write, just after another one has lost its disk ---- */
+
+static uint32_t
+follower_of(daos_obj_id_t oid)
+{
+	struct pl_layout *layout;
+	uint32_t          engines;
+
+	SIM_CHECK(pl_obj_layout(sim_newest_map(), oid, &layout) == 0, "an object has no layout");
+	engines = (1u << layout->shards[0].rank | 1u << layout->shards[1].rank) & ~OLD_HOST;
+	free(layout);
+	return engines;
+}
+
+static uint64_t crash_ns;
+
+static void
+old_host_crash(void)
+{
+	struct sim_engine *se = &sim.engines[__builtin_ctz(OLD_HOST)];
+
+	if (psim_now() < crash_ns)
+		return;
+	crash_ns = hosts.back_ns[se->rank] = DISASTER_NEVER;
+	sim_engine_kill(se, false);
+}
+
+static void
+dropped_tell(void)
+{
+	static struct access access;
+	uint32_t             follower;
+	int                  rc;
+
+	SIM_CHECK(hosts_client_run(pair_create, NULL) == 0, "the container cannot be created");
+	follower = follower_of(oids[1]);
+	pair_write(1);
+	hosts_cut_links(OLD_HOST, follower_of(oids[0]), 0, DISASTER_NEVER);
+	crash_ns = psim_now() + 2 * SIM_SEC;
+	hosts_set_watch(old_host_crash);
+	access = (struct access){oids[0], true, 2}; /* OLD_HOST prepares this write, and another leader repeats it. */
+	SIM_CHECK(hosts_client_run(value_access, &access) == 0, "a value cannot be written");
+	hosts_mend_links();
+	events_lose(follower, psim_now() + 60 * SIM_SEC);
+	hosts.back_ns[__builtin_ctz(OLD_HOST)] = psim_now() + SIM_SEC;
+	hosts_sleep(90 * SIM_SEC);
 	access = (struct access){oids[1]};
 	rc = hosts_client_run(value_access, &access);
-	SIM_CHECK(rc == -DER_DATA_LOSS, "version 2 is on no disk, but a read gives version %u and " DF_RC, access.version,
-		  DP_RC(rc));
+	SIM_CHECK(rc == 0 && access.version == 1, "a replica has missed no write, but a read gives version %u and " DF_RC,
+		  access.version, DP_RC(rc));
+	hosts_await(hosts_are_settled, SETTLE_NS_MAX, "all hosts are in service");
 }
 
 /* ---- old images with a destroyed container, which has corrupt blocks ---- */
@@ -170,10 +225,12 @@ revival_tell(bool lacks_writes)
 void
 stories_direct(struct sim_result *result)
 {
-	hosts_set_up(5, DATA_BYTES);
+	hosts_set_up(sim.opts.scenario == SIM_SCENARIO_DROPPED ? 300 : 5, DATA_BYTES);
 	SIM_CHECK(hosts_service_engines() == SERVICE, "the story would take a replica from the service");
 	if (sim.opts.scenario == SIM_SCENARIO_SIBLINGS)
 		siblings_tell();
+	else if (sim.opts.scenario == SIM_SCENARIO_DROPPED)
+		dropped_tell();
 	else
 		revival_tell(sim.opts.scenario == SIM_SCENARIO_REVIVAL);
 }

@@ -113,7 +113,7 @@ enum dtx_rewind_state {
 	DTX_REWIND_UNASKED,
 	DTX_REWIND_ASKING,  /**< the first round of requests to all targets is running */
 	DTX_REWIND_ASKED,   /**< each peer that was silent is asked when it is needed */
-	DTX_REWIND_FOUND,   /**< a peer has proved it, and the pool map does not record it yet */
+	DTX_REWIND_FOUND,   /**< a peer has proved it for a target of this engine, and the pool map does not record it yet */
 	DTX_REWIND_TRUSTED, /**< the shard was created or declared lost since it was opened, so no peer needs to be asked */
 };
 /** The ULT that raises the bound after writes, and tells it to other nodes. */
@@ -133,7 +133,10 @@ struct dtx_rewind {
 	bool                  told_lost;      /**< a map has recorded a loss, and the bound has not been raised since */
 	bool                  must_tell;      /**< others have not been told the bound under that map */
 	bool                  finding_stored;
-	bool                  announced; /**< the event was raised */
+	bool                  announced;  /**< the event was raised */
+	bool                  is_awaited; /**< the target counts in ds_pool.sp_unasked_nr */
+	bool                  must_share; /**< the engine's other targets do not know the stored finding yet */
+	uint32_t              rewound_nr; /**< ds_pool.sp_rewound_nr, as far as this target has acted on it */
 
 	uint64_t            receipt_base;   /**< is added to the numbers of transactions */
 	uint64_t            opened_receipt; /**< no receipt from before the shard was opened is higher */
@@ -282,6 +285,8 @@ int dtx_receipts_take(struct dtx_peer *peer, struct dtx_receipts theirs);
 /** @peer knows of a confirmed write that this target lacks. */
 void          dtx_rewind_proved(struct dtx_peer *peer);
 MAY_YIELD int dtx_rewind_open(struct dtx_tgt *tgt) MUST_CHECK;
+/** The engine's other targets stop waiting for this one's witnesses. */
+void dtx_rewind_release(struct dtx_tgt *tgt);
 /** The pool service has sent its map. */
 void dtx_rewind_told(struct dtx_tgt *tgt);
 /** @peer, which may be NULL, has confirmed that it stores a write of @epoch durably. */

@@ -91,6 +91,7 @@ child_close(struct ds_pool_child *child)
 	struct dtx_tgt *tgt = child->spc_dtx;
 
 	tgt->stopping = true;
+	dtx_rewind_release(tgt);
 	ult_eventual_set(&tgt->stop, 0);
 }
 

@@ -20,6 +20,8 @@
  *    first reply speaks only of earlier starts.
  *  - A target serves no replicated object before it has tried all targets in service, or FIRST_ROUND_NS have passed. One witness is
  *    enough, so the target is found even if the other members of a group are gone.
+ *  - An image covers the disks of a whole engine, so a finding holds for all of the pool's targets there. Silent witnesses prove
+ *    nothing. The first round therefore lasts until all those targets have asked, and pool_svc_rewound.c excludes them together.
  *  - A target that was found serves no replicated object until the pool map records the loss. The finding survives a restart.
  *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.
  *  - A resumed target does not know that it should ask. It needs the replies of its members for each write and each read lease, and
@@ -39,6 +41,7 @@
 #define BOUND_STEP_NS  (150 * NSEC_PER_MSEC) /**< a bound is less than this ahead of the clock */
 #define RENEW_NS       (1 * NSEC_PER_SEC)    /**< the bound is raised and told so long after a write */
 #define CLOCK_JUMP_NS  (1 * NSEC_PER_SEC)
+#define SIBLINGS_NS    (2 * NSEC_PER_MSEC) /**< a target looks so often whether the engine's other targets have asked */
 #define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
 #define RETRY_NS       (1 * NSEC_PER_SEC)
 /** Takes the place of a peer in the store. A stored epoch other than 0 means that this target was found to have gone back. */
@@ -131,6 +134,51 @@ is_planted_off(void)
 	       D_PLANTED(D_PLANTED_ACK_EARLY) || D_PLANTED(D_PLANTED_PREPARE_EARLY);
 }
 
+/* ---- the engine's other targets ---- */
+
+static void
+finding_share(struct dtx_tgt *tgt)
+{
+	tgt->rewind.rewound_nr = ++tgt->child->spc_pool->sp_rewound_nr;
+}
+
+static void
+finding_adopt(struct dtx_tgt *tgt)
+{
+	struct dtx_rewind *rw = &tgt->rewind;
+	uint32_t           rewound_nr = tgt->child->spc_pool->sp_rewound_nr;
+
+	if (LIKELY(rw->rewound_nr == rewound_nr))
+		return;
+	rw->rewound_nr = rewound_nr;
+	if (rw->told_lost || is_lost_by_map(tgt))
+		return;
+	rw->state = DTX_REWIND_FOUND;
+	rewind_wake(tgt);
+}
+
+void
+dtx_rewind_release(struct dtx_tgt *tgt)
+{
+	if (tgt->rewind.is_awaited)
+		tgt->child->spc_pool->sp_unasked_nr--;
+	tgt->rewind.is_awaited = false;
+}
+
+/** A target shares its finding before it releases the others, so the last look at the findings comes after the wait. */
+MAY_YIELD static void
+siblings_await(struct dtx_tgt *tgt)
+{
+	struct dtx_rewind *rw = &tgt->rewind;
+
+	while (tgt->child->spc_pool->sp_unasked_nr > 0 && rw->state < DTX_REWIND_FOUND && plat_now_ns() < rw->asking_until_ns &&
+	       dtx_pause(tgt->child, SIBLINGS_NS))
+		finding_adopt(tgt);
+	finding_adopt(tgt);
+}
+
+/* ---- the verdict of a witness ---- */
+
 void
 dtx_rewind_proved(struct dtx_peer *peer)
 {
@@ -147,6 +195,7 @@ dtx_rewind_proved(struct dtx_peer *peer)
 	D_WARN("pool " DF_UUID ": target %u lacks a write that it has confirmed to rank %u", DP_UUID(tgt->child->spc_pool->sp_uuid),
 	       tgt->child->spc_tgt_idx, peer->who.rank);
 	rw->state = DTX_REWIND_FOUND;
+	finding_share(tgt);
 	rewind_wake(tgt);
 }
 
@@ -400,6 +449,9 @@ rewind_ult(void *arg)
 	while ((rw->woken || rw->state == DTX_REWIND_FOUND) && dtx_pause(tgt->child, pause_ns)) {
 		rw->woken = false;
 		pause_ns = 0;
+		if (rw->must_share && !rw->told_lost && !is_lost_by_map(tgt))
+			finding_share(tgt);
+		rw->must_share = false;
 		if (rw->told_lost || is_lost_by_map(tgt))
 			pause_ns = start_afresh(tgt) == 0 ? 0 : RETRY_NS;
 		else if (rw->state == DTX_REWIND_FOUND)
@@ -408,6 +460,9 @@ rewind_ult(void *arg)
 			ask_round(tgt);
 		else if (must_renumber(rw))
 			dtx_receipts_renumber(tgt);
+		dtx_rewind_release(tgt);
+		if (rw->state == DTX_REWIND_ASKING)
+			siblings_await(tgt);
 		if (rw->state == DTX_REWIND_ASKING)
 			rw->state = DTX_REWIND_ASKED;
 		if (!ult_eventual_is_set(&rw->first_round))
@@ -446,6 +501,7 @@ dtx_rewind_open(struct dtx_tgt *tgt)
 {
 	struct dtx_rewind *rw = &tgt->rewind;
 	daos_epoch_t       found = 0;
+	int                rc;
 
 	/* If the page with the finding is damaged, the pool module deals with that, and the witnesses are asked as usual. */
 	if (vos_peer_epoch(tgt->child->spc_vos, FINDING_KEY, &found) == -DER_NOMEM)
@@ -458,7 +514,14 @@ dtx_rewind_open(struct dtx_tgt *tgt)
 		rw->state = DTX_REWIND_FOUND;
 	else if (tgt->child->spc_pool->sp_creating)
 		rw->state = DTX_REWIND_TRUSTED;
-	return dtx_receipts_open(tgt);
+	rc = dtx_receipts_open(tgt);
+	if (rc != 0)
+		return rc;
+	rw->must_share = found != 0;
+	rw->rewound_nr = tgt->child->spc_pool->sp_rewound_nr;
+	rw->is_awaited = rw->state != DTX_REWIND_TRUSTED;
+	tgt->child->spc_pool->sp_unasked_nr += rw->is_awaited;
+	return 0;
 }
 
 static void
@@ -468,6 +531,7 @@ map_note(struct dtx_tgt *tgt, bool needs_keepers)
 	uint32_t           version = tgt->child->spc_pool->sp_map_version;
 
 	rw->told_lost = rw->told_lost || is_lost_by_map(tgt);
+	finding_adopt(tgt); /* A leader of an earlier release excludes only the targets that report. */
 	if ((needs_keepers || rw->told_lost) && version != rw->told_version) { /* A new store must learn its old receipts. */
 		rw->told_version = version;
 		rw->must_tell = true;
@@ -526,6 +590,8 @@ dtx_rewind_check(struct ds_pool_child *child, const struct dtx_member *peer)
 
 	if (tgt != NULL && peer == NULL && UNLIKELY(child->spc_pool->sp_degraded))
 		keepers_await(tgt);
+	if (tgt != NULL)
+		finding_adopt(tgt);
 	if (tgt == NULL || tgt->rewind.state == DTX_REWIND_TRUSTED)
 		return 0;
 	rw = &tgt->rewind;

@@ -536,6 +536,8 @@ pool_map_set_status(const struct pool_map *map, const uint32_t *ids, uint32_t nr
 			tgt->status = PO_COMP_ST_DOWNOUT;
 		else
 			tgt->status = status;
+		if (tgt->loss == POOL_LOSS_REWOUND)
+			continue;
 		tgt->held = held;
 		tgt->given_up = given_up;
 	}

@@ -81,7 +81,10 @@ const struct pool_domain *pool_map_find_rank(const struct pool_map *map, d_rank_
 #define PO_ST_GIVEN_UP (1u << 29) /**< the same: pool_target.given_up */
 /** For pool_map_set_status(), with PO_COMP_ST_DOWN: the target no longer has the data that it had. */
 #define PO_ST_LOST (1u << 30)
-/** With PO_ST_LOST: the target has an older state of its data, which is better than nothing if a loss is accepted. */
+/**
+ * With PO_ST_LOST: the target has an older state of its data, which is better than nothing if a loss is accepted. It stays held or
+ * given up, if it was.
+ */
 #define PO_ST_REWOUND (1u << 28)
 /** A copy with the named targets' status changed and version + 1. */
 int  pool_map_set_status(const struct pool_map *map, const uint32_t *ids, uint32_t nr, uint32_t status, struct pool_map **ret_map) MUST_CHECK;

@@ -41,6 +41,8 @@ struct ds_pool {
 	_Atomic uint32_t sp_round_ended;   /**< Under this version of the map, this engine reclaims space instead of copying. */
 	_Atomic uint32_t sp_reclaiming;    /**< So many targets of this engine are reclaiming space for writes that wait. */
 	_Atomic uint64_t sp_apart_clock;   /**< The engine's clock when it learned that a target is DOWN or UP. 0: none is. */
+	_Atomic uint32_t sp_rewound_nr;    /**< How often a target of this engine was found to have gone back in time. */
+	_Atomic uint32_t sp_unasked_nr;    /**< So many targets of this engine have yet to ask their witnesses about that. */
 	_Atomic uint8_t *sp_tgt_status;  /**< [sp_tgt_nr] PO_COMP_ST_* in sp_map; set before sp_map_version */
 	_Atomic uint32_t sp_tgt_nr;      /**< it has the targets 0 .. sp_tgt_nr - 1 here; the first map adds missing ones */
 	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
@@ -130,7 +132,7 @@ const struct ds_pool_dtx_ops *ds_pool_dtx_ops(struct engine *eng);
 struct ds_pool_child *ds_pool_child_lookup(const uuid_t uuid);
 void ds_pool_child_put(struct ds_pool_child *child);
 /**
- * Has the pool service exclude this target, whose storage has gone back in time. Raises an event unless *@announced, and sets that.
+ * Has the pool service exclude this rank, whose storage has gone back in time. Raises an event unless *@announced, and sets that.
  * Errors: MISMATCH the service has a newer map | those of asking the service
  */
 MAY_YIELD int ds_pool_child_rewound(struct ds_pool_child *child, bool *announced) MUST_CHECK;

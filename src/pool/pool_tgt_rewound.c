@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * A target has found that its storage has gone back in time (dtx/dtx_rewind.c). Its engine reports that, and the pool service
- * excludes the target (pool_svc_rewound.c).
+ * excludes the rank (pool_svc_rewound.c).
  *
- * The report names the map version that the target knows. A late copy of the report therefore cannot exclude the target again.
+ * The report names the map version that the target knows. A late copy of the report therefore cannot exclude the rank again.
  */
 #include <daos_errno.h>
 #include "pool/pool_internal.h"
@@ -50,10 +50,9 @@ report_on_sys(void *arg)
 		return rc;
 	*report->announced = true;
 	dss_ras(pool->sp_engine, &event,
-		"target %u of rank %u has gone back in time: it lacks writes that it had stored. Its disk is an older image, or "
-		"has "
-		"lost flushed data. The target serves no replicated data until it has been updated from the other replicas",
-		report->tgt, crt_rank_self(dss_crt(pool->sp_engine)));
+		"rank %u has gone back in time: a target lacks writes that it had stored. Its disk is an older image, or has lost "
+		"flushed data. The rank serves no replicated data of this pool until it has been updated from the other replicas",
+		crt_rank_self(dss_crt(pool->sp_engine)));
 	return rc;
 }
 

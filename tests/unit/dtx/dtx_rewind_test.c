@@ -204,6 +204,57 @@ run_witness_dies_at_once(void)
 	repair_target();
 }
 
+/** Each engine of this world has one target, so the test plays a second one, whose witness answers late. */
+MAY_YIELD static void
+sibling_ult(void *is_found)
+{
+	ult_sleep_ns(500 * NSEC_PER_MSEC);
+	dw_self()->pool.sp_rewound_nr += *(bool *)is_found;
+	dw_self()->pool.sp_unasked_nr--;
+}
+
+static int
+start_beside_sibling(bool is_found)
+{
+	struct ult *sibling;
+	int         rc;
+
+	dw.report_rc = -DER_TIMEDOUT;
+	restart_target(0);
+	dw_be(0);
+	dw_self()->pool.sp_unasked_nr++;
+	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, sibling_ult, &is_found, 0, &sibling), 0);
+	rc = dtx_rewind_check(&dw_self()->child, NULL);
+	ult_join(sibling);
+	return rc;
+}
+
+static void
+run_finding_of_a_sibling_counts(void)
+{
+	(void)write_led_by(0);
+	assert_int_equal(start_beside_sibling(false), 0);
+	assert_int_equal(start_beside_sibling(true), -DER_AGAIN);
+	repair_target();
+	assert_int_equal(dw_self()->pool.sp_rewound_nr, 1); /* The finding does not go back to the sibling. */
+	assert_int_equal(dw_self()->pool.sp_unasked_nr, 0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), 0);
+}
+
+static void
+run_finding_is_shared_after_a_restart_too(void)
+{
+	(void)start_from_image(0);
+	for (uint32_t life = 1; life <= 2; life++) {
+		dw_tell(0);
+		ult_sleep_ns(5 * NSEC_PER_SEC);
+		assert_int_equal(dw_self()->pool.sp_rewound_nr, life);
+		restart_target(0);
+	}
+	dw_tell(0);
+	repair_target();
+}
+
 /** The image has the last write, but not its commit. The other member has forgotten the write's ID by now. */
 static void
 run_image_lacks_only_a_commit(void)
@@ -471,6 +522,8 @@ main(void)
 		WORLD_TEST(run_excluded_meanwhile),
 		WORLD_TEST(run_witness_was_replaced),
 		WORLD_TEST(run_witness_dies_at_once),
+		WORLD_TEST(run_finding_of_a_sibling_counts),
+		WORLD_TEST(run_finding_is_shared_after_a_restart_too),
 		WORLD_TEST(run_image_lacks_only_a_commit),
 		WORLD_TEST(run_image_lacks_the_last_moment),
 		WORLD_TEST(run_resumed_target_gets_no_lease),

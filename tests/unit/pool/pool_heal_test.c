@@ -288,6 +288,39 @@ test_reports_decide_what_is_copied(void **state)
 	run(3, 1, run_reports_decide_what_is_copied);
 }
 
+MAY_YIELD static int
+target_change(enum pool_map_change change, d_rank_t rank, uint32_t idx)
+{
+	uint32_t                  version = pool_map_version(sw.svc->ps_map);
+	d_rank_list_t             ranks = {.rl_ranks = sw_keep(&rank, sizeof(rank)), .rl_nr = 1};
+	struct pool_map_change_in in = {.change = change, .ranks = sw_keep(&ranks, sizeof(ranks))};
+
+	in.tgts = (struct crt_u32_array){.nr = 1, .v = sw_keep(&idx, sizeof(idx))};
+	if (change == POOL_MAP_SHARD_REWOUND)
+		in.nodes = (struct crt_u32_array){.nr = 1, .v = sw_keep(&version, sizeof(version))};
+	sw.from = rank;
+	return sw_rc(SW_POOL(MAP_CHANGE, in));
+}
+
+/** The report of one target counts for all of its rank, also for one that an administrator has excluded. */
+static void
+run_rewound_rank(void)
+{
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	assert_int_equal(target_change(POOL_MAP_EXCLUDE, 1, 1), 0);
+	assert_int_equal(target_change(POOL_MAP_SHARD_REWOUND, 1, 0), 0);
+	for (uint32_t idx = 0; idx < SW_TGTS; idx++) {
+		assert_int_equal(pool_map_find(sw.svc->ps_map, 1, idx)->fseq, 1);
+		assert_int_equal(pool_map_find(sw.svc->ps_map, 1, idx)->held, idx == 1);
+	}
+}
+
+static void
+test_rewound_rank(void **state)
+{
+	run(3, 1, run_rewound_rank);
+}
+
 /** A host gets new disks so quickly that nobody finds it dead. */
 static void
 run_lost_unnoticed(void)
@@ -1003,6 +1036,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_out_and_back),
+		cmocka_unit_test(test_rewound_rank),
 		cmocka_unit_test(test_lost_unnoticed),
 		cmocka_unit_test(test_forget),
 		cmocka_unit_test(test_by_policy),
