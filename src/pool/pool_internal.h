@@ -239,6 +239,8 @@ struct dtx_id pool_op_id(const crt_rpc_t *rpc);
  * @ret_untold  who could not be told, to be free()d; its v is NULL if that is not known. May be NULL
  */
 MAY_YIELD void pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *ret_untold);
+/** Do all ranks in service answer now, and have the pool? Errors: AGAIN one does not | NOMEM */
+MAY_YIELD int pool_svc_all_answer(struct pool_svc *svc) MUST_CHECK;
 /** How many shards a rank has now. */
 MAY_YIELD int  pool_rank_shards(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_nr) MUST_CHECK;
 /** The engine of @rank has lost its disks: make its shards anew, as large as those of @like. */

@@ -16,6 +16,7 @@
 #include "base/planted.h"
 #include "placement/pl_class.h"
 #include "pool/pool_drains.h"
+#include "pool/pool_internal.h"
 
 /* ---- redundancy factors ---- */
 
@@ -262,6 +263,49 @@ use_note(struct pool_record_df *record, const struct pool_map *map, uint32_t ran
 	}
 }
 
+/** Errors: MISMATCH the map has a history now, and a new version | AGAIN the map has changed otherwise */
+MAY_YIELD static int
+history_ensure(struct pool_svc *svc, uint32_t version)
+{
+	struct pool_factors factors;
+	struct pool_map    *map;
+	int                 rc = pool_factors_read(svc, &factors);
+
+	if (rc != 0 || pool_map_has_history(svc->ps_map) || !pool_record_has(svc, POOL_RECORD_WITNESSED) ||
+	    !pool_map_is_critical(svc->ps_map, factors.lowest, svc->ps_data_nr))
+		return rc;
+	rc = pool_map_skip_versions(svc->ps_map, 1, &map);
+	if (rc == 0)
+		rc = pool_svc_commit(svc, &(struct pool_commit){.version = version, .begins_history = true}, map);
+	if (rc != 0)
+		return rc;
+	pool_svc_distribute(svc, NULL);
+	pool_svc_heal(svc);
+	return -DER_MISMATCH;
+}
+
+/**
+ * A rank that is out of service reports a write only to drop one that it had prepared. It drops none in a group that has stopped,
+ * and may be that group's last intact member. But a report counts for all groups of the rank, except those that the history shows
+ * as stopped at the time. So the map must first show all failures, and must have a history if they can stop a group.
+ *
+ * The wait for a silent rank costs nothing, because the copy that follows needs all ranks in service anyway.
+ */
+MAY_YIELD static int
+drop_admit(struct pool_svc *svc, d_rank_t rank, const struct pool_witness_in *in)
+{
+	const struct pool_domain *dom = pool_map_find_rank(svc->ps_map, rank);
+	uint32_t                  idx;
+
+	if (in->use == POOL_USE_READ || dom == NULL || in->version != pool_map_version(svc->ps_map))
+		return 0;
+	idx = (uint32_t)(dom - pool_map_domain(svc->ps_map, 0));
+	if (pool_rank_has(svc->ps_map, idx, PO_ST_SERVES) ||
+	    (idx < svc->ps_record->rank_nr && svc->ps_record->ranks[idx].wrote == in->version))
+		return 0;
+	return pool_svc_all_answer(svc) ?: history_ensure(svc, in->version);
+}
+
 MAY_YIELD int
 pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -273,7 +317,9 @@ pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
-	rc = in->use < POOL_USE_NR ? pool_tx_begin(svc, true, &tx) : -DER_INVAL;
+	rc = in->use < POOL_USE_NR ? drop_admit(svc, rpc->cr_ep.ep_rank, in) : -DER_INVAL;
+	if (rc == 0)
+		rc = pool_tx_begin(svc, true, &tx);
 	if (rc != 0)
 		return rc;
 	dom = pool_map_find_rank(svc->ps_map, rpc->cr_ep.ep_rank);
@@ -380,8 +426,8 @@ history_drop(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, cons
 	return rc;
 }
 
-MAY_YIELD int
-pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind)
+MAY_YIELD static int
+map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind, bool begins_history)
 {
 	struct pool_change  change = {.kind = kind};
 	struct pool_factors factors;
@@ -393,13 +439,19 @@ pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, 
 	change.skips_writable = kind == POOL_STEP_COPIED && svc->ps_has_wide_codes &&
 				pool_map_verdict(svc->ps_map, factors.lowest) != POOL_DATA_SERVED;
 	change.begins = pool_record_has(svc, POOL_RECORD_WITNESSED) &&
-			pool_map_needs_history(svc->ps_map, map, factors.lowest, svc->ps_data_nr);
+			(begins_history || pool_map_needs_history(svc->ps_map, map, factors.lowest, svc->ps_data_nr));
 	rc = change_record(svc, map, change);
 	if (rc == 0 && kind == POOL_STEP_COPIED && pool_map_may_forget(map, factors.lowest))
 		rc = history_drop(svc, tx, map, &factors);
 	else if (rc == 0 && kind == POOL_STEP_PLAIN && !pool_map_has_history(map) && some_target_loses(svc->ps_map, map))
 		rc = pool_svc_map_trace(svc, map) ?: history_drop(svc, tx, map, &factors);
 	return rc != 0 ? rc : pool_map_put(tx, map);
+}
+
+MAY_YIELD int
+pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind)
+{
+	return map_put(svc, tx, map, kind, false);
 }
 
 static bool
@@ -476,7 +528,8 @@ pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct p
 	if (record != NULL && rc == 0)
 		rc = pool_drains_follow(svc, tx, &map);
 	if (record != NULL && rc == 0)
-		rc = pool_svc_map_put(svc, tx, map, commit->kind == POOL_STEP_COPIED ? POOL_STEP_COPIED : POOL_STEP_PLAIN);
+		rc = map_put(svc, tx, map, commit->kind == POOL_STEP_COPIED ? POOL_STEP_COPIED : POOL_STEP_PLAIN,
+			     commit->begins_history);
 	if (record != NULL && rc == 0 && commit->forbids_loss)
 		rc = check_no_loss(svc, tx, map);
 	rc = record_commit(svc, tx, record, true, rc);

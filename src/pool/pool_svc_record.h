@@ -53,6 +53,7 @@ struct pool_commit {
 	const d_rank_list_t *returning;    /**< The ranks that a resync begins with, or NULL. */
 	daos_epoch_t         since;        /**< The pool_record_since() with which they were prepared. */
 	bool                 forbids_loss; /**< The commit fails with RF if the pool would have lost data under the new map. */
+	bool                 begins_history; /**< The new map gets a history, even if its states need none yet. */
 };
 /**
  * Makes @map the pool's map, and takes the reference.

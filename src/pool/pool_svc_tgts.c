@@ -317,6 +317,23 @@ pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t
 }
 
 MAY_YIELD int
+pool_svc_all_answer(struct pool_svc *svc)
+{
+	struct space_cast cast = {0};
+	uint32_t          asked_nr;
+	int               rc = pool_svc_ranks_in(svc, &cast.ranks);
+
+	if (rc != 0)
+		return rc;
+	asked_nr = cast.ranks->rl_nr;
+	rc = space_ask(svc, &cast);
+	if (rc == 0 && cast.ranks->rl_nr < asked_nr)
+		rc = -DER_AGAIN;
+	d_rank_list_free(cast.ranks);
+	return rc;
+}
+
+MAY_YIELD int
 pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid)
 {
 	struct space_cast cast = {.in.asks_widest = true};

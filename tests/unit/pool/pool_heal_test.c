@@ -288,6 +288,43 @@ test_reports_decide_what_is_copied(void **state)
 	run(3, 1, run_reports_decide_what_is_copied);
 }
 
+static bool is_noticed;
+
+/** Rank 1 is about to drop a prepared write, and rank 2 has lost its disks. Rank 1 has all data of the groups that they share. */
+static void
+run_drop_beside_a_loss(void)
+{
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	sw_rank_down(1);
+	if (!is_noticed) {
+		sw.ranks[2].silent = true;
+		assert_int_equal(witness(1, POOL_USE_WRITE, 1000), -DER_AGAIN);
+		assert_int_equal(witness(0, POOL_USE_READ, 1000), 0);
+		sw.ranks[2].silent = false;
+	}
+	sw_rank_down(2);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	if (witness(1, POOL_USE_WRITE, 1000) == -DER_MISMATCH)
+		assert_int_equal(witness(1, POOL_USE_WRITE, 1000), 0);
+	sw_step_over();
+	sw_rank_up(2, true);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_verdict(sw.svc->ps_map, 1), POOL_DATA_WAITING);
+	sw_rank_up(1, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+	assert_int_equal(pool_map_verdict(sw.svc->ps_map, 1), POOL_DATA_SERVED);
+}
+
+static void
+test_drop_beside_a_loss(void **state)
+{
+	is_noticed = true;
+	run_with(NEW_ENGINES, 4, 1, run_drop_beside_a_loss);
+	is_noticed = false;
+	run_with(NEW_ENGINES, 4, 1, run_drop_beside_a_loss);
+}
+
 MAY_YIELD static int
 target_change(enum pool_map_change change, d_rank_t rank, uint32_t idx)
 {
@@ -1036,6 +1073,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_out_and_back),
+		cmocka_unit_test(test_drop_beside_a_loss),
 		cmocka_unit_test(test_rewound_rank),
 		cmocka_unit_test(test_lost_unnoticed),
 		cmocka_unit_test(test_forget),
