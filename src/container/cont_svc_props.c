@@ -219,9 +219,10 @@ cont_verdict(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, enum po
 /**
  * The status is not stored either. A container is unclean while some of its data may be lost or waiting, and while it is marked
  * as unfinished. The mark does not count for an exclusive handle: a rollback must see failed ranks.
+ * @lacks_nodes is the result of stripes_lack_nodes().
  */
 MAY_YIELD static int
-add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t open_flags, daos_prop_t *prop)
+add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t open_flags, bool lacks_nodes, daos_prop_t *prop)
 {
 	struct daos_prop_entry *status = daos_prop_entry_get(prop, DAOS_PROP_CO_STATUS);
 	enum pool_verdict       verdict;
@@ -238,14 +239,14 @@ add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t 
 		rc = pool_losses_exist(tx, &has_losses);
 	if (rc != 0)
 		return rc;
-	is_whole = is_whole && verdict == POOL_DATA_SERVED;
+	is_whole = is_whole && verdict == POOL_DATA_SERVED && !lacks_nodes;
 	status->dpe_val = DAOS_PROP_CO_STATUS_VAL(is_whole ? DAOS_PROP_CO_HEALTHY : DAOS_PROP_CO_UNCLEAN, 0,
 						  has_losses ? (uint32_t)status->dpe_val : pool_map_version(svc->ps_map));
 	return 0;
 }
 
 MAY_YIELD static int
-query_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
+query_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc, bool lacks_nodes)
 {
 	struct cont_query_in  *in = rpc->cr_input;
 	struct cont_query_out *out = rpc->cr_output;
@@ -263,20 +264,35 @@ query_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 		return rc;
 	rc = may_see(df.capas, prop) ? add_next_oid(tx, in->cont.b, prop) : -DER_NO_PERM;
 	if (rc == 0)
-		rc = add_status(svc, tx, in->cont.b, df.flags, prop);
+		rc = add_status(svc, tx, in->cont.b, df.flags, lacks_nodes, prop);
 	if (rc == 0)
 		rc = pool_props_reply(rpc, prop, &out->props);
 	daos_prop_free(prop);
 	return rc;
 }
 
+/** Does the query ask for the status of a container with stripes that too few nodes are left for? Outside a transaction. */
+MAY_YIELD static bool
+stripes_lack_nodes(struct pool_svc *svc, const struct cont_query_in *in)
+{
+	bool     asks = in->prop_all;
+	uint32_t cid;
+
+	for (uint32_t i = 0; i < in->prop_types.nr; i++)
+		asks = asks || in->prop_types.v[i] == DAOS_PROP_CO_STATUS;
+	if (!asks || !pool_stripes_lack_nodes(svc->ps_map, svc->ps_widest))
+		return false;
+	return pool_svc_widest_in(svc, in->cont.b, &cid) != 0 || pool_stripes_lack_nodes(svc->ps_map, cid);
+}
+
 MAY_YIELD int
 cont_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	struct rdb_tx *tx;
+	bool           lacks_nodes = stripes_lack_nodes(svc, rpc->cr_input);
 	int            rc = pool_tx_begin(svc, false, &tx);
 
-	return rc != 0 ? rc : pool_tx_end(svc, tx, false, query_tx(svc, tx, rpc));
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, query_tx(svc, tx, rpc, lacks_nodes));
 }
 
 /* ---- changes ---- */

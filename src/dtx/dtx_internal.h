@@ -147,6 +147,16 @@ struct dtx_rewind {
 	uint64_t            keepers_until_ns;
 };
 
+struct dtx_width {
+	uuid_t   cont;
+	uint32_t cid;
+};
+/** For each container with erasure-coded objects on a target, the class with most cells. */
+struct dtx_widths {
+	struct dtx_width *v;
+	uint32_t          nr;
+};
+
 /** The module's part of a pool's shard: ds_pool_child.spc_dtx. */
 struct dtx_tgt {
 	struct ds_pool_child *child;
@@ -183,7 +193,7 @@ struct dtx_tgt {
 	bool                  ready;         /**< It may be a member that lacks data (dtx_fill.c). */
 	uint32_t              ready_at;      /**< The version of the map under which it got ready. */
 	uint32_t              drain_refused; /**< version of the map under which that was said last */
-	uint32_t              widest;        /**< what dtx_target_widest() says, */
+	struct dtx_widths     widths;        /**< what dtx_target_widest() says, */
 	uint64_t              widest_until_ns;
 	daos_epoch_t          fill_epoch; /**< what is older comes by copying; 0: not known yet */
 	daos_epoch_t          whole_to;   /**< ready: of before this epoch it has everything */

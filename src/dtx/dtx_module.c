@@ -106,6 +106,7 @@ child_gone(struct ds_pool_child *child)
 	d_hash_fini(&tgt->attempts);
 	d_hash_fini(&tgt->peer_tab);
 	d_spares_free(&tgt->spare_asks);
+	free(tgt->widths.v);
 	free(tgt->gone);
 	free(tgt->marks);
 	free(tgt);

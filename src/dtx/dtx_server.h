@@ -238,7 +238,7 @@ int dtx_target_filled(struct ds_pool_child *child) MUST_CHECK;
 /** Ends all writes up to @epoch in the groups of @cont that this target leads, and admits no further ones. Errors: AGAIN */
 MAY_YIELD int dtx_settle_through(struct ds_pool_child *child, const uuid_t cont, daos_epoch_t epoch) MUST_CHECK;
 /** ds_pool_dtx_ops.child_widest */
-MAY_YIELD uint32_t dtx_target_widest(struct ds_pool_child *child);
+MAY_YIELD uint32_t dtx_target_widest(struct ds_pool_child *child, const uuid_t cont);
 /** Can the target be drained? Errors: NOSPACE it has cells that would find no place | AGAIN | those of VOS */
 MAY_YIELD int dtx_drain_check(struct ds_pool_child *child) MUST_CHECK;
 /** Waits until absent members have stopped reading. A copy under @map must not end earlier: the next map hides a takeover. */

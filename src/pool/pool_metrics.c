@@ -188,7 +188,7 @@ ds_pool_count_delayed(const struct ds_pool_child *child, uint64_t waited_us, boo
 	X(DISABLED_TARGETS, "svc/disabled_targets", "Targets of the pool that are out of service")                        \
 	X(LACKING_TARGETS, "svc/lacking_targets", "Targets of the pool whose data lacks replicas until it is rebuilt")    \
 	X(DATA_WAITING, "svc/data_waiting", "1 while some data is unavailable until excluded ranks return")               \
-	X(DATA_LOST, "svc/data_lost", "1 while the pool may have lost data, and no administrator has accepted the loss")  \
+	X(DATA_LOST, "svc/data_lost", "1 while a possible loss of data is not accepted, or stripes have too few nodes")   \
 	X(REBUILD_FAILING, "rebuild/failing", "1 while the rebuild repeats a step that fails")                            \
 	X(REBUILD_ACTIVE, "rebuild/active", "1 while data is copied to restore redundancy or to use other ranks")         \
 	X(REBUILD_OBJS, "rebuild/objs", "Objects that the last rebuild has copied")                                       \
@@ -246,6 +246,8 @@ read_svc(struct engine *eng, const uuid_t uuid, uint64_t v[SVC_METRIC_NR])
 		read_map(svc->ps_map, v);
 	v[SVC_DATA_WAITING] = svc->ps_verdict.current == POOL_DATA_WAITING;
 	v[SVC_DATA_LOST] = svc->ps_verdict.current == POOL_DATA_LOST;
+	if (svc->ps_verdict.current == POOL_DATA_SERVED && svc->ps_map != NULL)
+		v[SVC_DATA_LOST] = pool_stripes_lack_nodes(svc->ps_map, svc->ps_widest);
 	v[SVC_REBUILD_FAILING] = svc->ps_rebuild_rc != 0;
 	v[SVC_REBUILD_OBJS] = svc->ps_copied.objs;
 	v[SVC_REBUILD_RECS] = svc->ps_copied.recs;

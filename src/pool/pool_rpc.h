@@ -226,8 +226,9 @@ CRT_RPC_DECLARE(pool_tgt_destroy, POOL_TGT_DESTROY_IN, POOL_TGT_DESTROY_OUT)
 /** @space as in POOL_QUERY_TGTS, by target index. @scrub: enum pool_scrub_count, the sums of all. @widest: if asked
  *  for, the class of erasure code with most cells. @verify_since: 0, or an epoch after which the shards in service are to read
  *  all that they store. @verified: enum pool_verified, the worst of those shards. @supplier1: 0, or one more than the index of a
- *  target of the sender that supplies repairs (pool_suppliers.h). */
-#define POOL_TGT_QUERY_IN(F)  F(uuid, pool) F(bool, asks_widest) F(uint64_t, verify_since) F(uint32_t, supplier1)
+ *  target of the sender that supplies repairs (pool_suppliers.h). @widest_in: null, or the only container that counts for
+ *  @widest. */
+#define POOL_TGT_QUERY_IN(F)  F(uuid, pool) F(bool, asks_widest) F(uint64_t, verify_since) F(uint32_t, supplier1) F(uuid, widest_in)
 #define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub) F(uint32_t, widest) F(uint32_t, verified)
 CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 

@@ -87,8 +87,8 @@ struct ds_pool_dtx_ops {
 	MAY_YIELD void (*child_settle)(struct ds_pool_child *child, const uuid_t cont, uint64_t epoch);
 	/** Until the read leases have ended that this target has granted to members who have left. */
 	MAY_YIELD void (*child_hold)(struct ds_pool_child *child);
-	/** Of the objects that it has or lately had, the class of erasure code with most cells; 0: none. */
-	MAY_YIELD uint32_t (*child_widest)(struct ds_pool_child *child);
+	/** Of the objects that it has or lately had, the class of erasure code with most cells; 0: none. A null @cont: in any. */
+	MAY_YIELD uint32_t (*child_widest)(struct ds_pool_child *child, const uuid_t cont);
 	/** During its resync: it has missed no write up to the returned epoch. 0: that is not known, or it is copying. */
 	uint64_t (*child_whole_through)(const struct ds_pool_child *child);
 	/** The service has told its map again. */

@@ -57,6 +57,7 @@ struct pool_svc {
 	enum pool_rebuild      ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
 	struct pool_record_df *ps_record;  /**< As stored (pool_svc_record.h). NULL while not up; changes under the write lock. */
 	uint8_t                ps_data_nr; /**< pool_change.data_nr, as the rebuild or a stall last found it. */
+	uint32_t               ps_widest;  /**< The last result of pool_svc_widest() to which some rank has contributed. */
 	bool                   ps_rebuilds_itself; /**< rebuild_is_automatic(), as the driver last found it. */
 	bool                   ps_has_wide_codes; /**< When the last copy ended, groups may have needed more than two cells. */
 	d_rank_list_t          ps_dying;          /**< Dead ranks whose exclusion waits for ps_grace_ns. */
@@ -196,6 +197,14 @@ MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_s
 MAY_YIELD int pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid) MUST_CHECK;
 /** The same without the node of @rank. Other nodes have cells of each of its stripes. Errors: AGAIN if no rank replies | NOMEM */
 MAY_YIELD int pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_cid) MUST_CHECK;
+/** The widest class in @cont. Engines of earlier releases count all containers. Errors: AGAIN if no rank replies | NOMEM */
+MAY_YIELD int pool_svc_widest_in(struct pool_svc *svc, const uuid_t cont, uint32_t *ret_cid) MUST_CHECK;
+/** The nodes that serve, or may return. */
+uint32_t pool_nodes_left(const struct pool_map *map);
+/** Has the pool lost so many nodes for good that some class of erasure code may be wider than it? */
+bool pool_has_shrunk(const struct pool_map *map);
+/** Are fewer nodes left than class @cid has data cells? The map's verdict does not show that once the loss is accepted. */
+bool pool_stripes_lack_nodes(const struct pool_map *map, uint32_t cid);
 /** Is any of its targets in use? */
 bool pool_svc_rank_is_in(struct pool_svc *svc, d_rank_t rank);
 

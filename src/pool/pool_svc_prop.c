@@ -159,18 +159,6 @@ scrub_text(const uint64_t counts[POOL_SCRUB_COUNT_NR], char *text, size_t bytes)
 			 (unsigned long)counts[POOL_SCRUB_MENDED], (unsigned long)counts[POOL_SCRUB_LEFT]);
 }
 
-/** A rank that was given up stays DOWN if no other node can take its replicas. */
-static uint32_t
-nodes_left(const struct pool_map *map)
-{
-	uint32_t gone = PO_ST_FAILED;
-
-	for (uint32_t id = 0; id < pool_map_target_nr(map); id++)
-		if (pool_map_target(map, id)->status == PO_COMP_ST_DOWN && !pool_map_target(map, id)->given_up)
-			gone = PO_COMP_ST_DOWNOUT;
-	return pool_map_nodes_with(map, ~gone);
-}
-
 /** Copies of what was on lost nodes are whole again, but cells that found no node are not. Only targets know the classes in use. */
 static void
 width_tell(struct pool_query_out *out, uint32_t cid, uint32_t left)
@@ -204,8 +192,8 @@ MAY_YIELD static int
 query_targets(struct pool_svc *svc, uint64_t bits, struct pool_query_out *out)
 {
 	uint64_t scrub[POOL_SCRUB_COUNT_NR] = {0};
-	uint32_t left = nodes_left(svc->ps_map), cid = 0;
-	bool     has_shrunk = left < MIN_OF(pool_map_node_nr(svc->ps_map), PL_CELL_NR_MAX);
+	uint32_t left = pool_nodes_left(svc->ps_map), cid = 0;
+	bool     has_shrunk = pool_has_shrunk(svc->ps_map);
 	int      rc = 0;
 
 	if (bits & DPI_SPACE)

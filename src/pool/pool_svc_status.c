@@ -9,6 +9,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 
@@ -186,6 +187,32 @@ pool_svc_verdict_schedule(struct pool_svc *svc, const struct pool_map *next)
 		pool_heal_left(pm);
 		free(job);
 	}
+}
+
+/* ---- stripes that are wider than the pool ---- */
+
+/** A rank that was given up stays DOWN if no other node can take its replicas. */
+uint32_t
+pool_nodes_left(const struct pool_map *map)
+{
+	uint32_t gone = PO_ST_FAILED;
+
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++)
+		if (pool_map_target(map, id)->status == PO_COMP_ST_DOWN && !pool_map_target(map, id)->given_up)
+			gone = PO_COMP_ST_DOWNOUT;
+	return pool_map_nodes_with(map, ~gone);
+}
+
+bool
+pool_has_shrunk(const struct pool_map *map)
+{
+	return pool_nodes_left(map) < MIN_OF(pool_map_node_nr(map), PL_CELL_NR_MAX);
+}
+
+bool
+pool_stripes_lack_nodes(const struct pool_map *map, uint32_t cid)
+{
+	return cid != 0 && pool_nodes_left(map) < pl_class_data_nr(cid);
 }
 
 /* ---- the status ---- */

@@ -289,6 +289,8 @@ space_ask(struct pool_svc *svc, struct space_cast *cast)
 	all.ranks = ranks;
 	rc = ranks->rl_nr == 0 ? 0 : dss_rpc_multicast(dss_self(), &all);
 	d_rank_list_free(ranks);
+	if (rc == 0 && cast->has_reply && cast->in.asks_widest && uuid_is_null(cast->in.widest_in.b))
+		svc->ps_widest = cast->widest;
 	return rc;
 }
 
@@ -344,17 +346,31 @@ pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid)
 	return rc;
 }
 
+MAY_YIELD static int
+widest_require(struct pool_svc *svc, struct space_cast *cast, uint32_t *ret_cid)
+{
+	int rc = space_ask(svc, cast);
+
+	if (rc == 0 && !cast->has_reply)
+		rc = -DER_AGAIN;
+	if (rc == 0)
+		*ret_cid = cast->widest;
+	return rc;
+}
+
 MAY_YIELD int
 pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_cid)
 {
-	struct space_cast cast = {.in.asks_widest = true, .skipped = &rank};
-	int               rc = space_ask(svc, &cast);
+	return widest_require(svc, &(struct space_cast){.in.asks_widest = true, .skipped = &rank}, ret_cid);
+}
 
-	if (rc == 0 && !cast.has_reply)
-		rc = -DER_AGAIN;
-	if (rc == 0)
-		*ret_cid = cast.widest;
-	return rc;
+MAY_YIELD int
+pool_svc_widest_in(struct pool_svc *svc, const uuid_t cont, uint32_t *ret_cid)
+{
+	struct space_cast cast = {.in.asks_widest = true};
+
+	uuid_copy(cast.in.widest_in.b, cont);
+	return widest_require(svc, &cast, ret_cid);
 }
 
 /* ---- single targets ---- */

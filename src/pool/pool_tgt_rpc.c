@@ -68,7 +68,7 @@ pool_tgt_destroy_handler(crt_rpc_t *rpc)
 }
 
 struct widest {
-	const unsigned char *pool;
+	const unsigned char *pool, *cont;
 	_Atomic uint32_t     cid;
 };
 
@@ -81,7 +81,7 @@ widest_on(void *arg, uint32_t tgt)
 
 	if (child == NULL)
 		return 0;
-	cid = child->spc_dtx == NULL ? 0 : ds_pool_dtx_ops(dss_engine())->child_widest(child);
+	cid = child->spc_dtx == NULL ? 0 : ds_pool_dtx_ops(dss_engine())->child_widest(child, widest->cont);
 	ds_pool_child_put(child);
 	while (pl_class_is_wider(cid, known) && !atomic_compare_exchange_weak(&widest->cid, &known, cid))
 		;
@@ -138,7 +138,7 @@ pool_tgt_query_handler(crt_rpc_t *rpc)
 	struct pool_tgt_query_out *out = rpc->cr_output;
 	uint64_t                  *v = NULL;
 	uint64_t                   scrub[POOL_SCRUB_COUNT_NR] = {0};
-	struct widest              widest = {.pool = in->pool.b};
+	struct widest              widest = {.pool = in->pool.b, .cont = in->widest_in.b};
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_space(dss_engine(), in->pool.b, &v, &out->space.nr, scrub);
 	if (out->rc == -DER_NONEXIST && !pool_module_of(dss_engine())->set_up)

@@ -22,6 +22,7 @@
 #define FULL_PAUSE_NS   (10 * NSEC_PER_SEC) /**< Between two rounds that run out of space. */
 #define REVIEW_NS_MIN   (2 * NSEC_PER_SEC)  /**< Each cleaning scans all objects, so the pauses between them double. */
 #define REVIEW_NS_MAX   (600 * NSEC_PER_SEC)
+#define WIDTH_NS        (30 * NSEC_PER_SEC) /**< Between two questions whether unusable stripes still exist. */
 #define FAILURE_NR_LOUD 3u                  /**< After so many failures in a row, the pool's status shows the error. */
 
 /* ---- actions ---- */
@@ -338,14 +339,34 @@ containers_sweep(struct rebuild_driver *driver)
 	return driver->swept ? REBUILD_OVER : 0;
 }
 
+/** Keeps ps_widest current for the metrics and the containers, which cannot wait for a query of the pool. */
+MAY_YIELD static uint64_t
+width_review(struct rebuild_driver *driver)
+{
+	struct pool_svc *svc = driver->svc;
+	uint32_t         version = pool_map_version(driver->map);
+	bool             is_known = driver->width_version == version || driver->data_nr_version == version;
+
+	if (!pool_has_shrunk(driver->map))
+		return REBUILD_OVER;
+	if (!is_known || (pool_stripes_lack_nodes(driver->map, svc->ps_widest) && plat_boot_ns() >= driver->width_ns + WIDTH_NS)) {
+		if (pool_svc_widest(svc, &(uint32_t){0}) != 0)
+			return REBUILD_WATCH_NS;
+		driver->width_version = version;
+		driver->width_ns = plat_boot_ns();
+	}
+	return pool_stripes_lack_nodes(driver->map, svc->ps_widest) ? REBUILD_WATCH_NS : REBUILD_OVER;
+}
+
 MAY_YIELD static uint64_t
 chores_do(struct rebuild_driver *driver, uint64_t wait_ns)
 {
-	uint64_t sweep_ns = containers_sweep(driver), review_ns = kept_review(driver);
+	uint64_t sweep_ns = containers_sweep(driver), review_ns = kept_review(driver), width_ns = width_review(driver);
 
 	if (sweep_ns == REBUILD_OVER && wait_ns == REBUILD_OVER && driver->svc->ps_map == driver->map)
 		rebuild_forget(driver);
 	wait_ns = MIN_OF(review_ns, wait_ns);
+	wait_ns = MIN_OF(width_ns, wait_ns);
 	return MIN_OF(sweep_ns, wait_ns);
 }
 

@@ -46,6 +46,8 @@ struct rebuild_driver {
 	uint32_t told_version; /**< All ranks in service know this version of the map. */
 	uint64_t epoch;        /**< Taken after that, so every write that a new member has missed is older. */
 	uint32_t data_nr_version;
+	uint32_t width_version; /**< Under this version of the map, the targets were last asked for their widest class, */
+	uint64_t width_ns;      /**< at this time. */
 
 	uint32_t              progress_version;
 	enum rebuild_progress progress;

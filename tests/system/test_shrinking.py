@@ -6,7 +6,7 @@ from defects import outcome
 from disk_images import blocks_with
 from installed import Installed
 from test_check import crc32c
-from test_loss import damaged, power_off, wait_for_pool
+from test_loss import damaged, metric_sum, power_off, wait_for_pool
 
 
 def query(c):
@@ -149,6 +149,10 @@ def test_degraded_reads_continue_without_the_service():
             c.dmg('system', 'start', '--ranks=0', check=True)
 
 
+def status_property(c, cont):
+    return c.daos('cont', 'get-prop', 'tank', cont, '--properties=status', check=True).out.split()[-1]
+
+
 def test_stripes_without_enough_hosts_stay_lost():
     with Cluster(engines=3, targets=1, disk='256MiB') as c:
         pool_led_by_rank_0(c)
@@ -160,8 +164,12 @@ def test_stripes_without_enough_hosts_stay_lost():
         c.dmg('pool', 'accept-loss', 'tank', '--ranks=1,2', '--force', check=True)
         wait_until('the status names the class', lambda: 'Stripes of class EC_2P1' in c.dmg('status').out)
         wait_for_pool(c, 'lost', [1, 2])
+        wait_until('the metric shows the stripes', lambda: metric_sum(c, 'svc/data_lost') == 1)
+        c.daos('cont', 'create', 'tank', 'later', check=True)
+        assert [status_property(c, cont) for cont in ('home', 'later')] == ['UNCLEAN', 'HEALTHY']
         c.daos('cont', 'destroy', 'tank', 'home', '--force', check=True)
         wait_for_pool(c, 'available', [1, 2])
+        wait_until('the metric falls', lambda: metric_sum(c, 'svc/data_lost') == 0)
 
 
 def retire_rank_3(c):

@@ -3,6 +3,7 @@
 #include "svc_world.h"
 
 #include <string.h>
+#include "placement/pl_class.h"
 #include "platform/platform.h"
 
 #define POOL_HDL 1
@@ -141,12 +142,80 @@ test_rebuild_status(void **state)
 	sw_run(5, 1, run_rebuild_status);
 }
 
+/* ---- stripes that are wider than the pool ---- */
+
+static bool has_stripes; /**< in the container with rd_fac 1 */
+
+static void
+width_reply(d_rank_t rank, crt_rpc_t *rpc)
+{
+	const struct pool_tgt_query_in *in = rpc->cr_input;
+
+	if (rpc->cr_opc == POOL_OPC(POOL_TGT_QUERY) && in->asks_widest && has_stripes &&
+	    (uuid_is_null(in->widest_in.b) || uuid_compare(in->widest_in.b, cont_of(1).b) == 0))
+		((struct pool_tgt_query_out *)rpc->cr_output)->widest = OC_EC_4P1G1;
+}
+
+MAY_YIELD static uint32_t
+status_of(uint32_t rd_fac)
+{
+	uint32_t                     type = DAOS_PROP_CO_STATUS;
+	struct cont_query_in         in = {.hdl = sw_uuid(POOL_HDL), .cont = cont_of(rd_fac), .cont_hdl = sw_uuid(100 + rd_fac)};
+	const struct cont_query_out *out;
+	struct daos_co_status        status;
+	daos_prop_t                 *prop;
+
+	in.prop_types = (struct crt_u32_array){.nr = 1, .v = sw_keep(&type, sizeof(type))};
+	out = SW_CONT(QUERY, in);
+	assert_int_equal(out->rc, 0);
+	assert_int_equal(prop_list_decode(out->props.iov_buf, out->props.iov_len, &prop), 0);
+	daos_prop_val_2_co_status(prop->dpp_entries[0].dpe_val, &status);
+	daos_prop_free(prop);
+	return status.dcs_status;
+}
+
+/** Nobody queries the pool, so the service has to ask the targets by itself. */
+MAY_YIELD static void
+run_stripes_lack_nodes(void)
+{
+	has_stripes = true;
+	sw.replied = width_reply;
+	assert_int_equal(sw_connect(POOL_HDL, DAOS_PC_RW, NULL), 0);
+	cont_create_with(1);
+	cont_create_with(2);
+	for (d_rank_t rank = 3; rank <= 4; rank++) {
+		assert_int_equal(status_of(1), DAOS_PROP_CO_HEALTHY);
+		sw_rank_down(rank);
+		let_settle();
+	}
+	map_change(POOL_MAP_ACCEPT_LOSS, 3);
+	map_change(POOL_MAP_ACCEPT_LOSS, 4);
+	for (uint32_t term = 0; term < 2; term++) {
+		let_settle();
+		assert_int_equal(sw.svc->ps_verdict.current, POOL_DATA_SERVED);
+		assert_int_equal(status_of(1), DAOS_PROP_CO_UNCLEAN);
+		assert_int_equal(status_of(2), DAOS_PROP_CO_HEALTHY);
+		sw_step_over();
+	}
+	let_settle();
+	has_stripes = false;
+	let_settle();
+	assert_false(pool_stripes_lack_nodes(sw.svc->ps_map, sw.svc->ps_widest));
+}
+
+static void
+test_stripes_lack_nodes(void **state)
+{
+	sw_run(5, 1, run_stripes_lack_nodes);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_verdict_follows_containers),
 		cmocka_unit_test(test_rebuild_status),
+		cmocka_unit_test(test_stripes_lack_nodes),
 	};
 
 	return cmocka_run_group_tests_name("pool/status", tests, NULL, NULL);
