@@ -29,7 +29,7 @@ class Beside(cluster.BareCluster):
 
 def main() -> None:
     cluster.isolate()
-    figures: dict[tuple[str, str, str | None], list[float]] = {}
+    figures: dict[tuple[str, str, str], list[float]] = {}
     with contextlib.ExitStack() as stack:
         systems = [stack.enter_context(Beside(nr, level)) for nr, level in enumerate(LEVELS)]
         for system in systems:

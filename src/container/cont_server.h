@@ -60,8 +60,8 @@ void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
 int  ds_cont_change_begin(struct ds_cont_hdl *hdl, uint64_t generation) MUST_CHECK;
 void ds_cont_change_end(struct ds_cont_hdl *hdl);
 /**
- * Follows a read that carries a generation. A fence does not wait for reads, so the check comes afterwards: if the target still has its copy of the
- * handle, no lock of that session has passed to another client yet. Errors: AGAIN as for a change
+ * Follows a read that carries a generation. A fence does not wait for reads, so the check comes afterwards. If the target still has
+ * its copy of the handle, no lock of that session has passed to another client yet. Errors: AGAIN as for a change
  */
 int ds_cont_read_check(const struct ds_cont_hdl *hdl, uint64_t generation) MUST_CHECK;
 /** What a request was let through for. */

@@ -239,7 +239,7 @@ refresh_run(void *arg)
 	int		  rc;
 
 	rc = dc_attach_get(cl->sock_path, cl->want_sys, atomic_exchange(&cl->wants_uncached, false) || was_refused, &att);
-	/* Hosts take a step of the time or a new secret one after the other. A client that waits through outages outwaits that too. */
+	/* Hosts take a step of the time or a new secret one by one. A client that waits through outages waits for that too. */
 	if (rc == 0 && att->pass != NULL)
 		crt_pass_set(cl->crt, att->pass, was_refused && !att->is_cached && !cl->waits);
 	if (rc == 0)
