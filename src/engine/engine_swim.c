@@ -243,7 +243,7 @@ reporter_ult(void *arg)
 	(void)deaths_prune(rep.eng); /* The engine may have begun to stop since the last call. */
 	rep.eng->is_reporting = false;
 	if (atomic_load(&rep.eng->state) == ENGINE_RUNNING)
-		D_NOTE("%s: sees all ranks again", rep.eng->name);
+		D_NOTE("%s: sees all members of the system", rep.eng->name);
 }
 
 static void

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts with a faulty network, and hosts that exist twice, are kept out of the system, and do not harm the others."""
 import os, shutil, signal, socket
-from cluster import Cluster, stopped, wait_until
+from cluster import INSECURE, Cluster, stopped, wait_until
 from hosts import Hosts, sh
 
 SWIM = {'SWIM_PROTOCOL_PERIOD_LEN': '500', 'SWIM_SUSPECT_TIMEOUT': '4000', 'SWIM_PING_TIMEOUT': '450'}
@@ -190,12 +190,13 @@ def test_a_new_pool_leaves_out_a_host_that_has_died_unnoticed():
         c.lose(3)
         pool = c.pool('tank', '300MB')
         assert pool['tgt_ranks'] == sorted(rank_of[i] for i in range(3)), pool
-        if 'did not finish' in c.console('server0'):  # On a busy machine, the system may have noticed the death first.
-            assert f'rank {rank_of[3]}' in pool['warning'], pool
+        assert f'lacks rank {rank_of[3]},' in pool['warning'], pool
 
         c.dmg('system', 'set-prop', 'self_heal:none', check=True)
         c.lose(2)
-        assert c.pool('pond', '50%')['tgt_ranks'] == sorted(rank_of[i] for i in range(2))
+        for label in 'pond', 'lake':  # The second creation finds the rank marked as silent.
+            pool = c.pool(label, '30%')
+            assert pool['tgt_ranks'] == sorted(rank_of[i] for i in range(2)) and 'and 1 more' in pool['warning'], pool
 
 
 def test_an_engine_serves_commands_as_soon_as_it_is_shown_as_joined():
@@ -206,11 +207,11 @@ def test_an_engine_serves_commands_as_soon_as_it_is_shown_as_joined():
             server.sendall(''.join(f'POST /v1/{method} HTTP/1.1\r\nHost: localhost\r\nConnection: {then}\r\n'
                                    f'Content-Length: {len(body)}\r\n\r\n{body}' for method, body, then in requests).encode())
             return server.makefile().read()
-    with Cluster(targets=1, disk='256MiB') as c:
+    with Cluster(targets=1, disk='256MiB', security=INSECURE) as c:
         c.up()
         for _ in range(10):
             c.dmg('system', 'stop', check=True)
-            c.post('host/start-ranks', {'no_wait': True}, 'server')
+            c.run('curl', '-s', '--noproxy', '*', 'http://localhost:10001/v1/host/start-ranks', '-d', '{"no_wait": true}', check=True)
             answers = next(text for text in (ask() for _ in range(100000)) if '"Joined"' in text)
             assert 'not a valid label' in answers, answers
 

@@ -21,6 +21,7 @@
 #include "platform/platform.h"
 
 #define WATCH_PAUSE_S 2  /* between two rounds of questions to the dead */
+#define WATCHER_NR_MAX 32 /* threads of a round; a dead host holds one up for some seconds */
 #define PING_S        10 /* the engine waits 3 s for the other rank */
 
 /* ---- by an administrator ---- */
@@ -139,8 +140,10 @@ answers(struct server *srv, uint32_t rank, bool in_doubt)
 	if (rc != 0)
 		return in_doubt;
 	member = ms_roster_find(&roster.roster, rank);
-	if (member != NULL && !server_member_has_ended(srv, member))
+	if (member != NULL)
 		reach = ms_return_judge(&roster.roster, member);
+	if (reach != MS_REACH_NO && server_member_has_ended(srv, member))
+		reach = MS_REACH_NO;
 	server_roster_fini(&roster);
 	return reach == MS_REACH_UNKNOWN ? answers_any_engine(srv, rank, in_doubt) : reach == MS_REACH_YES;
 }
@@ -210,19 +213,47 @@ server_dead_revive(struct server *srv, uint32_t rank, struct answer *a)
 	return 0;
 }
 
+struct round {
+	struct server    *srv;
+	struct rank_array dead;
+	size_t            asked_nr; /**< under the server's lock */
+};
+
+static void
+round_ask(void *arg)
+{
+	struct round  *round = arg;
+	struct server *srv = round->srv;
+
+	pthread_mutex_lock(&srv->lock);
+	while (round->asked_nr < round->dead.n && !srv->quit && server_ms_in_office(srv)) {
+		uint32_t rank = round->dead.v[round->asked_nr++];
+
+		pthread_mutex_unlock(&srv->lock);
+		(void)!server_dead_revive(srv, rank, NULL);
+		pthread_mutex_lock(&srv->lock);
+	}
+	pthread_mutex_unlock(&srv->lock);
+}
+
 /** With the lock, which it releases while it asks and while it pauses. */
 static void
 watch_round(struct server *srv)
 {
-	struct rank_array dead;
-	struct timespec   until;
+	struct round        round = {.srv = srv};
+	struct plat_thread *threads[WATCHER_NR_MAX - 1];
+	struct timespec     until;
+	size_t              nr = 0;
 
-	dead_ranks(srv, &dead);
-	for (size_t i = 0; i < dead.n && !srv->quit && server_ms_in_office(srv); i++) {
-		pthread_mutex_unlock(&srv->lock);
-		(void)!server_dead_revive(srv, dead.v[i], NULL);
-		pthread_mutex_lock(&srv->lock);
-	}
+	dead_ranks(srv, &round.dead);
+	pthread_mutex_unlock(&srv->lock);
+	while (nr < ARRAY_NR(threads) && nr + 1 < round.dead.n &&
+	       plat_thread_create("dead-ask", round_ask, &round, &threads[nr]) == 0)
+		nr++;
+	round_ask(&round);
+	while (nr > 0)
+		plat_thread_join(threads[--nr]);
+	pthread_mutex_lock(&srv->lock);
 	clock_gettime(CLOCK_MONOTONIC, &until);
 	until.tv_sec += WATCH_PAUSE_S;
 	while (!srv->quit && pthread_cond_clockwait(&srv->changed, &srv->lock, CLOCK_MONOTONIC, &until) == 0)

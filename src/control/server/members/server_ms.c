@@ -271,9 +271,10 @@ confirm_death(struct server *srv, const struct ms_report *report)
 	const struct ms_member *accused = ms_db_member(srv->db->now, report->rank);
 	uint64_t                incarnation = accused != NULL ? accused->incarnation : 0;
 	enum ms_death           verdict;
-	int                     rc = judge_report(srv, report, accused == NULL || !accused->silent, &verdict);
+	bool                    probes = accused != NULL && !accused->silent;
+	int                     rc = judge_report(srv, report, probes, &verdict);
 
-	if (rc == 0 && verdict == MS_DEATH_CONFIRMED) { /* either rank may have left or joined again during the probes */
+	if (rc == 0 && verdict == MS_DEATH_CONFIRMED && probes) { /* either rank may have left or joined again during the probes */
 		struct ms_report probed = *report;
 
 		probed.incarnation = incarnation;

@@ -42,6 +42,7 @@ struct create {
 	json_t             *acl; /**< owns the strings of msg.acl */
 	char                user[256], group[256];
 	uint32_t            leader; /**< of the new service */
+	uint32_t            left_out, left_out_nr; /**< the last of the members that would be chosen if they ran */
 };
 
 /** @member may be NULL. With the lock. */
@@ -57,14 +58,19 @@ choose_ranks(struct server *srv, const json_t *req, struct create *c, struct ans
 {
 	struct rank_array       joined = {0};
 	uint64_t                num = db_int(req, "num_ranks");
+	bool                    takes_all = num == 0 && json_array_size(json_object_get(req, "ranks")) == 0;
 	const struct ms_member *m;
 	size_t                  i, k;
 
 	pthread_mutex_lock(&srv->lock);
 	for (i = 0; i < 65536 && joined.n < srv->db->now->members.n && joined.n < RANKS_MAX; i++) {
 		m = ms_db_member(srv->db->now, (uint32_t)i);
-		if (is_eligible(srv, m))
+		if (is_eligible(srv, m)) {
 			joined.v[joined.n++] = (uint32_t)i;
+		} else if (m != NULL && m->state != MS_MEMBER_BARRED && takes_all) {
+			c->left_out = (uint32_t)i;
+			c->left_out_nr++;
+		}
 	}
 	pthread_mutex_unlock(&srv->lock);
 	pool_ranks_read(json_object_get(req, "ranks"), &c->ranks);
@@ -532,34 +538,50 @@ await_verdict(struct server *srv, uint32_t rank, uint64_t until_ns)
 }
 
 /**
- * The creation @c has failed with @rc, perhaps because it has chosen a dead rank before the system knew. Returns such a rank if the
- * creation can run again without it, or NO_RANK. One missed reply must not make a pool smaller, so the rules of membership decide.
+ * The creation @c has failed with @rc, perhaps because it has chosen a rank that has died or restarted. Can it run again? One missed
+ * reply must not make a pool smaller, so the rules of membership decide who is dead.
  */
-static uint32_t
-find_dead_choice(struct server *srv, const json_t *req, const struct create *c, int rc)
+static bool
+may_try_again(struct server *srv, const json_t *req, const struct create *c, int rc)
 {
 	uint64_t            until_ns = plat_now_ns() + VERDICT_NS;
-	uint32_t            dead = NO_RANK;
+	bool                has_changed = rc == -DER_OOG, is_recorded;
 	const struct ms_db *db;
 
 	if (json_array_size(json_object_get(req, "ranks")) > 0 || text_is_uuid(db_str(req, "uuid")) ||
 	    (!pool_call_is_silence(rc) && rc != -DER_CANCELED))
-		return NO_RANK;
+		return false;
 	MS_EACH(rank, pool_ranks_view(&c->ranks))
-		if (await_verdict(srv, *rank, until_ns))
-			dead = *rank;
-	if (dead == NO_RANK || !server_leads(srv))
-		return NO_RANK;
+		has_changed |= await_verdict(srv, *rank, until_ns);
+	if (!has_changed || !server_leads(srv))
+		return false;
+	server_pool_clean(srv); /* The next attempt needs the space of this one. */
 	db = server_db_get(srv);
-	if (ms_db_pool(db, c->uuid) != NULL) /* its shards have not shown yet that it is incomplete */
-		dead = NO_RANK;
+	is_recorded = ms_db_pool(db, c->uuid) != NULL; /* its shards have not shown yet that it is incomplete */
 	ms_db_release(db);
-	return dead;
+	return !is_recorded;
 }
 
-/** @ret_dead, unless NULL, is set as by find_dead_choice() after a failure. */
+/** The default redundancy follows the number of hosts, so a missing rank can lower it. */
+static void
+warn_of_left_out(const struct create *c, struct answer *a)
+{
+	const char *earlier = db_str(a->response, "warning");
+	char        others[32] = "";
+
+	if (c->left_out_nr == 0)
+		return;
+	if (c->left_out_nr > 1)
+		snprintf(others, sizeof(others), " and %u more", c->left_out_nr - 1);
+	json_object_set_new(a->response, "warning",
+			    json_sprintf("the pool lacks rank %u%s, which did not run or respond; check that it survives what you "
+					 "expect, and see `dmg system query -v`%s%s",
+					 c->left_out, others, earlier[0] != '\0' ? "; " : "", earlier));
+}
+
+/** @ret_may_repeat may be NULL. It is set after a failure. */
 static int
-create_once(struct server *srv, json_t *req, uint32_t *ret_dead, struct answer *a)
+create_once(struct server *srv, json_t *req, bool *ret_may_repeat, struct answer *a)
 {
 	struct server_engine *eng = pool_any_engine(srv, a);
 	struct create        *c;
@@ -581,10 +603,11 @@ create_once(struct server *srv, json_t *req, uint32_t *ret_dead, struct answer *
 		if (gets_copies(c))
 			server_pool_await_copies(srv, c->uuid);
 		complete_answer(srv, c->uuid, a);
+		warn_of_left_out(c, a);
 		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",
 			     c->msg.label);
-	} else if (ret_dead != NULL) {
-		*ret_dead = find_dead_choice(srv, req, c, rc);
+	} else if (ret_may_repeat != NULL) {
+		*ret_may_repeat = may_try_again(srv, req, c, rc);
 	}
 	create_free(c);
 	return rc;
@@ -594,23 +617,14 @@ create_once(struct server *srv, json_t *req, uint32_t *ret_dead, struct answer *
 int
 method_pool_create(struct server *srv, json_t *req, struct answer *a)
 {
-	uint32_t    dead = NO_RANK;
-	int         rc = create_once(srv, req, &dead, a);
-	const char *warning;
+	bool may_repeat = false;
+	int  rc = create_once(srv, req, &may_repeat, a);
 
-	if (dead == NO_RANK)
+	if (!may_repeat)
 		return rc;
 	a->status = 0;
 	a->error[0] = '\0';
-	rc = create_once(srv, req, NULL, a);
-	if (rc != 0)
-		return rc;
-	warning = db_str(a->response, "warning");
-	json_object_set_new(
-		a->response, "warning",
-		json_sprintf("rank %u failed during the creation, so the ranks were chosen again; see `dmg system query`%s%s", dead,
-			     warning[0] != '\0' ? "; " : "", warning));
-	return 0;
+	return create_once(srv, req, NULL, a);
 }
 
 /** The shards decide what has become of the earlier attempt. If it is dropped, the clean-up frees its space for the next one. */
