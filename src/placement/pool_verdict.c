@@ -25,13 +25,11 @@ enum data_kind {
 
 struct track {
 	enum data_kind data;
-	uint64_t       wrote_before; /**< It may have writes that the targets which left before this time lack. */
-	uint64_t       spoiled;      /**< From then on it may lack data of its active groups, whoever wrote. 0: it does not. */
+	bool           wrote;       /**< It may have done so while another target was not whole. */
 	uint64_t       read_before; /**< It may have served reads without the targets that left before this time. */
 	uint64_t       first_left;  /**< When it stopped being whole. */
 	uint64_t       last_left;   /**< When it last went out of service. */
 	uint64_t       lost_writes; /**< Targets that left before this time may lack writes that were lost with its data. */
-	uint64_t       lost_left;   /**< Its last_left when it last lost its data. */
 };
 
 struct tally {
@@ -46,7 +44,7 @@ struct tally {
 	const struct pool_domain *unreplaced;
 	bool                      is_copying;
 	bool                      has_moved; /**< Places have changed since every target was last whole. */
-	uint64_t                  wrote_before; /**< The latest of all tracks, since every target was last whole. */
+	bool                      outdated;  /**< A target that is not whole may lack data of its groups. */
 };
 
 enum question {
@@ -84,37 +82,26 @@ is_unusable(const struct tally *tally, uint32_t id, enum question question)
 	return tally->tracks[id].data == DATA_LOST || (question == ASK_STOPPED && is_awaited(tally, id));
 }
 
-/** Which targets may depend on one that is unusable now? */
-struct dependents {
-	uint64_t left_before;
-	uint64_t spoiled_before;
-};
-
-static struct dependents
-dependents_find(const struct tally *tally, enum question question)
+/** A target that left before the result may depend on one that is unusable now. */
+static uint64_t
+dependent_before(const struct tally *tally, enum question question)
 {
-	struct dependents found = {0};
+	uint64_t time = 0;
 
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		const struct track *track = &tally->tracks[id];
 
-		if (track->data == DATA_LOST) {
-			found.left_before = MAX_OF(found.left_before, track->lost_writes);
-			found.spoiled_before = MAX_OF(found.spoiled_before, track->lost_left);
-		}
-		if (question == ASK_STOPPED && is_awaited(tally, id)) {
-			uint64_t used_before = MAX_OF(track->wrote_before, track->read_before);
-
-			found.left_before = MAX_OF(found.left_before, used_before);
-			found.spoiled_before = MAX_OF(found.spoiled_before, track->last_left);
-		}
+		if (track->data == DATA_LOST)
+			time = MAX_OF(time, track->lost_writes);
+		if (question == ASK_STOPPED && is_awaited(tally, id))
+			time = MAX_OF(time, track->wrote ? track->last_left : track->read_before);
 	}
-	return found;
+	return time;
 }
 
-/** Can a group be in trouble because of the target? */
+/** Can a group be in trouble because of the target? @before is the result of dependent_before(). */
 static bool
-is_suspect(const struct tally *tally, uint32_t id, enum question question, struct dependents dependents)
+is_suspect(const struct tally *tally, uint32_t id, enum question question, uint64_t before)
 {
 	const struct track *track = &tally->tracks[id];
 
@@ -123,10 +110,8 @@ is_suspect(const struct tally *tally, uint32_t id, enum question question, struc
 	/* A replica member that the last copy has not reached offers its cells only during the next one. */
 	if (question == ASK_STOPPED && track->data == DATA_BEHIND && is_serving(&tally->pasts[id]) && !tally->is_copying)
 		return true;
-	if (is_unusable(tally, id, question) || track->data == DATA_BLANK)
-		return true;
-	return track->data == DATA_BEHIND &&
-	       (track->first_left < dependents.left_before || (track->spoiled != 0 && track->spoiled < dependents.spoiled_before));
+	return is_unusable(tally, id, question) || track->data == DATA_BLANK ||
+	       (track->data == DATA_BEHIND && track->first_left < before);
 }
 
 struct node_counts {
@@ -140,7 +125,7 @@ nodes_count(const struct tally *tally, enum question question, uint32_t step)
 {
 	const struct pool_map  *map = tally->map;
 	const struct pool_past *pasts = pool_step_targets(map->history, step);
-	struct dependents       dependents = dependents_find(tally, question);
+	uint64_t                before = dependent_before(tally, question);
 	struct node_counts      counts = {0};
 
 	for (uint32_t first = 0; first < map->rank_nr; first++) {
@@ -150,7 +135,7 @@ nodes_count(const struct tally *tally, enum question question, uint32_t step)
 			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++) {
 				uint32_t id = map->doms[r].tgt_first + t;
 
-				suspect = suspect || is_suspect(tally, id, question, dependents);
+				suspect = suspect || is_suspect(tally, id, question, before);
 				had_place = had_place || !has_no_place(&pasts[id], tally->size);
 				served = served || (!has_no_place(&pasts[id], tally->size) && is_serving(&pasts[id]));
 			}
@@ -304,6 +289,8 @@ static void
 tally_begin(struct tally *tally)
 {
 	const struct pool_history *history = tally->map->history;
+	uint64_t                   earliest = UINT64_MAX;
+	bool                       unknown = false;
 
 	tally->unreplaced = unreplaced_find(tally->map);
 	step_reach(tally, 0);
@@ -317,42 +304,36 @@ tally_begin(struct tally *tally)
 			.data = origin->fseq > 1 ? DATA_BEHIND : DATA_BLANK, .first_left = origin->fseq, .last_left = origin->fseq};
 		if ((past->flags & POOL_PAST_GIVEN_UP) != 0)
 			tally->tracks[id].data = DATA_BLANK;
-		if (origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote))
-			tally->tracks[id].spoiled = origin->fseq;
+		if (tally->tracks[id].data == DATA_BLANK) /* It counts as useless, whatever others have written. */
+			continue;
+		earliest = MIN_OF(earliest, (uint64_t)origin->fseq);
+		unknown = unknown || origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote);
 	}
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
-		tally->tracks[id].wrote_before = (uint64_t)history->origins[id].use.wrote + 1;
+		tally->tracks[id].wrote = unknown || history->origins[id].use.wrote >= earliest;
 		tally->tracks[id].read_before = (uint64_t)history->origins[id].use.read + 1;
-		tally->wrote_before = MAX_OF(tally->wrote_before, tally->tracks[id].wrote_before);
+		tally->outdated |= tally->tracks[id].wrote;
 	}
-}
-
-static void
-track_spoil(const struct tally *tally, struct track *track)
-{
-	if (track->data != DATA_WHOLE && track->spoiled == 0)
-		track->spoiled = TIME_STEP + tally->step;
 }
 
 static void
 step_leave(struct tally *tally)
 {
-	bool degraded = false;
+	bool degraded = false, dropped = false;
 
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
-		if ((tally->pasts[id].flags & POOL_PAST_WROTE) == 0)
-			continue;
-		tally->unreplaced = NULL;
-		track_spoil(tally, &tally->tracks[id]); /* It may have dropped a write. */
+		if ((tally->pasts[id].flags & POOL_PAST_WROTE) != 0)
+			tally->unreplaced = NULL;
+		dropped = dropped || (tally->tracks[id].data != DATA_WHOLE && (tally->pasts[id].flags & POOL_PAST_WROTE) != 0);
 	}
 	for (uint32_t id = 0; id < tally->map->tgt_nr && degraded; id++) {
 		if (!is_serving(&tally->pasts[id]))
 			continue;
-		if ((tally->pasts[id].flags & POOL_PAST_WROTE) != 0)
-			tally->wrote_before = tally->tracks[id].wrote_before = TIME_STEP + tally->step + 1;
+		tally->tracks[id].wrote |= dropped || (tally->pasts[id].flags & POOL_PAST_WROTE) != 0;
 		if ((tally->pasts[id].flags & POOL_PAST_READ) != 0)
 			tally->tracks[id].read_before = TIME_STEP + tally->step + 1;
+		tally->outdated |= tally->tracks[id].wrote;
 	}
 }
 
@@ -360,11 +341,13 @@ step_leave(struct tally *tally)
 static void
 moves_note(struct tally *tally, const struct pool_past *after)
 {
-	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
+	bool absent_has_place = false;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		tally->has_moved |= memcmp(&tally->pasts[id].now, &after[id].now, sizeof(after[id].now)) != 0;
-	for (uint32_t id = 0; id < tally->map->tgt_nr && tally->has_moved; id++)
-		if (!is_serving(&after[id]) && !has_no_place(&after[id], tally->size))
-			track_spoil(tally, &tally->tracks[id]);
+		absent_has_place |= !is_serving(&after[id]) && !has_no_place(&after[id], tally->size);
+	}
+	tally->outdated |= tally->has_moved && absent_has_place;
 }
 
 /** The step that was reached has copied everything. @after are the targets in the next one. */
@@ -382,11 +365,10 @@ copy_complete(struct tally *tally, const struct pool_past *after)
 		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
 	}
 	tally->has_moved &= degraded;
-	if (!degraded)
-		tally->wrote_before = 0;
+	tally->outdated &= degraded;
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
 		if (is_serving(&tally->pasts[id])) /* A copy passes on writes that an absent target lacks. */
-			tally->tracks[id].wrote_before = tally->wrote_before;
+			tally->tracks[id].wrote = tally->outdated;
 }
 
 /** What the target stores and serves after it has returned does not depend on what it has lost. */
@@ -394,9 +376,10 @@ static void
 track_lose(struct track *track)
 {
 	track->data = DATA_LOST;
-	track->lost_writes = MAX_OF(track->lost_writes, MIN_OF(track->wrote_before, track->last_left));
-	track->lost_left = track->last_left;
-	track->wrote_before = track->read_before = 0;
+	if (track->wrote)
+		track->lost_writes = track->last_left;
+	track->wrote = false;
+	track->read_before = 0;
 }
 
 static void

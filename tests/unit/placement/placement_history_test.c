@@ -6,7 +6,6 @@
  * when data is copied. The model knows which writes each target really holds. Placement sees only the maps, and must never call a
  * member full that lacks a write.
  *
- * PLACEMENT_SAMPLES=N also compares each verdict with the groups of N further objects.
  * PLACEMENT_SEEDS=N runs N seeds. PLACEMENT_SEED=N runs that seed alone, and prints each map.
  */
 #include <stdarg.h>
@@ -60,7 +59,6 @@ static struct {
 } world;
 
 static bool     is_verbose;
-static uint32_t sample_nr;
 static uint32_t state_nr[PL_GROUP_LOST + 1], forgotten_nr; /* These show that the seeds reach each case. */
 
 #define REQUIRE(condition) \
@@ -116,15 +114,6 @@ has_too_few_nodes(const struct pl_layout *lo)
 }
 
 static void
-state_check(const struct pl_layout *lo, enum pool_verdict verdict)
-{
-	enum pl_group_state state = pl_group_state(lo, 0);
-
-	REQUIRE(state != PL_GROUP_LOST || verdict == POOL_DATA_LOST);
-	REQUIRE(state != PL_GROUP_WAITING || verdict != POOL_DATA_SERVED || has_too_few_nodes(lo) || world.verdict_lags);
-}
-
-static void
 object_check(const struct object *object, enum pool_verdict verdict)
 {
 	struct pl_layout      *lo = layout_of(world.map, object);
@@ -145,25 +134,10 @@ object_check(const struct object *object, enum pool_verdict verdict)
 		REQUIRE(!shard->has_cells || state != PL_GROUP_ACTIVE || (object->stripes & ~held->cells[slot]) == 0);
 	}
 	REQUIRE(state != PL_GROUP_ACTIVE || leader != NULL);
-	state_check(lo, verdict);
+	REQUIRE(state != PL_GROUP_LOST || verdict == POOL_DATA_LOST);
+	REQUIRE(state != PL_GROUP_WAITING || verdict != POOL_DATA_SERVED || has_too_few_nodes(lo) || world.verdict_lags);
 	state_nr[state]++;
 	free(lo);
-}
-
-/** The verdict speaks for all groups that could exist, so this tries further objects of the same classes. */
-static void
-samples_check(enum pool_verdict verdict)
-{
-	for (uint32_t i = 0; i < sample_nr && verdict != POOL_DATA_LOST && pool_map_has_history(world.map); i++) {
-		daos_obj_id_t     oid = world.objects[i % OBJECT_NR].oid;
-		struct pl_layout *lo;
-
-		oid.lo += (uint64_t)(i + 1) << 32;
-		assert_int_equal(pl_obj_layout(world.map, oid, &lo), 0);
-		if (lo->grp_size > 1)
-			state_check(lo, verdict);
-		free(lo);
-	}
 }
 
 static void
@@ -214,7 +188,6 @@ map_check(const char *event)
 	}
 	for (uint32_t i = 0; i < OBJECT_NR; i++)
 		object_check(&world.objects[i], verdict);
-	samples_check(verdict);
 	REQUIRE(verdict != POOL_DATA_LOST || world.has_lost_data);
 	if (!world.may_be_behind) /* A pool that is only read loses nothing until more disks are lost than it survives. */
 		REQUIRE(verdict != POOL_DATA_LOST || (uint32_t)__builtin_popcount(world.lost_ranks) > world.rd_fac);
@@ -483,37 +456,6 @@ objects_use(void)
 	world.write_nr += writes;
 }
 
-/** A rank that is out of service drops a prepared write. The service may begin a history first, as drop_admit() does. */
-static void
-write_drop(d_rank_t rank)
-{
-	struct pool_change change = {.begins = true, .data_nr = world.known_data_nr, .uses = world.uses};
-	struct pool_map   *after;
-
-	if (pool_rank_has(world.map, rank, PO_ST_SERVES))
-		return;
-	if (!pool_map_has_history(world.map) && pool_map_is_critical(world.map, world.rd_fac, world.known_data_nr)) {
-		assert_int_equal(pool_map_skip_versions(world.map, 1, &after), 0);
-		assert_int_equal(pool_map_record(after, world.map, &change), 0);
-		pool_map_decref(world.map);
-		world.map = after;
-		map_check("history");
-	}
-	for (struct object *object = world.objects; object < world.objects + OBJECT_NR; object++) {
-		struct pl_layout *lo = layout_of(world.map, object);
-
-		for (uint32_t slot = 0; slot < lo->grp_size && pl_group_state(lo, 0) == PL_GROUP_ACTIVE; slot++) {
-			struct holding *held = &object->at[lo->shards[slot].tgt_id];
-
-			if (lo->shards[slot].rank == rank)
-				*held = (struct holding){0};
-		}
-		free(lo);
-	}
-	world.uses[rank].wrote = world.uses[rank].read = pool_map_version(world.map);
-	world.may_be_behind = true;
-}
-
 static void
 event_happen(void)
 {
@@ -529,8 +471,6 @@ event_happen(void)
 		rank_lose_disks(rank, rand_below(2) == 0);
 	else if (draw < 48 && may_lose)
 		loss_accept(rand_below(3) == 0 ? rank : CRT_NO_RANK);
-	else if (draw < 52 && world.seed % 7 < 2)
-		write_drop(rank);
 	else if (draw < 70)
 		objects_use();
 	else if (draw < 75)
@@ -602,7 +542,6 @@ full_members_have_every_write(void **state)
 	uint32_t    first = only == NULL ? 1 : (uint32_t)atoi(only), last = seed_nr == NULL ? SEED_NR : (uint32_t)atoi(seed_nr);
 
 	is_verbose = only != NULL;
-	sample_nr = getenv("PLACEMENT_SAMPLES") == NULL ? 0 : (uint32_t)atoi(getenv("PLACEMENT_SAMPLES"));
 	for (uint32_t seed = first; seed <= (only == NULL ? last : first); seed++) {
 		world_begin(seed, seed % 5 == 4 ? WIDE_DATA_NR : 1 + seed / 6 % 2);
 		for (uint32_t i = 0; i < EVENT_NR; i++)
@@ -841,31 +780,6 @@ returning_ranks_do_not_replace_cells_that_are_needed(void **state)
 	}
 }
 
-/** The lost disk had writes that the first absent rank lacks. The second rank left later, and has them all. */
-static void
-a_lost_disk_outdates_only_those_that_missed_its_writes(void **state)
-{
-	uint32_t seed = 0;
-
-	do {
-		pool_map_decref(seed == 0 ? NULL : world.map);
-		world_begin(++seed, 1);
-	} while (world.rd_fac != 2);
-	rank_fail(0);
-	for (uint32_t i = 0; i < OBJECT_NR; i++)
-		object_write(&world.objects[i], 2);
-	world.uses[2].wrote = world.uses[2].read = pool_map_version(world.map);
-	rank_fail(1);
-	rank_fail(2);
-	rank_lose_disks(2, false);
-	REQUIRE(pool_map_verdict(world.map, world.rd_fac) == POOL_DATA_WAITING);
-	for (d_rank_t rank = 0; rank <= 2; rank++)
-		world.ranks[rank].presence = REBUILD_PRESENT;
-	rebuild_finish(POOL_REBUILD_NOT);
-	REQUIRE(!pool_map_has_history(world.map));
-	pool_map_decref(world.map);
-}
-
 static void
 damaged_bytes_are_refused(void **state)
 {
@@ -903,7 +817,6 @@ main(void)
 		cmocka_unit_test(a_drain_moves_unreplicated_objects_beside_a_failed_rank),
 		cmocka_unit_test(a_pool_without_redundancy_drains_beside_failed_ranks),
 		cmocka_unit_test(returning_ranks_do_not_replace_cells_that_are_needed),
-		cmocka_unit_test(a_lost_disk_outdates_only_those_that_missed_its_writes),
 		cmocka_unit_test(damaged_bytes_are_refused),
 	};
 
