@@ -57,7 +57,7 @@ struct pool_svc {
 	enum pool_rebuild      ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
 	struct pool_record_df *ps_record;  /**< As stored (pool_svc_record.h). NULL while not up; changes under the write lock. */
 	uint8_t                ps_data_nr; /**< pool_change.data_nr, as the rebuild or a stall last found it. */
-	uint32_t               ps_widest;  /**< The last result of pool_svc_widest() to which some rank has contributed. */
+	uint32_t               ps_widest;  /**< The widest class that some rank has reported at the last question. */
 	bool                   ps_rebuilds_itself; /**< rebuild_is_automatic(), as the driver last found it. */
 	bool                   ps_has_wide_codes; /**< When the last copy ended, groups may have needed more than two cells. */
 	d_rank_list_t          ps_dying;          /**< Dead ranks whose exclusion waits for ps_grace_ns. */
