@@ -10,6 +10,7 @@ from defects import paused, write_synced
 
 pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 AT_FDCWD, RENAME_EXCHANGE, PUNCH_HOLE = -100, 2, 3
+SYNC_FILE_RANGE_WRITE, MADV_POPULATE_WRITE = 2, 23
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -323,28 +324,34 @@ def uncached(c):
         yield m
 
 
+def daemon_stop(daemon):
+    os.kill(daemon, signal.SIGSTOP)
+    wait_until('the daemon has stopped', lambda: cluster.has_stopped(daemon), first_pause=0.001)
+
+
+def turns_take(m, daemon, result, has_taken_effect):
+    """The stopped daemon and the engines take turns, so the daemon sees no reply before the test has looked."""
+    def step():
+        with paused(*engines):
+            os.kill(daemon, signal.SIGCONT)
+            concurrent.futures.wait([result], timeout=0.02)
+            daemon_stop(daemon)
+        assert not result.done(), 'no crash came within the call'
+        return any(has_taken_effect() for _ in range(10))
+
+    engines = m.c.engine_pids()
+    wait_until('the call has taken effect', step, first_pause=0)
+
+
 def crash_before_reply(m, call, has_taken_effect, meanwhile):
-    """Kills the daemon when the engines have carried the call out, and runs meanwhile() before the restart. Returns the call's errno.
-
-    The daemon and the engines take turns, so the daemon sees no reply before the test has looked.
-    """
-    daemon, engines = m.daemon(), m.c.engine_pids()
+    """Kills the daemon when the engines have carried the call out, and runs meanwhile() before the restart. Returns the call's errno."""
+    daemon = m.daemon()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        def step():
-            with paused(*engines):
-                os.kill(daemon, signal.SIGCONT)
-                concurrent.futures.wait([result], timeout=0.02)
-                os.kill(daemon, signal.SIGSTOP)
-                wait_until('the daemon has stopped', lambda: cluster.has_stopped(daemon), first_pause=0.001)
-            assert not result.done(), 'no crash came within the call'
-            return any(has_taken_effect() for _ in range(10))
-
         with paused(m.supervisor.pid):
-            os.kill(daemon, signal.SIGSTOP)
             try:
-                wait_until('the daemon has stopped', lambda: cluster.has_stopped(daemon), first_pause=0.001)
+                daemon_stop(daemon)
                 result = pool.submit(errno_of, call)
-                wait_until('the call has taken effect', step, first_pause=0)
+                turns_take(m, daemon, result, has_taken_effect)
             finally:
                 os.kill(daemon, signal.SIGKILL)
             meanwhile()
@@ -513,6 +520,63 @@ def test_a_long_copy_continues_after_a_crash(uncached, there):
                                    lambda: os.pread(other.fileno(), 9, 0) == data[:9], lambda: other.write(b'new'))
     is_right = (there / 'f').read_bytes() == b'new' + data[3:]
     assert error == 0 and is_right
+
+
+@contextlib.contextmanager
+def daemon_reads(daemon, size):
+    """Waits at its end until the daemon has read requests with that many bytes."""
+    def read_bytes():
+        return int(text_of(f'/proc/{daemon}/io').split()[1])
+
+    before = read_bytes()
+    yield
+    wait_until('the daemon has the requests', lambda: read_bytes() >= before + size, first_pause=0.001)
+
+
+def test_a_direct_write_outlasts_older_pages_that_are_written_back_after_a_crash(uncached, there):
+    """The kernel repeats requests in the order of a hash. Each run of dirty pages is a request, so that some precede the write.
+
+    A run is so long that an engine must fetch it from the daemon, which is dead by then.
+    """
+    def pages_send(offset, size):
+        assert libc.sync_file_range(fd, ctypes.c_long(offset), ctypes.c_long(size), SYNC_FILE_RANGE_WRITE) == 0
+
+    def pages_dirty():
+        for offset in range(0, size, run + page):
+            assert libc.madvise(ctypes.c_void_p(address + offset), ctypes.c_size_t(run), MADV_POPULATE_WRITE) == 0
+        pages_send(0, size)
+
+    m, page, run, run_nr = uncached, mmap.PAGESIZE, 32 << 10, 24
+    size = run_nr * (run + page)
+    write_synced(there / 'f', b'o' * 2 * size)
+    with open(m.mnt / there.name / 'f', 'r+b', 0) as f, open(there / 'f', 'rb', 0) as other, mmap.mmap(f.fileno(), 0) as memory, \
+            concurrent.futures.ThreadPoolExecutor(2) as pool:
+        fd, address, daemon = f.fileno(), ctypes.addressof(ctypes.c_char.from_buffer(memory)), m.daemon()
+        os.pwrite(fd, b'o', 0)  # Only the first write asks for capabilities.
+        memory.madvise(mmap.MADV_RANDOM)
+        memory[-1:] = b'm'
+        with paused(m.supervisor.pid):
+            try:
+                with paused(*m.c.engine_pids()):
+                    with daemon_reads(daemon, page):  # The write waits for this page, so the read of the others overtakes it.
+                        pages_send(2 * size - page, page)
+                    with daemon_reads(daemon, size):
+                        write = pool.submit(os.pwrite, fd, b'W' * size, 0)
+                    memory.madvise(mmap.MADV_WILLNEED, 0, size)
+                    daemon_stop(daemon)
+                turns_take(m, daemon, write, lambda: os.pread(other.fileno(), 1, 0) == b'W')
+                dirtying = pool.submit(pages_dirty)
+                if concurrent.futures.wait([dirtying], timeout=2).done:  # On a busy machine, the read can be late.
+                    with paused(*m.c.engine_pids()):
+                        with daemon_reads(daemon, run_nr * run):
+                            os.kill(daemon, signal.SIGCONT)
+                        daemon_stop(daemon)
+            finally:
+                os.kill(daemon, signal.SIGKILL)
+        dirtying.result()
+        assert write.result() == size
+        os.fsync(fd)
+        assert os.pread(other.fileno(), size, 0).count(b'W') == size
 
 
 def test_busy_programs_notice_nothing(here, there, m):

@@ -5,10 +5,16 @@
  *
  * So dfuse keeps a direct write in a list from before it is stored until the pages are gone. It copies the bytes of the listed
  * writes into each write-back that overlaps them. A write-back that began earlier ends before the write enters the list.
+ *
+ * A crash empties the list, and the kernel repeats its requests in any order. A write-back can then precede a write that the dead
+ * daemon has stored. So it first marks the saved writes that it overlaps. A marked write is stored again once it is in the list.
+ * A write-back that comes later finds the write there, because dropping the pages waits for it. A repeated append has no such
+ * protection: see restart-undoes-an-append in the register of defects.
  */
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include "dfuse/restart/restart.h"
 
 struct direct_write {
 	struct direct_write *next;
@@ -47,6 +53,7 @@ dfuse_direct_write_back(struct dfuse *d, struct dfuse_inode *inode, const struct
 
 	inode->has_written_back = true;
 	ult_rwlock_rdlock(&inode->direct.lock);
+	restart_writes_doubt(d, inode, off, bytes);
 	for (const struct direct_write *write = inode->direct.writes; write != NULL; write = write->next) {
 		off_t from = MAX_OF(write->from, off), to = MIN_OF(write->to, off + (off_t)bytes);
 
@@ -97,7 +104,7 @@ dfuse_direct_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 	if ((fi->flags & O_APPEND) && *bytes > 0)
 		return append(d, inode, buf, bytes, off);
 	write_enlist(&inode->direct, &write, buf, *bytes, off);
-	rc = dfuse_behind_write(d, inode, fi, buf, *bytes, off);
+	rc = restart_write_renew(d, inode) ?: dfuse_behind_write(d, inode, fi, buf, *bytes, off);
 	dfuse_file_wrote(inode, rc == 0 ? *bytes : 0);
 	if (rc == 0)
 		dfuse_pages_passed(d, inode, off, off, *bytes);

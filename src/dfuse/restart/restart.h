@@ -117,6 +117,10 @@ struct restart_copy {
 struct restart_copy *restart_copy_of(const struct dfuse_running_req *run);
 /** Returns the vouchers of one of its lanes, or NULL. */
 struct dfs_vouchers *restart_copy_vouchers(const struct dfuse_running_req *run, unsigned lane);
+/** Call it before a write-back stores that range. Its pages may lack the bytes of a write that a dead daemon has stored. */
+void restart_writes_doubt(struct dfuse *d, const struct dfuse_inode *inode, off_t off, size_t bytes);
+/** Makes the write of this ULT forget what it has stored, if restart_writes_doubt() has hit it. Returns an errno. */
+MAY_YIELD int restart_write_renew(struct dfuse *d, const struct dfuse_inode *inode) MUST_CHECK;
 /** Follows each restart_request_begin(). */
 void restart_request_end(struct dfuse *d, struct dfuse_running_req *run);
 /** Like writev(2) of a reply to the device. Saves what the reply tells the kernel first. */

@@ -183,7 +183,94 @@ restart_copy_vouchers(const struct dfuse_running_req *run, unsigned lane)
 	return vouchers_of(run->intent, lane);
 }
 
+/* ---- the intents of earlier daemons ---- */
+
+/** Returns that of request @unique, or NULL. */
+static struct restart_record *
+earlier_intent_find(struct dfuse_restart *restart, uint64_t unique)
+{
+	struct restart_record *record;
+
+	pthread_mutex_lock(&restart->lock);
+	for (record = restart->intents; record != NULL && record->key != (unique & ~RESTART_RESENT); record = record->live)
+		;
+	pthread_mutex_unlock(&restart->lock);
+	return record;
+}
+
+/** Takes NULL, and an intent of this daemon. */
+static void
+intent_free(struct dfuse_restart *restart, const struct dfuse_running_req *run, struct restart_record *intent)
+{
+	struct restart_record *record, *previous = NULL;
+
+	if (run->unique & RESTART_RESENT) {
+		pthread_mutex_lock(&restart->lock);
+		for (record = restart->intents; record != NULL && record != intent; record = record->live)
+			previous = record;
+		if (record != NULL && previous != NULL)
+			previous->live = record->live;
+		else if (record != NULL)
+			restart->intents = record->live;
+		pthread_mutex_unlock(&restart->lock);
+	}
+	restart_record_free(&restart->state, intent);
+}
+
+/** The mark is in the saved state, because this daemon can die too before the write comes again. */
+void
+restart_writes_doubt(struct dfuse *d, const struct dfuse_inode *inode, off_t off, size_t bytes)
+{
+	if (dfs_vouchers_get() == NULL) /* The mount does not survive a crash. */
+		return;
+	pthread_mutex_lock(&d->restart->lock);
+	for (struct restart_record *record = d->restart->intents; record != NULL; record = record->live) {
+		struct saved_write *write =
+			vouchers_of(record, 0) == NULL ? NULL : &((struct saved_intent *)(void *)record->data)->write;
+
+		if (write != NULL && write->node == inode->node && write->from < off + (off_t)bytes && off < write->to)
+			write->is_doubted = true;
+	}
+	pthread_mutex_unlock(&d->restart->lock);
+}
+
+MAY_YIELD int
+restart_write_renew(struct dfuse *d, const struct dfuse_inode *inode)
+{
+	struct dfs_vouchers   *vouchers = dfs_vouchers_get();
+	struct restart_record *record;
+	struct saved_write    *write;
+	int                    rc;
+
+	if (vouchers == NULL)
+		return 0;
+	pthread_mutex_lock(&d->restart->lock);
+	for (record = d->restart->intents; record != NULL && vouchers_of(record, 0) != vouchers; record = record->live)
+		;
+	pthread_mutex_unlock(&d->restart->lock);
+	write = record == NULL ? NULL : &((struct saved_intent *)(void *)record->data)->write;
+	if (write == NULL || !write->is_doubted)
+		return 0;
+	rc = dfs_vouchers_redeem(inode->cont->dfs, vouchers);
+	if (rc != 0)
+		return rc;
+	dfs_vouchers_clear(vouchers);
+	vouchers->taken_bytes = 0;
+	write->is_doubted = false; /* last, so that a crash before it clears them again */
+	return 0;
+}
+
 /* ---- before a request ---- */
+
+static void
+write_note(const struct dfuse_running_req *run, struct saved_write *write)
+{
+	const struct fuse_write_in *in = body_of(run);
+
+	write->node = run->inodes[0]->node;
+	write->from = (int64_t)in->offset;
+	write->to = write->from + in->size;
+}
 
 static int
 place_note(const struct dfuse *d, const struct dfuse_inode *dir, const char *name, bool reads, struct saved_place *place)
@@ -211,6 +298,8 @@ intent_fill(struct dfuse *d, const struct dfuse_running_req *run, struct saved_i
 	case FUSE_COPY_FILE_RANGE:
 		return 0;
 	case FUSE_WRITE:
+		if (!is_append(run) && !run->is_write_back)
+			write_note(run, &intent->write);
 		if (!is_append(run))
 			return 0;
 		intent->receipt.writer = ((struct saved_cont *)(void *)inode->cont->saved.record->data)->writer;
@@ -249,7 +338,7 @@ intent_save(struct dfuse *d, struct dfuse_running_req *run)
 	((struct saved_intent *)(void *)run->intent->data)->vouchers_nr = vouchers_nr;
 	for (uint32_t lane = 0; lane < vouchers_nr; lane++)
 		vouchers_of(run->intent, lane)->range_nr = range_nr;
-	restart_record_free(&d->restart->state, earlier); /* that try had no effect */
+	intent_free(d->restart, run, earlier); /* that try had no effect */
 	rc = intent_fill(d, run, (void *)run->intent->data);
 	if (rc == 0)
 		restart_record_publish(run->intent, SAVED_INTENT);
@@ -503,23 +592,6 @@ done_request_finish(struct dfuse *d, struct dfuse_running_req *run, struct fuse_
 	return false;
 }
 
-/** Removes the intent that an earlier daemon has saved for request @unique from the list, and returns it. NULL: there is none */
-static struct restart_record *
-earlier_intent_take(struct dfuse_restart *restart, uint64_t unique)
-{
-	struct restart_record *record, *previous = NULL;
-
-	pthread_mutex_lock(&restart->lock);
-	for (record = restart->intents; record != NULL && record->key != (unique & ~RESTART_RESENT); record = record->live)
-		previous = record;
-	if (record != NULL && previous != NULL)
-		previous->live = record->live;
-	else if (record != NULL)
-		restart->intents = record->live;
-	pthread_mutex_unlock(&restart->lock);
-	return record;
-}
-
 /** A request with vouchers keeps those of its first run. Any other one begins anew. */
 static MAY_YIELD int
 intent_continue(struct dfuse *d, struct dfuse_running_req *run, const struct saved_intent *earlier)
@@ -543,7 +615,7 @@ restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse
 
 	if (!needs_intent(run))
 		return true;
-	run->intent = run->unique & RESTART_RESENT ? earlier_intent_take(d->restart, run->unique) : NULL;
+	run->intent = run->unique & RESTART_RESENT ? earlier_intent_find(d->restart, run->unique) : NULL;
 	earlier = run->intent == NULL ? NULL : (void *)run->intent->data;
 	if (earlier != NULL && is_append(run) && append_finish(d, run, earlier))
 		return false;
@@ -569,5 +641,5 @@ restart_intent_end(struct dfuse *d, struct dfuse_running_req *run)
 	dfs_vouchers_end();
 	if (run->intent != NULL && is_append(run))
 		dfs_receipt_detach(run->inodes[0]->obj, &((struct saved_intent *)(void *)run->intent->data)->receipt);
-	restart_record_free(&d->restart->state, run->intent);
+	intent_free(d->restart, run, run->intent);
 }

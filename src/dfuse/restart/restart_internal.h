@@ -135,6 +135,13 @@ struct saved_place {
 	char          name[DFS_MAX_NAME + 1];
 };
 
+/** A write that is neither an append nor a write-back. */
+struct saved_write {
+	uint64_t         node; /**< 0: the request is none */
+	int64_t          from, to;
+	_Atomic uint32_t is_doubted; /**< a write-back may have replaced what the vouchers show as done */
+};
+
 /** Of a request that must not be carried out twice. One struct dfs_vouchers can follow it, or one for each lane of a copy. */
 struct saved_intent {
 	uint32_t           opcode, flags;
@@ -148,6 +155,7 @@ struct saved_intent {
 
 	uint32_t            vouchers_nr;
 	struct restart_copy copy;
+	struct saved_write  write;
 };
 
 /** An open file or directory. */
@@ -165,7 +173,7 @@ struct dfuse_restart {
 	struct restart_inherited  inherited;
 	pthread_mutex_t           lock;    /**< of the next two, and of `live' in the records of intents */
 	struct d_hash             handles; /**< struct restart_handle, by the kernel's fh */
-	struct restart_record    *intents; /**< of earlier daemons, linked by `live' */
+	struct restart_record    *intents; /**< of earlier daemons, until they are freed; linked by `live' */
 	bool                      replays_init, setxattr_is_extended;
 	uint32_t                  lost_slot; /**< plus 1, of the last container that was not found; saves a request for each node */
 	_Atomic enum restart_hold hold;
