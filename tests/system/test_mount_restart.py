@@ -579,6 +579,29 @@ def test_a_direct_write_outlasts_older_pages_that_are_written_back_after_a_crash
         assert os.pread(other.fileno(), size, 0).count(b'W') == size
 
 
+@pytest.mark.parametrize('size', [0, (17 << 20) + 9])
+@pytest.mark.parametrize('kind', ['data', 'hole'])
+def test_a_copy_ends_where_another_client_cuts_its_source_during_a_restart(uncached, there, kind, size):
+    """The crash comes within the first 17 MiB. The first piece is short, so an engine needs no second turn of the daemon to store it."""
+    def copy():
+        copied.append(os.copy_file_range(source.fileno(), f.fileno(), whole, 0, at))
+
+    here, whole, at, copied = uncached.mnt / there.name, 19 << 20, (1 << 20) - 4, []
+    data = b'head' + bytes((17 << 20) - 4) + b'tail' * 9 + bytes((2 << 20) - 36) if kind == 'data' else bytes(whole)
+    with open(there / 'source', 'wb', 0) as source:
+        for offset in (0, 17 << 20) if kind == 'data' else ():
+            os.pwrite(source.fileno(), data[offset:offset + 36], offset)
+        source.truncate(whole + 1)
+    write_synced(there / 'f', b'D' * (at + whole + 1))
+    with open(here / 'f', 'r+b', 0) as f, open(here / 'source', 'rb', 0) as source, open(there / 'f', 'rb', 0) as other:
+        error = crash_before_reply(uncached, copy, lambda: os.pread(other.fileno(), 4, at) == data[:4],
+                                   lambda: os.truncate(there / 'source', size))
+    result, untouched = (there / 'f').read_bytes()[at:], max(size, 17 << 20)
+    assert (error, copied) == (0, [size])
+    is_right = result[:size] == data[:size] and result[untouched:] == b'D' * (whole + 1 - untouched)
+    assert is_right
+
+
 def test_busy_programs_notice_nothing(here, there, m):
     def write_and_verify(flags):
         generator, blocks = random.Random(flags), {}

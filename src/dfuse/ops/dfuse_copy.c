@@ -32,10 +32,24 @@ is_zeros(const char *buf, size_t bytes)
 	return buf[0] == 0 && memcmp(buf, buf + 1, bytes - 1) == 0;
 }
 
+/** Another client has cut the source since the plan was made. The copy ends at @end, unless it ends earlier already. */
+static void
+copy_cut(struct copy *c, off_t end)
+{
+	if (end >= c->bytes)
+		return;
+	c->progress->is_cut = true;
+	c->progress->bytes = c->bytes = end;
+}
+
 static int
 hole_copy(struct copy *c, off_t at, off_t bytes)
 {
+	const struct dfs_vouchers *vouchers = dfs_vouchers_get();
+
 	c->progress->ends_in_hole |= at + bytes == c->bytes;
+	if (vouchers != NULL && vouchers->hole_at > (uint64_t)(c->to_at + at + bytes)) /* The first run has passed the new end. */
+		return 0;
 	return dfs_punch_hole(c->to->cont->dfs, c->to->obj, (daos_off_t)(c->to_at + at), (daos_size_t)bytes);
 }
 
@@ -50,7 +64,11 @@ piece_copy(struct copy *c, char *buf, off_t at, size_t bytes)
 	if (rc != 0)
 		return rc;
 	D_ASSERT(got <= bytes);
-	memset(buf + got, 0, bytes - got);
+	if (got < bytes)
+		copy_cut(c, at + (off_t)got);
+	if (at >= c->bytes) /* Another lane may have found the end, too. */
+		return 0;
+	bytes = MIN_OF(got, (size_t)(c->bytes - at));
 	if (is_zeros(buf, bytes))
 		return hole_copy(c, at, (off_t)bytes);
 	d_iov_set(&iov, buf, bytes);
@@ -73,7 +91,7 @@ lane_finish(struct copy *c, unsigned lane, char *buf)
 	off_t                at = c->progress->lanes[lane] - 1;
 	int                  rc = 0;
 
-	if (at >= 0) {
+	if (at >= 0 && at < c->bytes) {
 		c->progress->next = MAX_OF((off_t)c->progress->next, at + piece_bytes(c, at));
 		dfs_vouchers_begin(vouchers);
 		rc = piece_copy(c, buf, at, (size_t)piece_bytes(c, at));
@@ -134,7 +152,7 @@ data_copy(struct copy *c)
 
 /** The kernel stops where it believes the first file ends. Another client may have cut it. */
 static MAY_YIELD int
-end_find(struct copy *c)
+end_find(const struct copy *c, off_t *ret_bytes)
 {
 	daos_size_t size;
 	int         rc;
@@ -143,7 +161,7 @@ end_find(struct copy *c)
 	if (rc == 0)
 		rc = dfuse_file_confirm_end(c->d, c->from, (off_t)size);
 	if (rc == 0)
-		c->bytes = MAX_OF(MIN_OF(c->bytes, (off_t)size - c->from_at), 0);
+		*ret_bytes = MAX_OF(MIN_OF(c->bytes, (off_t)size - c->from_at), 0);
 	return rc;
 }
 
@@ -164,7 +182,7 @@ static MAY_YIELD int
 copy_plan(struct copy *c)
 {
 	off_t hole_bytes = 0;
-	int   rc = end_find(c) ?: leading_hole(c, &hole_bytes);
+	int   rc = end_find(c, &c->bytes) ?: leading_hole(c, &hole_bytes);
 
 	if (rc != 0)
 		return rc;
@@ -173,14 +191,25 @@ copy_plan(struct copy *c)
 	return 0;
 }
 
+/** A hole reads nothing, so it must ask whether the source was cut during the restart. */
+static MAY_YIELD int
+plan_resume(struct copy *c)
+{
+	off_t end = c->bytes = c->progress->bytes;
+	int   rc = c->progress->is_hole ? end_find(c, &end) : 0;
+
+	copy_cut(c, end);
+	return rc;
+}
+
 /** c->bytes becomes what was copied. */
 static MAY_YIELD int
 range_copy(struct copy *c)
 {
 	int rc = dfuse_locks_check(c->to);
 
-	if (rc == 0 && c->progress->bytes == 0)
-		rc = copy_plan(c);
+	if (rc == 0)
+		rc = c->progress->bytes == 0 && !c->progress->is_cut ? copy_plan(c) : plan_resume(c);
 	c->bytes = c->progress->bytes;
 	if (rc != 0 || c->bytes == 0)
 		return rc;
@@ -189,7 +218,7 @@ range_copy(struct copy *c)
 	dfs_vouchers_begin(restart_copy_vouchers(c->run, 0));
 	if (c->progress->is_hole)
 		rc = hole_copy(c, 0, c->bytes);
-	if (rc == 0 && c->progress->ends_in_hole)
+	if (rc == 0 && c->bytes > 0 && (c->progress->ends_in_hole || c->progress->is_cut)) /* A cut may follow a hole. */
 		rc = dfs_extend(c->to->cont->dfs, c->to->obj, (daos_size_t)(c->to_at + c->bytes));
 	dfs_vouchers_end();
 	dfuse_file_wrote(c->to, c->data_bytes);
@@ -204,6 +233,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	struct copy   c = {dfuse_inode_of(d, from), dfuse_inode_of(d, to), from_at, to_at, (off_t)MIN_OF(bytes, (size_t)INT32_MAX)};
 	const struct dfuse_running_req *run = dfuse_request_self();
 	struct restart_copy             progress = {0};
+	bool                            is_cut;
 	int           rc;
 
 	c.d = d;
@@ -215,11 +245,12 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 		dfuse_priv_kill(d, c.to, fuse_req_ctx(req));
 	dfuse_inode_accessed(d, c.from, O_RDONLY);
 	rc = range_copy(&c) ?: dfuse_locks_check_read(c.from);
+	is_cut = c.progress->is_cut; /* Pieces behind the new end may be stored already. */
 	if (rc == 0 && c.bytes > 0)
 		dfuse_file_reached(c.to, to_at + c.bytes);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
-	if (rc != 0 || fuse_reply_write(req, (size_t)c.bytes) != 0) /* the kernel does not know what has changed */
+	if (rc != 0 || fuse_reply_write(req, (size_t)c.bytes) != 0 || is_cut) /* the kernel does not know what has changed */
 		dfuse_pages_drop(d, c.to, to_at);
 	dfuse_inode_put(d, c.from, 1);
 	dfuse_inode_put(d, c.to, 1);

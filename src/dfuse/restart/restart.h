@@ -111,6 +111,7 @@ struct restart_copy {
 	_Atomic int64_t  bytes; /**< of the whole call; 0: it has changed nothing yet */
 	_Atomic int64_t  next;  /**< the pieces before this offset were given to a lane */
 	_Atomic uint32_t is_hole, ends_in_hole;
+	_Atomic uint32_t is_cut;                      /**< the source has ended early, so @bytes counts even if it is 0 */
 	_Atomic int64_t  lanes[RESTART_COPY_LANE_NR]; /**< 1 more than the offset of its piece; 0: it has none */
 };
 /** Returns the saved progress of the copy that @run asks for, or NULL. */
