@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "dfuse/ops/dfuse_names.h"
 #include "dfuse/ops/dfuse_permit.h"
+#include "dfs/names/dfs_voucher.h"
 #include "dfs/writeback/wb_conflict.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/dfuse_moment.h"
@@ -181,6 +182,9 @@ create_file(const struct creating *c, dfs_obj_t **ret_obj, struct stat *st)
 		rc = open_instead(c, ret_obj, st);
 		if (rc != ENOENT)
 			return rc;
+		/* A truncation of that file must not count for the next one. A repeated creation gets new vouchers. */
+		if (dfs_vouchers_get() != NULL)
+			dfs_vouchers_clear(dfs_vouchers_get());
 	}
 	return EBUSY;
 }
