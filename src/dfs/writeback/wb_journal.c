@@ -202,10 +202,13 @@ wb_journal_rename(struct wb_cache *wb, struct wb_name *from, struct wb_name *to)
 		vouchers->names.state = DC_VOUCHER_DONE;
 }
 
+/** A record may end before its voucher. The one in memory is blank at first, so the batch then compares its names. */
 struct dc_voucher *
 wb_journal_voucher(struct wb_cache *wb, struct wb_dir *dir)
 {
-	return has_changes(wb) ? &dir->record->voucher : &dir->voucher;
+	bool is_saved = has_changes(wb) && wb->journal->bytes(wb->journal, dir->record) >= sizeof(*dir->record);
+
+	return is_saved ? &dir->record->voucher : &dir->voucher;
 }
 
 /** Once its name is stored, other clients can write to a file. The next process must then not write the old data again. */

@@ -11,6 +11,8 @@ struct dfs_journal {
 	void *(*make)(struct dfs_journal *journal, size_t bytes);
 	void (*publish)(struct dfs_journal *journal, void *record);
 	void (*free)(struct dfs_journal *journal, void *record);
+	/** Returns the size with which @record was made. An earlier program may have made a shorter one. */
+	size_t (*bytes)(struct dfs_journal *journal, void *record);
 	bool has_changes; /**< false: only leases and unreported losses are copied, so the process must flush before it exits */
 	/** A batch has stored the data of a file. Its records stay until the names are sent. May be NULL. */
 	void (*on_progress)(struct dfs_journal *journal);

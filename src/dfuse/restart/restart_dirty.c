@@ -37,6 +37,12 @@ journal_publish(struct dfs_journal *journal, void *data)
 	restart_record_publish(record_of_data(data), SAVED_JOURNAL);
 }
 
+static size_t
+journal_bytes(struct dfs_journal *journal, void *data)
+{
+	return record_of_data(data)->bytes;
+}
+
 static void
 journal_progress(struct dfs_journal *journal)
 {
@@ -104,7 +110,8 @@ restart_cont_add(struct dfuse *d, struct dfuse_cont *cont)
 	}
 	record->live = cont;
 	cont->saved = (struct restart_cont){
-		record, {journal_make, journal_publish, journal_free, d->restart->survives_crashes, journal_progress}};
+		record,
+		{journal_make, journal_publish, journal_free, journal_bytes, d->restart->survives_crashes, journal_progress}};
 	return cont->lent_to == NULL || restart_is_restoring(d) ? 0 : dfs_journal_start(cont->dfs, &cont->saved.journal, NULL, 0);
 }
 

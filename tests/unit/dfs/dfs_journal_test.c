@@ -9,6 +9,8 @@
 #include "dfs/names/dfs_voucher.h"
 #include "dfs/writeback/wb_cache.h"
 #include "dfs/writeback/wb_journal.h"
+#include "dfs/writeback/wb_records.h"
+#include "object/client/obj_client_voucher.h"
 #include "object/client/obj_client_int.h"
 #include "platform/platform.h"
 
@@ -24,6 +26,7 @@ struct journal {
 	uint32_t           nr;
 	struct record {
 		uint64_t words[RECORD_BYTES / sizeof(uint64_t)];
+		size_t   bytes;
 		bool     is_published;
 	} records[RECORD_NR];
 };
@@ -106,6 +109,7 @@ static void *
 record_make(struct dfs_journal *journal, size_t bytes)
 {
 	D_ASSERT(process.journal.nr < RECORD_NR && bytes <= RECORD_BYTES);
+	process.journal.records[process.journal.nr].bytes = bytes;
 	return &process.journal.records[process.journal.nr++];
 }
 
@@ -119,6 +123,12 @@ static void
 record_free(struct dfs_journal *journal, void *record)
 {
 	((struct record *)record)->is_published = false;
+}
+
+static size_t
+record_bytes(struct dfs_journal *journal, void *record)
+{
+	return ((struct record *)record)->bytes;
 }
 
 static void
@@ -148,7 +158,7 @@ process_start(const char *dir)
 
 	process.task_nr = process.commit_nr = 0;
 	process.journal = left;
-	process.journal.ops = (struct dfs_journal){record_make, record_publish, record_free, .has_changes = true};
+	process.journal.ops = (struct dfs_journal){record_make, record_publish, record_free, record_bytes, .has_changes = true};
 	memset(&left, 0, sizeof(left));
 	for (uint32_t i = 0; i < process.journal.nr; i++)
 		if (process.journal.records[i].is_published)
@@ -421,6 +431,32 @@ a_batch_in_doubt_is_stored_once(void **state)
 	assert_false(doubted_dir_exists("/unanswered_crash", CRT_FAULT_REPLY, true));
 }
 
+/** The bytes behind the record look like the voucher of a stored batch. */
+static MAY_YIELD void
+a_short_record_of_a_directory_has_no_voucher(void **state)
+{
+	mounted_make("/short", S_IFDIR | 0755, NULL);
+	process_start("/short");
+	file_make("earlier", "it takes the lease");
+	OK(dfs_obj_sync(process.dir));
+	OK(dfs_mkdir(process.dfs, process.dir, "sub", 0755, 0));
+	sync_in_outage(CRT_FAULT_REQUEST);
+	wb_lock(process.dfs->wb);
+	for (struct record *record = process.journal.records; record < process.journal.records + process.journal.nr; record++) {
+		struct wb_dir_record *dir = (void *)record->words;
+
+		if (dir->kind == WB_RECORD_DIR) {
+			record->bytes = offsetof(struct wb_dir_record, voucher);
+			dc_voucher_drop(m.client, &dir->voucher);
+			dir->voucher.state = DC_VOUCHER_DONE;
+		}
+	}
+	wb_unlock(process.dfs->wb);
+	crash_and_restart("/short");
+	process_stop();
+	OK(dfs_sys_access(m.sys, "/short/sub", F_OK, 0));
+}
+
 /** Removes UNREADABLE and creates "new" in the cache. Returns the result of a sync whose reads of the first name give @rc. */
 static MAY_YIELD int
 sync_with_fault(const char *dir, int rc, bool is_late)
@@ -488,6 +524,7 @@ main(void)
 		cmocka_unit_test(a_claim_is_lost_without_memory_too),
 		cmocka_unit_test(a_cached_truncation_and_a_cached_rename_fill_in_their_vouchers),
 		cmocka_unit_test(a_batch_in_doubt_is_stored_once),
+		cmocka_unit_test(a_short_record_of_a_directory_has_no_voucher),
 		cmocka_unit_test(a_file_with_damaged_attributes_is_removed),
 		cmocka_unit_test(a_late_batch_leaves_only_a_damaged_entry_alone),
 		cmocka_unit_test(a_batch_ends_with_its_handle),
