@@ -602,6 +602,15 @@ def test_a_copy_ends_where_another_client_cuts_its_source_during_a_restart(uncac
     assert is_right
 
 
+@pytest.mark.known_defect('restart-repeats-an-attribute')
+def test_a_mode_that_another_client_sets_during_a_restart_stays(uncached, there):
+    (there / 'f').touch(0o644)
+    error = crash_before_reply(uncached, lambda: os.chmod(uncached.mnt / there.name / 'f', 0o666),
+                               lambda: (there / 'f').stat().st_mode & 0o777 == 0o666, lambda: os.chmod(there / 'f', 0o600))
+    assert error == 0
+    cluster.expect_right((there / 'f').stat().st_mode & 0o777 == 0o600, 'the older mode is back')
+
+
 def test_busy_programs_notice_nothing(here, there, m):
     def write_and_verify(flags):
         generator, blocks = random.Random(flags), {}
