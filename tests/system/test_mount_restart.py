@@ -550,7 +550,7 @@ def test_a_direct_write_outlasts_older_pages_that_are_written_back_after_a_crash
     size = run_nr * (run + page)
     write_synced(there / 'f', b'o' * 2 * size)
     with open(m.mnt / there.name / 'f', 'r+b', 0) as f, open(there / 'f', 'rb', 0) as other, mmap.mmap(f.fileno(), 0) as memory, \
-            concurrent.futures.ThreadPoolExecutor(2) as pool:
+            concurrent.futures.ThreadPoolExecutor(3) as pool:
         fd, address, daemon = f.fileno(), ctypes.addressof(ctypes.c_char.from_buffer(memory)), m.daemon()
         os.pwrite(fd, b'o', 0)  # Only the first write asks for capabilities.
         memory.madvise(mmap.MADV_RANDOM)
@@ -564,7 +564,9 @@ def test_a_direct_write_outlasts_older_pages_that_are_written_back_after_a_crash
                         write = pool.submit(os.pwrite, fd, b'W' * size, 0)
                     memory.madvise(mmap.MADV_WILLNEED, 0, size)
                     daemon_stop(daemon)
-                turns_take(m, daemon, write, lambda: os.pread(other.fileno(), 1, 0) == b'W')
+                # A read waits for a write that the engine has fetched in part, and the turns must go on meanwhile.
+                probe = pool.submit(wait_until, 'the write is stored', lambda: os.pread(other.fileno(), 1, 0) == b'W', 60, 0.001)
+                turns_take(m, daemon, concurrent.futures.Future(), lambda: concurrent.futures.wait([probe], timeout=0.03).done)
                 dirtying = pool.submit(pages_dirty)
                 if concurrent.futures.wait([dirtying], timeout=2).done:  # On a busy machine, the read can be late.
                     with paused(*m.c.engine_pids()):
