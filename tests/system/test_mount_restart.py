@@ -512,13 +512,16 @@ def test_a_write_keeps_what_another_client_writes_after_it_during_a_restart(requ
 
 
 def test_a_long_copy_continues_after_a_crash(uncached, there):
-    """It has more pieces than lanes, and ends in a hole. The other client changes the first piece, which is stored."""
-    here, data = uncached.mnt / there.name, random.Random(1).randbytes(11 << 20) + bytes(1 << 20)
+    """It has more pieces than lanes, and ends in a hole. The other client changes the first piece, which is stored.
+
+    That piece is short, so an engine needs no second turn of the daemon to store it.
+    """
+    here, at, data = uncached.mnt / there.name, (1 << 20) - 9, random.Random(1).randbytes(11 << 20) + bytes(1 << 20)
     write_synced(there / 'source', data)
     with open(here / 'f', 'wb', 0) as f, open(here / 'source', 'rb', 0) as source, open(there / 'f', 'r+b', 0) as other:
-        error = crash_before_reply(uncached, lambda: os.copy_file_range(source.fileno(), f.fileno(), len(data)),
-                                   lambda: os.pread(other.fileno(), 9, 0) == data[:9], lambda: other.write(b'new'))
-    is_right = (there / 'f').read_bytes() == b'new' + data[3:]
+        error = crash_before_reply(uncached, lambda: os.copy_file_range(source.fileno(), f.fileno(), len(data), 0, at),
+                                   lambda: os.pread(other.fileno(), 9, at) == data[:9], lambda: os.pwrite(other.fileno(), b'new', at))
+    is_right = (there / 'f').read_bytes() == bytes(at) + b'new' + data[3:]
     assert error == 0 and is_right
 
 
