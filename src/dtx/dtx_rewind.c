@@ -20,7 +20,7 @@
  *    first reply speaks only of earlier starts.
  *  - A target serves no replicated object before it has tried all targets in service, or FIRST_ROUND_NS have passed. One witness is
  *    enough, so the target is found even if the other members of a group are gone.
- *  - An image usually covers all disks of an engine, so a finding counts for all of the pool's targets there. Silent witnesses prove
+ *  - An image usually covers a whole engine, so a finding counts for all of the pool's targets there. Silent witnesses prove
  *    nothing. The first round therefore lasts until all those targets have asked, and pool_svc_rewound.c excludes them together.
  *  - A target that was found serves no replicated object until the pool map records the loss. The finding survives a restart.
  *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.

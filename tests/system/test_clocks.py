@@ -2,7 +2,7 @@
 """Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
 import datetime, json, os, re, time
 import pytest
-from cluster import Cluster, wait_until
+from cluster import INSECURE, Cluster, wait_until
 from defects import write_synced
 from installed import Installed
 from test_check import write_database
@@ -296,7 +296,8 @@ def test_a_retention_ends_while_the_server_is_stopped():
 @pytest.mark.skipif('OLD' not in os.environ, reason='OLD names the programs of an earlier release')
 @pytest.mark.parametrize('before_s, after_s', [(3 * DAY, 0), (0, 3 * DAY)])
 def test_an_upgrade_with_a_fast_clock(before_s, after_s):
-    with Local(targets=1) as c:
+    """The agent of release 3 does not learn the servers' time, so it cannot authenticate while that is days away from its own."""
+    with Local(targets=1, security=INSECURE) as c:
         path, c.env['PATH'] = c.env['PATH'], f'{os.environ["OLD"]}:{os.environ["PATH"]}'
         c.set_clock('server0', before_s)
         began = time.time()

@@ -176,12 +176,12 @@ REFUSE_PEERS = f"""table ip fault {{
 
 
 def read_after_a_rollback():
-    """The leader of the value is cut off from its peers. Its leases last for 3 s after the write."""
+    """The leader of the value is cut off from its peers. Its leases last for 3 s after the write. No signed system has shown the race."""
     def step():
         print(file=client.stdin, flush=True)
         return client.stdout.readline().strip()
 
-    with Releases(replicas=1, disk='256MiB') as c:
+    with Releases(replicas=1, disk='256MiB', security='none') as c:
         pool_led_by_rank_0(c)
         c.cont()
         command = sys.executable, '-c', WRITE_AND_ROLL_BACK, cluster.top / 'tests/system', cluster.build / 'src/dfs/libdaos.so.2'

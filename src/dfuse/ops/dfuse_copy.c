@@ -10,8 +10,8 @@
 #include "dfs/dfs_loss.h"
 #include "dfuse/restart/restart.h"
 
-#define PIECE_BYTES  ((off_t)DFUSE_IO_BYTES)
-#define CALL_BYTES   (256 * PIECE_BYTES) /* of data; the program calls again, and can take a signal in between */
+#define PIECE_BYTES ((off_t)DFUSE_IO_BYTES)
+#define CALL_BYTES  (256 * PIECE_BYTES) /* of data; the program calls again, and can take a signal in between */
 
 struct copy {
 	struct dfuse_inode *from, *to;
@@ -234,7 +234,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	const struct dfuse_running_req *run = dfuse_request_self();
 	struct restart_copy             progress = {0};
 	bool                            is_cut;
-	int           rc;
+	int                             rc;
 
 	c.d = d;
 	c.run = run;

@@ -20,9 +20,9 @@
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
-#define WATCH_PAUSE_S 2  /* between two rounds of questions to the dead */
+#define WATCH_PAUSE_S  2  /* between two rounds of questions to the dead */
 #define WATCHER_NR_MAX 32 /* threads of a round; a dead host holds one up for some seconds */
-#define PING_S        10 /* the engine waits 3 s for the other rank */
+#define PING_S         10 /* the engine waits 3 s for the other rank */
 
 /* ---- by an administrator ---- */
 

@@ -41,7 +41,7 @@ struct create {
 	struct pool_props   props;
 	json_t             *acl; /**< owns the strings of msg.acl */
 	char                user[256], group[256];
-	uint32_t            leader; /**< of the new service */
+	uint32_t            leader;                /**< of the new service */
 	uint32_t            left_out, left_out_nr; /**< the last of the members that would be chosen if they ran */
 };
 
@@ -538,8 +538,8 @@ await_verdict(struct server *srv, uint32_t rank, uint64_t until_ns)
 }
 
 /**
- * The creation @c has failed with @rc, perhaps because it has chosen a rank that has died or restarted. Can it run again? One missed
- * reply must not make a pool smaller, so the rules of membership decide who is dead.
+ * The creation @c has failed with @rc, perhaps because it has chosen a rank that has died or restarted. Can it run again? One
+ * missed reply must not make a pool smaller, so the rules of membership decide who is dead.
  */
 static bool
 may_try_again(struct server *srv, const json_t *req, const struct create *c, int rc)
