@@ -329,10 +329,10 @@ MAY_YIELD static int
 wait_first_attempt(struct rsvc *svc)
 {
 	ult_mutex_lock(&svc->rs_mutex);
-	while (svc->rs_up_nr == 0)
+	while (svc->rs_up_nr == 0 && svc->rs_rdb != NULL)
 		ult_cond_wait(&svc->rs_cond, &svc->rs_mutex);
 	ult_mutex_unlock(&svc->rs_mutex);
-	return svc->rs_up_rc;
+	return svc->rs_up_nr == 0 ? -DER_CANCELED : svc->rs_up_rc;
 }
 
 /** The record has its list reference until here; the caller has one of its own, or is the only one. */
@@ -344,6 +344,7 @@ stop_running(struct rsvc *svc)
 	svc->rs_stopping = true;
 	rdb_stop(db); /* steps down, which waits for leader references */
 	svc->rs_rdb = NULL;
+	ult_cond_broadcast(&svc->rs_cond); /* A creation may be waiting for a quorum that has been destroyed. */
 	record_end(svc);
 }
 
@@ -400,7 +401,7 @@ rsvc_create(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, const 
 		rdb_campaign(db);
 		rc = wait_first_attempt(svc);
 		svc->rs_bootstrap_arg = NULL; /* the caller's, until here */
-		if (rc != 0)
+		if (rc != 0 && svc->rs_up_nr > 0) /* Otherwise whoever has stopped the replica decides whether it stays. */
 			undo_create(eng, svc);
 	}
 	put(svc);

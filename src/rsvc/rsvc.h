@@ -44,6 +44,7 @@ int  rsvc_class_register(struct engine *eng, enum rsvc_class_id id, const struct
 /**
  * Create a replica here. With @bootstrap_arg non-NULL this rank becomes the first leader and bootstraps; returns when the
  * service is up. @replicas NULL: the service is there, and this replica is empty until rdb_replica_add().
+ * Errors: CANCELED the replica was stopped before it could lead, and is stored unless that stop has destroyed it
  */
 MAY_YIELD int  rsvc_create(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, const d_rank_list_t *replicas,
 			   uint64_t bytes, void *bootstrap_arg) MUST_CHECK;

@@ -277,6 +277,42 @@ test_failed_bootstrap_leaves_nothing(void **state)
 	assert_int_equal(et_run(job.eng, 0, increment_ult, &job), 0);
 }
 
+MAY_YIELD static void
+stop_once_running_ult(void *job)
+{
+	int rc;
+
+	while ((rc = stop_ult(job)) == -DER_NONEXIST || rc == -DER_BUSY)
+		ult_yield();
+	assert_int_equal(rc, 0);
+}
+
+MAY_YIELD static int
+create_beside_stop_ult(void *job)
+{
+	struct ult *stopper;
+	int         rc;
+
+	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, stop_once_running_ult, job, 0, &stopper), 0);
+	rc = create_ult(job);
+	ult_join(stopper);
+	return rc;
+}
+
+/** The other replica is missing, as after the creation was undone there. So the first one never leads. */
+static void
+test_stop_ends_a_bootstrap_without_a_quorum(void **state)
+{
+	struct et_opts opts = {.modules = modules, .dev_name = "dev", .dev_bytes = DEV_BYTES};
+	struct job     job = {.ranks = {0, 1}, .rank_nr = 2, .first = 100};
+
+	plat_uuid_generate(job.uuid);
+	job.eng = et_start(*state, 0, &opts);
+	assert_int_equal(et_run(job.eng, 0, create_beside_stop_ult, &job), -DER_CANCELED);
+	assert_int_equal(alloc_nr, 0);
+	assert_int_equal(boot_nr, 0);
+}
+
 /** What an engine leaves that is killed while it makes a replica: blobs that were never formatted, or one of them. */
 MAY_YIELD static int
 create_over_remains_ult(void *arg)
@@ -483,6 +519,7 @@ main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_bootstrap_and_restart, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_failed_bootstrap_leaves_nothing, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_stop_ends_a_bootstrap_without_a_quorum, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_remains_give_way_to_a_new_replica, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_never_bootstrapped_stays_down, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_stop_waits_for_references, setup, teardown),
