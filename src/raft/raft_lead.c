@@ -622,6 +622,8 @@ raft_read(struct raft *r, uint64_t now_ns, uint64_t *ret_ticket)
 		return -DER_NOTLEADER;
 	*ret_ticket = r->stamp;
 	beat(r, now_ns);
+	if (now_ns >= r->heir_until_ns) /* A stream of reads keeps the regular heartbeat from becoming due. */
+		heir_tick(r, now_ns);
 	raft_lead_on(r, now_ns);
 	raft_end(r);
 	return 0;
