@@ -201,7 +201,7 @@ MAY_YIELD int pool_svc_widest_without(struct pool_svc *svc, d_rank_t rank, uint3
 MAY_YIELD int pool_svc_widest_in(struct pool_svc *svc, const uuid_t cont, uint32_t *ret_cid) MUST_CHECK;
 /** The nodes that serve, or may return. */
 uint32_t pool_nodes_left(const struct pool_map *map);
-/** Has the pool lost so many nodes for good that some class of erasure code may be wider than it? */
+/** Has the pool permanently lost so many nodes that a class of erasure code may be wider than it? */
 bool pool_has_shrunk(const struct pool_map *map);
 /** Are fewer nodes left than class @cid has data cells? The map's verdict does not show that once the loss is accepted. */
 bool pool_stripes_lack_nodes(const struct pool_map *map, uint32_t cid);

@@ -592,7 +592,7 @@ done_request_finish(struct dfuse *d, struct dfuse_running_req *run, struct fuse_
 	return false;
 }
 
-/** A request with vouchers keeps those of its first run. Any other one begins anew. */
+/** A request with vouchers keeps those of its first run. Any other one starts again. */
 static MAY_YIELD int
 intent_continue(struct dfuse *d, struct dfuse_running_req *run, const struct saved_intent *earlier)
 {
