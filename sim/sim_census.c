@@ -301,8 +301,9 @@ census_print(const struct value *value)
 		const struct copy *copy = &vc->copies[tgt][part];
 
 		if (copy->version != 0 || copy->established_version != 0 || copy->maybe_to != 0)
-			sim_log("  rank %u target %u: part %u, version %u, perhaps up to %u, established %u", tgt / sim.opts.tgt_nr,
-				tgt % sim.opts.tgt_nr, part, copy->version, copy->maybe_to, copy->established_version);
+			sim_log("  rank %u target %u: part %u, version %u at epoch %lx, perhaps up to %u, established %u",
+				tgt / sim.opts.tgt_nr, tgt % sim.opts.tgt_nr, part, copy->version, (unsigned long)copy->epoch,
+				copy->maybe_to, copy->established_version);
 	}
 	sim_log("  engines: dead %x, destroyed %x, rewound %x, missed writes %x, running %x", hosts.dead, hosts.destroyed,
 		hosts.rewound, hosts.missed, hosts_running());
@@ -322,10 +323,23 @@ member_for(const struct value *value, const struct pl_layout *layout, uint32_t t
 	return NULL;
 }
 
+/** A write that has failed can take effect after the next one. Its copies then count as those of the version that it covers. */
+static uint32_t
+version_counted(const struct value *value, daos_epoch_t epoch)
+{
+	const struct value_census *vc = &census[value - values];
+	uint32_t                   version = version_of(vc, epoch);
+
+	for (uint32_t i = 0; i < EPOCH_NR; i++)
+		if (vc->epochs[i].version > version && vc->epochs[i].epoch > epoch)
+			return version;
+	return values_may_come_late(value, version) ? value->floor : version;
+}
+
 static void
 copy_update(const struct value *value, const struct pl_shard *member, uint32_t tgt, struct copy *copy)
 {
-	uint32_t version = version_of(&census[value - values], copy->epoch);
+	uint32_t version = version_counted(value, copy->epoch);
 
 	if (member == NULL)
 		copy->established_version = 0;

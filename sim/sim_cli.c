@@ -45,6 +45,7 @@ static const char usage[] =
 	"  --disasters        hosts die, boot late, lose disks or return with old ones, also beyond what --rf survives;\n"
 	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
+	"  --transactions     with --disasters: half of the writes change two objects in one transaction\n"
 	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts or rolling;\n"
 	"                     with files, the requests for small files and for a listing\n"
 	"  --story NAME       a fixed course of disasters: siblings, revival, stray or dropped\n"
@@ -154,7 +155,8 @@ enum {
 	OPT_IO500,
 	OPT_CLOCKS,
 	OPT_SPLITS,
-	OPT_COPIED
+	OPT_COPIED,
+	OPT_TRANSACTIONS
 };
 
 static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
@@ -162,6 +164,7 @@ static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
 					     {"seal", 0, NULL, OPT_SEAL},
 					     {"progressive", 0, NULL, OPT_PROGRESSIVE},
 					     {"copied", 0, NULL, OPT_COPIED},
+					     {"transactions", 0, NULL, OPT_TRANSACTIONS},
 					     {"splits", 0, NULL, OPT_SPLITS},
 					     {"seed", 1, NULL, OPT_SEED},
 					     {"seeds", 1, NULL, OPT_SEEDS},
@@ -371,6 +374,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_COPIED:
 		o->copied = true;
 		return 0;
+	case OPT_TRANSACTIONS:
+		o->transactions = true;
+		return 0;
 	case OPT_SPLITS:
 		o->splits = o->progressive = true;
 		return 0;
@@ -418,6 +424,7 @@ option_applies(int option, enum sim_scenario scenario)
 {
 	switch (option) {
 	case OPT_HOSTS:
+	case OPT_TRANSACTIONS:
 		return scenario == SIM_SCENARIO_DISASTERS;
 	case OPT_NODES:
 	case OPT_TARGETS:
@@ -552,6 +559,8 @@ scenario_opts_print(FILE *out, const struct sim_opts *o)
 		fprintf(out, " --story %s", story_names[o->scenario]);
 	else
 		fprintf(out, " --count %s", count_names[o->scenario]);
+	if (o->transactions)
+		fprintf(out, " --transactions");
 	if (o->host_nr != 0)
 		fprintf(out, " --hosts %u", o->host_nr);
 	if (o->engine_nr != 0)

@@ -113,6 +113,10 @@ struct value {
 	bool     lacks_cells; /**< too few members had its cells when a loss was accepted, and it was not written since */
 	int      probe_rc;    /**< the result of the last values_probe() */
 	uint8_t  flags[VALUE_VERSION_MAX];
+	/** What the transaction of a version has written besides. Version 0: it was no transaction. */
+	struct {
+		uint16_t value, version;
+	} partners[VALUE_VERSION_MAX];
 };
 extern struct value values[VALUE_NR];
 
@@ -136,6 +140,8 @@ void values_give_up(struct value *value);
 void values_give_up_past(const struct value *value);
 /** For hosts_client_run(): the container's owner accepts what the administrator has accepted. */
 int values_accept_loss(daos_handle_t poh, void *arg);
+/** Returns whether the write of this older version has failed, so that it may take effect after the current one. */
+bool values_may_come_late(const struct value *value, uint32_t version);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
 /** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */

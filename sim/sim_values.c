@@ -5,6 +5,9 @@
  * Each object has one thread that writes and punches it, so the versions of a value are ordered. All threads read all objects. A
  * read must return a version that is at least as new as the newest one that was acknowledged or read before the read began. A
  * write that has failed is *doubtful*: it may take effect at any time until the pool has settled.
+ *
+ * With --transactions, a thread also borrows the object of another one, and writes a value of each in one transaction. A read of
+ * one of these versions shows that the transaction was committed, so the other version counts as read too.
  */
 #include "sim_disaster.h"
 
@@ -42,7 +45,8 @@ struct snapshot {
 struct worker {
 	uint32_t      obj; /**< the object that it writes; VALUE_OBJ_NR: it takes the snapshots */
 	uint32_t      probe_seq;
-	bool          writes, ended;
+	bool          writes; /**< or another worker has borrowed its object */
+	bool          ended;
 	daos_handle_t coh;
 };
 
@@ -101,6 +105,12 @@ bool
 values_may_be_absent(const struct value *value)
 {
 	return window_has_punch(value, window_now(value));
+}
+
+bool
+values_may_come_late(const struct value *value, uint32_t version)
+{
+	return version < value->floor && version >= value->doubts_from && (value->flags[version] & VERSION_DOUBTFUL) != 0;
 }
 
 void
@@ -266,6 +276,62 @@ value_write(struct worker *worker, struct value *value)
 	return rc;
 }
 
+static int
+pair_commit(daos_handle_t coh, daos_handle_t th, struct value *pair[2])
+{
+	uint64_t *bufs[2] = {}, size;
+	int       rc = 0;
+
+	for (uint32_t i = 0; i < 2 && rc == 0; i++) {
+		bufs[i] = malloc(pair[i]->bytes);
+		words_fill(bufs[i], pair[i]->bytes, pair[i] - values, pair[i]->issued);
+		rc = value_transfer(coh, th, pair[i], pair[i]->issued, bufs[i], &size);
+	}
+	if (rc == 0)
+		rc = daos_tx_commit(th, NULL);
+	free(bufs[0]);
+	free(bufs[1]);
+	return rc;
+}
+
+static void
+pair_write(struct worker *worker, struct value *pair[2])
+{
+	daos_handle_t th;
+	int           rc = daos_tx_open(worker->coh, &th, 0, NULL);
+
+	SIM_CHECK(rc == 0, "a transaction cannot be opened: " DF_RC, DP_RC(rc));
+	for (uint32_t i = 0; i < 2; i++)
+		(void)change_begin(pair[i], 0);
+	for (uint32_t i = 0; i < 2; i++) {
+		pair[i]->partners[pair[i]->issued].value = pair[1 - i] - values;
+		pair[i]->partners[pair[i]->issued].version = pair[1 - i]->issued;
+	}
+	do
+		rc = pair_commit(worker->coh, th, pair);
+	while (rc == -DER_TX_RESTART && daos_tx_restart(th, NULL) == 0);
+	(void)daos_tx_close(th, NULL);
+	for (uint32_t i = 0; i < 2; i++)
+		change_end(pair[i], "a transaction", rc);
+}
+
+/** A write takes effect only once. If it has done so before the next one begins, it can no longer cover that one. */
+static void
+version_note_stored(struct value *value, uint32_t version)
+{
+	value->floor = MAX_OF(value->floor, version);
+	if (version == value->issued)
+		value->flags[version] &= ~VERSION_DOUBTFUL;
+}
+
+static void
+version_note_read(struct value *value, uint32_t version)
+{
+	version_note_stored(value, version);
+	if (value->partners[version].version != 0)
+		version_note_stored(&values[value->partners[version].value], value->partners[version].version);
+}
+
 /** Punches one dkey, or the whole object if @nr is VALUE_KEY_NR. */
 static void
 values_punch(struct worker *worker, struct value *first, uint32_t nr)
@@ -336,7 +402,7 @@ value_read(struct worker *worker, struct value *value, const struct snapshot *sn
 			read_check(value, what, window, size == 0 ? NULL : buf);
 	}
 	if (rc == 0 && size != 0 && snapshot == NULL)
-		value->floor = MAX_OF(value->floor, (uint32_t)buf[0]);
+		version_note_read(value, (uint32_t)buf[0]);
 	free(buf);
 	return rc;
 }
@@ -366,6 +432,20 @@ snapshot_replace(struct worker *worker)
 /* ---- the threads of the clients ---- */
 
 static void
+worker_write(struct worker *worker, struct value *own)
+{
+	struct worker *lender = sim.opts.transactions && psim_below(2) == 0 ? &work.workers[psim_below(VALUE_OBJ_NR)] : worker;
+
+	if (lender->writes) {
+		(void)value_write(worker, own);
+		return;
+	}
+	lender->writes = true;
+	pair_write(worker, (struct value *[]){own, &values[lender->obj * VALUE_KEY_NR + psim_below(VALUE_KEY_NR)]});
+	lender->writes = false;
+}
+
+static void
 worker_change(struct worker *worker)
 {
 	struct value *own = &values[worker->obj * VALUE_KEY_NR];
@@ -379,7 +459,7 @@ worker_change(struct worker *worker)
 	else if (choice == 1)
 		values_punch(worker, &own[key], 1);
 	else
-		(void)value_write(worker, &own[key]);
+		worker_write(worker, &own[key]);
 	worker->writes = false;
 }
 
@@ -401,12 +481,16 @@ worker_probe(struct worker *worker)
 	for (uint32_t key = 0; key < VALUE_KEY_NR && worker->obj < VALUE_OBJ_NR; key++) {
 		struct value *value = &values[worker->obj * VALUE_KEY_NR + key];
 
-		worker->writes = work.probe == VALUES_PROBE_WRITE;
-		value->probe_rc = worker->writes ? value_write(worker, value) : value_read(worker, value, NULL);
-		for (uint32_t i = 0; i < SNAP_NR && !worker->writes && value->probe_rc == 0; i++)
+		if (work.probe == VALUES_PROBE_WRITE) {
+			worker->writes = true;
+			value->probe_rc = value_write(worker, value);
+			worker->writes = false;
+			continue;
+		}
+		value->probe_rc = value_read(worker, value, NULL);
+		for (uint32_t i = 0; i < SNAP_NR && value->probe_rc == 0; i++)
 			if (work.snapshots[i].epoch != 0)
 				value->probe_rc = value_read(worker, value, &work.snapshots[i]);
-		worker->writes = false;
 	}
 	worker->probe_seq = work.probe_seq;
 }
@@ -419,6 +503,8 @@ worker_main(void *arg)
 	client_set_current(sim.clients[worker->obj % WORK_CLIENT_NR].cl);
 	while (!work.stops) {
 		psim_sleep_ns(psim_between(1, 2 * POLL_NS));
+		if (worker->writes)
+			continue;
 		if (worker->probe_seq != work.probe_seq)
 			worker_probe(worker);
 		else if (work.load != VALUES_IDLE && psim_below(work.think_ns) < POLL_NS)
