@@ -17,19 +17,18 @@ enum mgmt_claim_kind {
 	MGMT_CLAIM_TAKE_OVER = 2, /**< the mirror asks to go on without its leader */
 };
 
-/** Only the first four members and @mirror matter for every kind. */
 struct mgmt_svc_claim {
 	enum mgmt_claim_kind kind;
 	d_rank_t             rank; /**< the sender */
 	uint32_t             epoch;
 	uint64_t             conf_index; /**< the log entry that has the sender's configuration */
 	d_rank_t             mirror;     /**< MGMT_NO_MIRROR: there is none */
+	uint64_t             commit;     /**< the leader's last commit, or the mirror's last entry */
 
 	/* MGMT_CLAIM_REPORT */
 	d_rank_list_t copies; /**< the mirror is among them */
-	uint32_t      map_version;
-	uint64_t      commit;  /**< a replica whose log reaches this index has that pool map */
-	bool          settled; /**< the leader plans no further change of its members */
+	uint32_t      map_version; /**< a replica whose log reaches @commit has this pool map */
+	bool          settled;     /**< the leader plans no further change of its members */
 
 	/* MGMT_CLAIM_TAKE_OVER */
 	bool     leader_lost; /**< the leader's engine runs, and says that it has no replica that works */

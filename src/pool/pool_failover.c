@@ -40,6 +40,7 @@ claim_init(struct engine *eng, const uuid_t uuid, enum mgmt_claim_kind kind, str
 					 .epoch = status.epoch,
 					 .conf_index = status.conf_index,
 					 .mirror = status.mirror,
+					 .commit = status.last_index,
 					 .silent_s = (uint32_t)(status.silent_ns / NSEC_PER_SEC)};
 	*ret_voter = status.first_voter;
 	return status.mirror != CRT_NO_RANK;
@@ -101,6 +102,21 @@ voter_is_lost(const uuid_t uuid, d_rank_t voter)
 	return lost;
 }
 
+static void
+old_mirror_report(struct ds_pool *pool, uint64_t last_index, d_rank_t voter)
+{
+	struct pool_entry *entry = CONTAINER_OF(pool, struct pool_entry, pub);
+	struct dss_ras     event = {.id = "pool_service_rewound", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = pool->sp_uuid};
+
+	if (entry->old_mirror_index == last_index)
+		return;
+	entry->old_mirror_index = last_index;
+	dss_ras(pool->sp_engine, &event,
+		"the mirror of the pool service does not take over, because it has gone back in time and lacks changes. "
+		"Start rank %u. If that does not help, run `dmg pool recover-service`",
+		voter);
+}
+
 MAY_YIELD static int
 take_over(struct ds_pool *pool, struct mgmt_svc_claim *claim, d_rank_t voter)
 {
@@ -114,6 +130,8 @@ take_over(struct ds_pool *pool, struct mgmt_svc_claim *claim, d_rank_t voter)
 	db = rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid);
 	if (db != NULL && (rc == -DER_NONEXIST || (rc == -DER_NO_PERM && grant.mirror != claim->rank)))
 		rdb_mirror_concede(db);
+	if (rc == -DER_DATA_LOSS)
+		old_mirror_report(pool, claim->commit, voter);
 	if (rc != 0)
 		return rc;
 	if (grant.mirror == claim->rank) /* Otherwise a command has granted the epoch, perhaps to a mirror that was released. */

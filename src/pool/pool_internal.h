@@ -73,6 +73,7 @@ struct pool_entry {
 	bool                 replica_unnamed; /**< the service said last that it has no replica here */
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
+	uint64_t             old_mirror_index; /**< the end of the mirror's log when an event last called it old */
 	bool                 tending;         /**< a ULT of pool_tgt_missing.c runs */
 	struct pool_shard   *shards;          /**< [dss_tgt_nr()] */
 	_Atomic bool         is_missing[]; /**< [dss_tgt_nr()] the disks here lack the shard or a part of it, or it did not open */
@@ -325,8 +326,8 @@ void pool_svc_greet(struct pool_svc *svc);
 /* pool_svc_replicas.c */
 /** Replicas of the service come and go as they should: a ULT sees to it until all is well. */
 void pool_svc_care(struct pool_svc *svc);
-/** The same, if the map is not the one that was looked at last. */
-void pool_svc_care_map(struct pool_svc *svc);
+/** The same, if the map is not the one that was looked at last, or if a mirror has commits that are not reported. */
+void pool_svc_care_changes(struct pool_svc *svc);
 /** As pool_svc_lacks(). */
 MAY_YIELD int pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr) MUST_CHECK;
 

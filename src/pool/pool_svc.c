@@ -56,7 +56,7 @@ pool_tx_end(struct pool_svc *svc, struct rdb_tx *tx, bool write, int rc)
 		rc = rdb_tx_commit(tx);
 	rdb_tx_end(tx);
 	ult_rwlock_unlock(&svc->ps_lock);
-	pool_svc_care_map(svc);
+	pool_svc_care_changes(svc);
 	return rc;
 }
 

@@ -195,7 +195,7 @@ pool_op_end(struct pool_op *op, int rc)
 		return record_failure(op, rc);
 	rdb_tx_end(op->tx);
 	ult_rwlock_unlock(&op->svc->ps_lock);
-	pool_svc_care_map(op->svc);
+	pool_svc_care_changes(op->svc);
 	return rc;
 }
 

@@ -19,6 +19,7 @@
 #define AGAIN_NS_FIRST (1 * NSEC_PER_SEC) /**< what failed is tried again after so long */
 #define AGAIN_NS_MAX   (10 * NSEC_PER_SEC)
 #define MAKE_TIMEOUT_S 30
+#define REPORT_NS      (1 * NSEC_PER_SEC) /**< between two reports of new commits, each of which writes the system database */
 
 /** Of a ULT. */
 struct care {
@@ -104,6 +105,15 @@ tell(struct care *care, struct pool_svc *svc)
 	return rc;
 }
 
+/** The system database recognizes an old image of the mirror by the commits that it lacks. */
+static bool
+has_unreported_commits(const struct pool_svc *svc)
+{
+	struct rdb_status status = rdb_status(svc->ps_rsvc.rs_rdb);
+
+	return status.mirror != CRT_NO_RANK && status.commit != svc->ps_reported_commit;
+}
+
 /**
  * Tells the system database the copies. A mirror counts only when it has the entry that appointed it.
  * Errors: AGAIN the members are changing | BUSY the database has released this mirror before
@@ -137,6 +147,8 @@ report_copies(struct care *care, struct pool_svc *svc, bool settled)
 	rc = ds_mgmt_pool_svc_claim(care->eng, care->pool, &claim, &grant);
 	if (rc == -DER_STALE)
 		rdb_fence(db);
+	if (rc == 0)
+		svc->ps_reported_commit = claim.commit;
 	if (rc == 0 && claim.mirror != MGMT_NO_MIRROR && grant.mirror != claim.mirror) {
 		rc = pool_mirror_release(care->eng, care->pool);
 		return rc != 0 ? rc : -DER_BUSY;
@@ -229,6 +241,7 @@ look(struct care *care, struct pool_svc *svc)
 {
 	enum pool_svc_step what;
 	d_rank_t           rank;
+	bool               had_commits = has_unreported_commits(svc);
 	int                rc = plan_next(care, svc, &what, &rank);
 
 	if (rc != 0)
@@ -249,7 +262,7 @@ look(struct care *care, struct pool_svc *svc)
 	if (rc == 0 && what != POOL_SVC_DONE)
 		return what == POOL_SVC_WAIT ? FILL_PAUSE_NS : 0;
 	if (rc == 0 && care->barred->rl_nr == 0)
-		return UINT64_MAX;
+		return had_commits || has_unreported_commits(svc) ? REPORT_NS : UINT64_MAX;
 	care->barred->rl_nr = 0; /* all are asked again, later */
 	care->again_ns = MIN_OF(2 * care->again_ns, AGAIN_NS_MAX);
 	return care->again_ns;
@@ -353,9 +366,11 @@ pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr)
 }
 
 void
-pool_svc_care_map(struct pool_svc *svc)
+pool_svc_care_changes(struct pool_svc *svc)
 {
-	if (svc->ps_rsvc.rs_state == RSVC_UP && svc->ps_map != NULL && pool_map_version(svc->ps_map) != svc->ps_cared_version &&
-	    !svc->ps_care)
+	if (svc->ps_rsvc.rs_state != RSVC_UP || svc->ps_map == NULL || svc->ps_care)
+		return;
+	if (pool_map_version(svc->ps_map) != svc->ps_cared_version ||
+	    (svc->ps_care_term != svc->ps_rsvc.rs_term && has_unreported_commits(svc)))
 		pool_svc_care(svc);
 }

@@ -173,6 +173,31 @@ def test_the_mirror_takes_over_from_an_old_image_of_the_only_voter():
         assert c.containers() == ['home']
 
 
+def test_an_old_image_of_the_mirror_does_not_take_over():
+    def service():
+        return json.loads((c.dir / 'engine2/daos_system.json').read_text())['db']['pools'][0]['service']
+
+    with System(engines=3, targets=1, disk='256MiB') as c:
+        c.begin(db_host=2)
+        c.pool('tank', '200MB', '--ranks=0,1')
+        c.dmg('system', 'stop', check=True)
+        go_back = take_image(c, 'disk1')
+        c.dmg('system', 'start', check=True)
+        c.await_survival(hosts=1)
+        c.daos('cont', 'create', 'tank', 'home', check=True)
+        before = service()['map_index']
+        c.daos('pool', 'set-attr', 'tank', 'name:a later change', check=True)
+        wait_until('the system database hears of it', lambda: service()['map_index'] > before)
+        c.power_off(0)
+        c.power_off(1)
+        go_back()
+        c.start_server(1)
+        wait_until('an event gives the remedy', lambda: 'mirror of the pool service does not take over' in c.dmg('system', 'events').out, 120)
+        c.start_server(0)
+        wait_until('the service answers', c.query, 90)
+        assert c.containers() == ['home']
+
+
 def test_a_copy_keeps_an_old_image_of_the_only_voter_from_leading():
     with System(engines=3, targets=1, disk='256MiB') as c:
         c.begin(db_host=0)

@@ -73,6 +73,20 @@ test_an_older_image_of_the_leader_does_not_go_on_alone(void **state)
 }
 
 static void
+test_an_older_image_of_the_mirror_does_not_take_over(void **state)
+{
+	struct mgmt_svc_claim later = report, old = take_over, current = take_over;
+	struct ms_pool       *pool = &(struct ms_pool){0};
+
+	later.commit = current.commit = CONF + 5;
+	old.commit = CONF + 4;
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, report), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, later), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, old), -DER_DATA_LOSS);
+	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, current), 0);
+}
+
+static void
 test_mirror_waits_until_the_leader_is_gone(void **state)
 {
 	struct mgmt_svc_claim late = take_over, lost = take_over, outdated = take_over, early = take_over;
@@ -221,6 +235,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_leader_and_mirror_never_both_go_on),
 		cmocka_unit_test(test_an_older_image_of_the_leader_does_not_go_on_alone),
+		cmocka_unit_test(test_an_older_image_of_the_mirror_does_not_take_over),
 		cmocka_unit_test(test_mirror_waits_until_the_leader_is_gone),
 		cmocka_unit_test(test_only_a_takeover_counts_as_complete),
 		cmocka_unit_test(test_restored_database_names_no_mirror),

@@ -746,7 +746,7 @@ pool_svc_care(struct pool_svc *svc)
 }
 
 void
-pool_svc_care_map(struct pool_svc *svc)
+pool_svc_care_changes(struct pool_svc *svc)
 {
 	(void)svc;
 }

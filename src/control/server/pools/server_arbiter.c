@@ -80,7 +80,7 @@ record_report(struct ms_service *service, const struct mgmt_svc_claim *claim)
 		service->leader = claim->rank;
 		service->mirror = (struct ms_optional_rank){true, claim->mirror};
 	}
-	if (claim->map_version > service->map_version) {
+	if (claim->map_version > service->map_version || claim->mirror != MGMT_NO_MIRROR) {
 		service->map_version = claim->map_version;
 		service->map_index = claim->commit;
 	}
@@ -124,8 +124,11 @@ decide_for_mirror(struct ms_pool *pool, const struct ms_db *db, const struct mgm
 		return 0; /* the reply was lost, or the engine restarted before it took over */
 	if (claim->epoch < arbiter_epoch(pool))
 		return -DER_STALE;
-	if (claim->epoch > arbiter_epoch(pool) || arbiter_mirror(pool) != claim->rank || pool->service.serial != serial_of(claim) ||
-	    !leader_is_gone(pool, db, claim))
+	if (claim->epoch > arbiter_epoch(pool) || arbiter_mirror(pool) != claim->rank || !leader_is_gone(pool, db, claim))
+		return -DER_NO_PERM;
+	if (claim->commit < pool->service.map_index) /* The mirror has stored every commit, so this is an older image of it. */
+		return -DER_DATA_LOSS;
+	if (pool->service.serial != serial_of(claim))
 		return -DER_NO_PERM;
 	arbiter_grant(pool, claim->rank, claim->epoch + 1);
 	pool->service.mirror = (struct ms_optional_rank){true, claim->rank}; /* for arbiter_in_sync() */

@@ -22,7 +22,7 @@ uint32_t arbiter_mirror(const struct ms_pool *pool);
 uint32_t arbiter_in_sync(const struct ms_pool *pool);
 /**
  * Decides a claim, and changes @pool accordingly. @pool then borrows the claim's list of copies.
- * Errors, which change nothing: STALE the sender's epoch is over | NO_PERM refused | INVAL
+ * Errors, which change nothing: STALE the sender's epoch is over | NO_PERM refused | DATA_LOSS the mirror lacks commits | INVAL
  */
 int  arbiter_decide(struct ms_pool *pool, const struct ms_db *db, const struct mgmt_svc_claim *claim) MUST_CHECK;
 /** Records that @rank alone has the service of the new epoch @epoch. */
