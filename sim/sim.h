@@ -36,6 +36,7 @@ enum sim_scenario {
 	SIM_SCENARIO_SCAN,     /**< counts the objects that a target lists for a rebuild */
 	SIM_SCENARIO_RESTARTS, /**< counts the bytes of a rebuild during which engines restart */
 	SIM_SCENARIO_ROLLING,  /**< counts the bytes that a rolling restart copies */
+	SIM_SCENARIO_CROWDED,  /**< counts the rounds of a rebuild in a pool whose writers need reclaimed space */
 	SIM_SCENARIO_FILES,    /**< counts the requests for small files and for a listing */
 	SIM_SCENARIO_SIBLINGS, /**< the first of sim_stories.c */
 	SIM_SCENARIO_REVIVAL,

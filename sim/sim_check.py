@@ -229,6 +229,7 @@ for story, promise in (('siblings', 'a target without witnesses counts as old if
 for count, promise in (('scan', 'a target of 100 engines does at most twice the work of one of 10 in a rebuild'),
                        ('restarts', 'a rebuild with a restart every minute ends, and copies at most 1.5 times the bytes'),
                        ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica'),
+                       ('crowded', 'busy writers in a crowded pool find space during a rebuild, and the rebuild ends'),
                        ('files', 'a small file takes as many requests on 100 engines as on 3, and a listing takes few')):
     code, out = sim('--count', count)
     say(code == 0, promise, out[-3000:])

@@ -46,7 +46,7 @@ static const char usage[] =
 	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
 	"  --transactions     with --disasters: half of the writes change two objects in one transaction\n"
-	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts or rolling;\n"
+	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling or crowded;\n"
 	"                     with files, the requests for small files and for a listing\n"
 	"  --story NAME       a fixed course of disasters: siblings, revival, stray, dropped or mirror\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
@@ -256,6 +256,7 @@ io500_parse(struct cli *cli, const char *list)
 static const char *const count_names[] = {[SIM_SCENARIO_SCAN] = "scan",
 					  [SIM_SCENARIO_RESTARTS] = "restarts",
 					  [SIM_SCENARIO_ROLLING] = "rolling",
+					  [SIM_SCENARIO_CROWDED] = "crowded",
 					  [SIM_SCENARIO_FILES] = "files"};
 
 static int
@@ -264,7 +265,7 @@ count_parse(struct sim_opts *opts, const char *name)
 	for (opts->scenario = SIM_SCENARIO_SCAN; opts->scenario < ARRAY_NR(count_names); opts->scenario++)
 		if (strcmp(name, count_names[opts->scenario]) == 0)
 			return 0;
-	fprintf(stderr, "daos_sim: --count takes scan, restarts, rolling or files, not '%s'\n", name);
+	fprintf(stderr, "daos_sim: --count takes scan, restarts, rolling, crowded or files, not '%s'\n", name);
 	return -1;
 }
 

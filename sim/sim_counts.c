@@ -25,6 +25,11 @@
 #define ROLLING_OBJ_NR  400u
 #define ROLLING_AWAY_NS (25 * SIM_SEC)
 
+#define CROWDED_OBJ_NR     1600u
+#define CROWDED_HOT_NR     256u
+#define CROWDED_DATA_BYTES (32ull << 20)
+#define CROWDED_SLOW_X     200u
+
 #define SETTLE_NS_MAX (300 * SIM_SEC)
 
 void
@@ -212,6 +217,36 @@ rolling_count(void)
 	values_stop();
 }
 
+/* ---- a rebuild beside busy writers, in a pool that has little free space ---- */
+
+/** A round of copying holds back the reclaiming of what the writers overwrite. ballast_write() fails the run if they find no space. */
+static void
+crowded_count(void)
+{
+	struct ballast ballast = {.obj_nr = CROWDED_OBJ_NR, .obj_bytes = BULK_BYTES};
+	struct ballast hot = {.obj_nr = CROWDED_HOT_NR, .obj_bytes = BULK_BYTES};
+	uint64_t       begin_ns;
+	uint32_t       version;
+
+	hosts_set_up(1, CROWDED_DATA_BYTES);
+	ballast_write(&ballast);
+	FOR_EACH_ENGINE(se, hosts_living())
+		hosts_set_disk(se, CROWDED_SLOW_X, false);
+	victim_pick();
+	version = pool_map_version(sim_newest_map());
+	sim_engine_kill(victim, true);
+	for (begin_ns = psim_now(); !victim_is_rebuilt(); ballast_write(&hot))
+		SIM_CHECK(psim_now() < begin_ns + SETTLE_NS_MAX, "the rebuild does not end");
+	version = pool_map_version(sim_newest_map()) - version;
+	printf("the rebuild took %lu s and %u versions of the map\n", (unsigned long)((psim_now() - begin_ns) / SIM_SEC), version);
+	SIM_CHECK(version > 3, "no writer has ended a round, so the scenario shows nothing");
+	FOR_EACH_ENGINE(se, hosts_living())
+		hosts_set_disk(se, 0, false);
+	hosts.dead = 1u << victim->rank;
+	sim_equal_verify(hosts_are_settled);
+	ballast_verify(&ballast);
+}
+
 void
 counts_direct(struct sim_result *result)
 {
@@ -219,6 +254,8 @@ counts_direct(struct sim_result *result)
 		scan_count(result);
 	else if (sim.opts.scenario == SIM_SCENARIO_RESTARTS)
 		restarts_count();
+	else if (sim.opts.scenario == SIM_SCENARIO_CROWDED)
+		crowded_count();
 	else if (sim.opts.scenario == SIM_SCENARIO_FILES)
 		counts_of_files(result);
 	else

@@ -52,6 +52,7 @@
 #define STALLED_NR_MAX     8 /**< A write fails after so many passes that could not reclaim what a history has given up. */
 #define REVIEW_PAUSE_NS    (30 * NSEC_PER_SEC)
 #define FULL_FREE_PCT      5
+#define CROWDED_FREE_PCT   50
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
 
@@ -235,7 +236,8 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 	if (rc != 0 && rc != -DER_CANCELED && rc != -DER_BUSY)
 		D_ERROR("pool " DF_UUID " container " DF_UUID " target %u: space cannot be reclaimed: " DF_RC,
 			DP_UUID(tgt->pool->spc_pool->sp_uuid), DP_UUID(cc->cc_uuid), tgt->pool->spc_tgt_idx, DP_RC(rc));
-	if ((cc->cc_touched < epoch && !is_copying(tgt)) || cc->cc_ending || tgt->stopping) {
+	tgt->reclaim.met_discard |= rc == -DER_BUSY;
+	if ((cc->cc_touched < epoch && !is_copying(tgt) && rc != -DER_BUSY) || cc->cc_ending || tgt->stopping) {
 		if (after.hae < cc->cc_touched) /* A prepared write or an error has held the pass back. */
 			tgt->reclaim.all_touched = false;
 		cont_agg_forget(cc);
@@ -347,11 +349,15 @@ round_end(struct cont_tgt *tgt)
 	r->round_ended_ns = plat_now_ns();
 }
 
-/** Bring back all that was deleted before the changes that wait, as soon as it is old enough. */
+/**
+ * Bring back all that was deleted before the changes that wait, as soon as it is old enough. A rebuild can disturb the pass: it
+ * begins its next round, or discards the data that has moved. Such a pass proves no lack of space, so the changes wait for another.
+ */
 MAY_YIELD static void
 reclaim(struct cont_tgt *tgt)
 {
 	uint64_t epoch, wanted = tgt->reclaim.wanted;
+	bool     was_copying, was_disturbed;
 
 	if (tgt->gc)
 		collect(tgt);
@@ -359,13 +365,19 @@ reclaim(struct cont_tgt *tgt)
 	while ((epoch = now_less(tgt, AGG_LAG_HURRY_NS)) < wanted && !tgt->stopping)
 		(void)pause_for(tgt, hlc_span_to_ns(wanted - epoch) + 1);
 	round_end(tgt);
+	was_copying = is_copying(tgt);
+	tgt->reclaim.met_discard = false;
 	tgt->pool->spc_pool->sp_reclaiming++;
 	(void)pass(tgt, epoch);
 	tgt->pool->spc_pool->sp_reclaiming--;
+	was_disturbed = tgt->reclaim.met_discard || (!was_copying && is_copying(tgt));
 	collect(tgt);
 	D_ASSERT(epoch >= tgt->reclaim.covered);
-	tgt->reclaim.covered = epoch;
+	if (!was_disturbed)
+		tgt->reclaim.covered = epoch;
 	cont_agg_moved(tgt);
+	if (was_disturbed)
+		ult_sleep_ns(NUDGE_NS);
 }
 
 /**
@@ -581,12 +593,12 @@ pass_await(struct cont_tgt *tgt, uint64_t since)
 }
 
 static bool
-is_full(struct cont_tgt *tgt)
+has_less_free(struct cont_tgt *tgt, uint32_t pct)
 {
 	struct vos_pool_info info;
 
 	vos_pool_query(tgt->pool->spc_vos, &info);
-	return info.scm_free < info.scm_total / 100 * FULL_FREE_PCT || info.nvme_free < info.nvme_total / 100 * FULL_FREE_PCT;
+	return info.scm_free < info.scm_total / 100 * pct || info.nvme_free < info.nvme_total / 100 * pct;
 }
 
 MAY_YIELD void
@@ -599,8 +611,17 @@ ds_cont_reclaim_all(struct ds_pool_child *child)
 		return;
 	since = now_less(tgt, 0);
 	pass_await(tgt, since);
-	if (is_full(tgt) && history_trim(tgt, &since) == 0)
+	if (has_less_free(tgt, FULL_FREE_PCT) && history_trim(tgt, &since) == 0)
 		pass_await(tgt, since);
+}
+
+MAY_YIELD void
+ds_cont_reclaim_if_crowded(struct ds_pool_child *child)
+{
+	struct cont_tgt *tgt = child->spc_cont_data;
+
+	if (tgt != NULL && has_less_free(tgt, CROWDED_FREE_PCT))
+		pass_await(tgt, now_less(tgt, 0));
 }
 
 MAY_YIELD int

@@ -271,6 +271,8 @@ enum pool_heal {
  * An engine that keeps old copies also gets higher values, each of which repeats CLEAN.
  */
 #define POOL_HEAL_NO_DRAIN 1
+/** As the @epoch of RECLAIM: the copy does not need the space, but writers do. Release d558e95 reclaims everywhere all the same. */
+#define POOL_HEAL_IF_CROWDED 1
 /**
  * Runs a job under map @version. @objs, @recs, @bytes: what was copied so far; of @todo objects, 0: not counted yet.
  * With @returns_partly, the sender leaves the targets @unusable out of service, so the others of the rank may return.

@@ -26,6 +26,7 @@ struct extent {
 };
 
 struct content {
+	const struct ds_pool *pool;
 	struct vos_iter_param param;
 	daos_epoch_t          floor, newest;
 	uint64_t              sum, bytes;
@@ -102,7 +103,7 @@ bytes_hash(const struct content *c, uint64_t *ret_digest)
 
 	if (state == NULL)
 		return -DER_NOMEM;
-	begun = obj_pace_begin(obj_pace_own());
+	begun = obj_pace_rebuild(c->pool->sp_uuid);
 	qsort(all, c->current.nr, sizeof(*all), extent_cmp);
 	XXH3_64bits_reset_withSeed(state, hash_with(c->sum, c->newest));
 	for (size_t i = 0; i < c->current.nr; i++) {
@@ -123,7 +124,8 @@ bytes_hash(const struct content *c, uint64_t *ret_digest)
 MAY_YIELD static int
 content_digest(struct rebuild_round *round, const struct rebuild_content_in *in, uint64_t *ret_digest)
 {
-	struct content c = {.param = {.dkey = in->dkey, .akey = in->akey, .epoch = round->epoch, .all = true}, .floor = in->floor};
+	struct content c = {.pool = round->child->spc_pool,
+			    .param = {.dkey = in->dkey, .akey = in->akey, .epoch = round->epoch, .all = true}, .floor = in->floor};
 	struct ds_cont_hdl *hdl;
 	int                 rc = ds_cont_hdl_informed(round->child->spc_pool->sp_uuid, in->cont.b, &hdl);
 

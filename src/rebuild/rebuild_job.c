@@ -97,10 +97,14 @@ job_of_child(struct ds_pool_child *child, struct pool_heal_job *job)
 	case POOL_HEAL_SALVAGE:
 	case POOL_HEAL_SALVAGE_CELLS:
 		return status & PO_ST_SERVES ? rebuild_salvage(child, job->version, job->epoch, job->what != POOL_HEAL_SALVAGE) : 0;
+	case POOL_HEAL_RECLAIM:
+		if ((status & PO_ST_SERVES) != 0 && job->epoch == POOL_HEAL_IF_CROWDED) {
+			ds_cont_reclaim_if_crowded(child);
+			return 0;
+		}
+		return (status & PO_ST_SERVES) != 0 ? job_in_service(child, job, status) : 0;
 	default:
-		return (status & (job->what == POOL_HEAL_RECLAIM ? PO_ST_SERVES : PO_ST_HAS_ALL)) != 0
-			       ? job_in_service(child, job, status)
-			       : 0;
+		return (status & PO_ST_HAS_ALL) != 0 ? job_in_service(child, job, status) : 0;
 	}
 }
 

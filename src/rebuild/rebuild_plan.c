@@ -129,7 +129,7 @@ copy_next(const struct rebuild_facts *facts, d_rank_t *room)
 		return REBUILD_COMPLETE;
 	if (is_overtaken(facts, room))
 		return REBUILD_CANCEL;
-	if (facts->progress == REBUILD_BLOCKED)
+	if (facts->progress == REBUILD_ENDED || facts->progress == REBUILD_BLOCKED)
 		return REBUILD_RECLAIM;
 	if (facts->progress == REBUILD_RECLAIMED)
 		return facts->now_ns >= facts->round_ns ? REBUILD_NEW_ROUND : REBUILD_WAIT;

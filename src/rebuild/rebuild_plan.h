@@ -18,8 +18,9 @@ enum rebuild_phase rebuild_phase_of(const struct pool_map *map);
 enum rebuild_progress {
 	REBUILD_COPIED,
 	REBUILD_COPYING,
+	REBUILD_ENDED,     /**< An engine has ended the round, to reclaim space for its writers. */
 	REBUILD_BLOCKED,   /**< An engine has no space, or has met a history of punches that is too long. */
-	REBUILD_RECLAIMED, /**< An engine has ended the round, to reclaim space. */
+	REBUILD_RECLAIMED, /**< The round is over, and the engines have reclaimed space. */
 	REBUILD_RESTARTED, /**< An engine has restarted since it got ready. */
 };
 

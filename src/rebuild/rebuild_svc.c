@@ -106,7 +106,7 @@ progress_of(int rc)
 	case -DER_UNINIT:
 		return REBUILD_RESTARTED;
 	case -DER_EP_OLD:
-		return REBUILD_RECLAIMED;
+		return REBUILD_ENDED;
 	case -DER_NOSPACE:
 	case -DER_OVERFLOW:
 		return REBUILD_BLOCKED;
@@ -177,16 +177,21 @@ copy_poll(struct rebuild_driver *driver)
 	return driver->progress == REBUILD_COPYING ? REBUILD_POLL_NS : 0;
 }
 
-/** Engines of release 3480b63 cannot reclaim during a copy. They only get the pause. */
+/**
+ * Targets fill at about the same rate. If each reclaimed only when it is full, each would end a round of its own.
+ * Engines of release 3480b63 cannot reclaim during a copy. They only get the pause.
+ */
 MAY_YIELD static uint64_t
 space_reclaim(struct rebuild_driver *driver)
 {
-	(void)!rebuild_ask_all(driver, PO_ST_SERVES, POOL_HEAL_RECLAIM, 0);
+	bool is_blocked = driver->progress == REBUILD_BLOCKED;
+
+	(void)!rebuild_ask_all(driver, PO_ST_SERVES, POOL_HEAL_RECLAIM, is_blocked ? 0 : POOL_HEAL_IF_CROWDED);
 	for (uint32_t r = 0; r < driver->rank_nr; r++)
 		if (pool_rank_has(driver->map, r, PO_ST_SERVES) && driver->engines[r].rc == -DER_INPROGRESS)
 			return REBUILD_POLL_NS;
 	driver->progress = REBUILD_RECLAIMED;
-	driver->round_ns = MAX_OF(driver->round_ns + FULL_PAUSE_NS, plat_boot_ns());
+	driver->round_ns = MAX_OF(driver->round_ns + (is_blocked ? FULL_PAUSE_NS : 0), plat_boot_ns());
 	return 0;
 }
 

@@ -125,7 +125,7 @@ MAY_YIELD static int
 value_store(struct rebuild_copy *copy, const struct vos_wanted *w, void *buf)
 {
 	struct obj_pace *pace = obj_pace_own();
-	uint64_t         begun = obj_pace_begin(pace);
+	uint64_t         begun = obj_pace_rebuild(copy->round->child->spc_pool->sp_uuid);
 	d_iov_t          iov;
 	d_sg_list_t      sgl = {.sg_nr = buf != NULL, .sg_iovs = &iov};
 	int              rc;

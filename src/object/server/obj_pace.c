@@ -126,6 +126,16 @@ obj_pace_begin(struct obj_pace *pace)
 	return now;
 }
 
+uint64_t
+obj_pace_begin_now(struct obj_pace *pace)
+{
+	uint64_t now = plat_now_ns();
+
+	pace_advance(pace, now);
+	pace->copy_nr++;
+	return now;
+}
+
 void
 obj_pace_end(struct obj_pace *pace, uint64_t begun_ns)
 {

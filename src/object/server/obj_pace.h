@@ -29,4 +29,6 @@ void obj_pace_served(struct obj_pace *pace, uint64_t begun_ns);
 bool obj_pace_has_users(const struct obj_pace *pace);
 /** Before a piece is read or written for a copy: wait for its turn. Returns what obj_pace_end() wants to know. */
 MAY_YIELD uint64_t obj_pace_begin(struct obj_pace *pace);
-void               obj_pace_end(struct obj_pace *pace, uint64_t begun_ns);
+/** The same for a piece that does not wait. */
+uint64_t obj_pace_begin_now(struct obj_pace *pace);
+void obj_pace_end(struct obj_pace *pace, uint64_t begun_ns);

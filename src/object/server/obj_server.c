@@ -53,6 +53,8 @@
 #define OBJ_GAIN_BYTES     (4u << 20) /**< Enough for the largest append. A trickle of garbage must not end the wait. */
 #define OBJ_RECLAIM_NS_MAX NSEC_PER_SEC
 
+#define PACED_ROUND_NR 3u /**< see obj_pace_rebuild() */
+
 static_assert(OBJ_TAG_OF_TGT(0) == DSS_TAG_TGT0, "clients know where targets listen");
 
 /** The module's data for an engine. */
@@ -118,6 +120,21 @@ struct obj_pace *
 obj_pace_own(void)
 {
 	return &((struct obj_tls *)dss_module_tls(&obj_module_key))->pace;
+}
+
+/**
+ * A round of copying holds back the reclaiming of space, so writers that lack space end it. Each new round lasts twice as long, and
+ * those writers wait or fail meanwhile. After PACED_ROUND_NR rounds, a quick end of the copy helps them more than the throttle does.
+ */
+MAY_YIELD uint64_t
+obj_pace_rebuild(const uuid_t pool)
+{
+	struct ds_pool_child *child = ds_pool_child_lookup(pool);
+	bool                  is_urgent = child != NULL && child->spc_pool->sp_round_nr > PACED_ROUND_NR;
+
+	if (child != NULL)
+		ds_pool_child_put(child);
+	return is_urgent ? obj_pace_begin_now(obj_pace_own()) : obj_pace_begin(obj_pace_own());
 }
 
 /* ---- begin and end of a request ---- */
@@ -304,7 +321,7 @@ begin_copy(struct obj_call *call)
 	if (for_user)
 		obj_pace_user(&call->tls->pace, call->begun_ns);
 	else
-		call->paced_ns = obj_pace_begin(&call->tls->pace);
+		call->paced_ns = obj_pace_rebuild(call->in->pool.b);
 	rc = (call->in->flags & OBJ_RF_KEPT ? ds_cont_hdl_informed : ds_cont_hdl_local)(call->in->pool.b, call->in->cont.b,
 											&call->hdl);
 	if (rc != 0)

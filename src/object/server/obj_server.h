@@ -35,6 +35,8 @@ struct obj_tls *obj_tls_own(void);
 
 /** Of the calling xstream, a target's. */
 struct obj_pace *obj_pace_own(void);
+/** obj_pace_begin() there, for a piece that a rebuild of @pool copies. */
+MAY_YIELD uint64_t obj_pace_rebuild(const uuid_t pool);
 
 enum obj_access { OBJ_READS, OBJ_CHANGES };
 

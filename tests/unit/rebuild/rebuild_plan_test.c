@@ -232,6 +232,7 @@ data_is_being_copied(void **state)
 		 .verb = REBUILD_CANCEL},
 		{"an engine has restarted", "IUII", .progress = REBUILD_RESTARTED, .verb = REBUILD_CANCEL},
 		{"an engine is full", "IUII", .progress = REBUILD_BLOCKED, .verb = REBUILD_RECLAIM},
+		{"an engine has ended the round", "IUII", .progress = REBUILD_ENDED, .verb = REBUILD_RECLAIM},
 		{"it has reclaimed space", "IUII", .progress = REBUILD_RECLAIMED, .verb = REBUILD_NEW_ROUND},
 		{"the next round has to wait", "IUII", .progress = REBUILD_RECLAIMED, .round_pauses = true, WAITS},
 		{"a stop does not end a resync", "IUII", .progress = REBUILD_COPYING, .wish = POOL_REBUILD_NOT,
