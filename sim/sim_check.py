@@ -219,6 +219,10 @@ say(code == 0, f'the pool service of two hosts survives a disk that hangs, seeds
 for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away --ec 2 --seeds 1..4':
     code, out = sim('--disasters', *options.split(), '--jobs', jobs)
     say(code == 0, f'blocks rot on all hosts, and each one with a readable copy is read, {options}: {last(out)}', out[-3000:])
+code, out = sim('--disasters', '--transactions', '--seeds', '1..10', '--jobs', jobs)
+say(code == 0, f'transactions stay atomic in disasters, seeds 1..10: {last(out)}', out[-3000:])
+code, out = sim('--disasters', '--transactions', '--avoid-defects', '--seed', '270')
+say(code == 0, 'a key whose transaction has lost its coordinator gives an error until the loss is accepted', out[-3000:])
 for story, promise in (('siblings', 'a target without witnesses counts as old if another one of its engine is found'),
                        ('dropped', 'a returning host that drops a prepared write stays intact for an unnoticed loss'),
                        ('mirror', 'a mirror that takes over the service knows that an excluded target has missed no write'),

@@ -46,6 +46,7 @@ static const char usage[] =
 	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
 	"  --transactions     with --disasters: half of the writes change two objects in one transaction\n"
+	"  --avoid-defects    with --disasters: the administrator takes the ways around the known defects\n"
 	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling or crowded;\n"
 	"                     with files, the requests for small files and for a listing\n"
 	"  --story NAME       a fixed course of disasters: siblings, revival, stray, dropped or mirror\n"
@@ -156,7 +157,8 @@ enum {
 	OPT_CLOCKS,
 	OPT_SPLITS,
 	OPT_COPIED,
-	OPT_TRANSACTIONS
+	OPT_TRANSACTIONS,
+	OPT_AVOID_DEFECTS
 };
 
 static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
@@ -165,6 +167,7 @@ static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
 					     {"progressive", 0, NULL, OPT_PROGRESSIVE},
 					     {"copied", 0, NULL, OPT_COPIED},
 					     {"transactions", 0, NULL, OPT_TRANSACTIONS},
+					     {"avoid-defects", 0, NULL, OPT_AVOID_DEFECTS},
 					     {"splits", 0, NULL, OPT_SPLITS},
 					     {"seed", 1, NULL, OPT_SEED},
 					     {"seeds", 1, NULL, OPT_SEEDS},
@@ -379,6 +382,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_TRANSACTIONS:
 		o->transactions = true;
 		return 0;
+	case OPT_AVOID_DEFECTS:
+		o->avoids_defects = true;
+		return 0;
 	case OPT_SPLITS:
 		o->splits = o->progressive = true;
 		return 0;
@@ -427,6 +433,7 @@ option_applies(int option, enum sim_scenario scenario)
 	switch (option) {
 	case OPT_HOSTS:
 	case OPT_TRANSACTIONS:
+	case OPT_AVOID_DEFECTS:
 		return scenario == SIM_SCENARIO_DISASTERS;
 	case OPT_NODES:
 	case OPT_TARGETS:
@@ -563,6 +570,8 @@ scenario_opts_print(FILE *out, const struct sim_opts *o)
 		fprintf(out, " --count %s", count_names[o->scenario]);
 	if (o->transactions)
 		fprintf(out, " --transactions");
+	if (o->avoids_defects)
+		fprintf(out, " --avoid-defects");
 	if (o->host_nr != 0)
 		fprintf(out, " --hosts %u", o->host_nr);
 	if (o->engine_nr != 0)

@@ -142,6 +142,8 @@ void values_give_up_past(const struct value *value);
 int values_accept_loss(daos_handle_t poh, void *arg);
 /** Returns whether the write of this older version has failed, so that it may take effect after the current one. */
 bool values_may_come_late(const struct value *value, uint32_t version);
+/** Returns whether a current version is of a transaction whose other value the last probe could not read. */
+bool values_outcome_is_away(const struct value *value);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
 /** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */

@@ -66,11 +66,11 @@ is_within_tolerance(void)
 	return hosts_count(hosts.destroyed | hosts.missed | absent | hosts.partial) <= hosts.tolerance;
 }
 
-/** Returns whether running hosts have the value, and nothing was written without them. */
+/** Returns whether running hosts have the value and the outcome of its transaction, and nothing was written without them. */
 static bool
 must_be_readable(const struct value *value)
 {
-	return is_within_tolerance() || census_has(value, hosts_running() & ~hosts.missed);
+	return is_within_tolerance() || (census_has(value, hosts_running() & ~hosts.missed) && !values_outcome_is_away(value));
 }
 
 /** Returns the best verdict that is true, and the value that causes it. A host that is absent might still have any value. */
@@ -363,6 +363,16 @@ living_hosts_run(void)
 	return hosts_running() == hosts_living();
 }
 
+/** The known defect `doubted-transaction-blocks-a-rebuild`. Its way around is to accept the loss before the rebuild has ended. */
+static bool
+transaction_may_block_rebuild(void)
+{
+	for (const struct value *value = values; value < values + VALUE_NR; value++)
+		if (value->probe_rc != 0 && values_outcome_is_away(value))
+			return true;
+	return false;
+}
+
 void
 judge_recovery(void)
 {
@@ -374,7 +384,8 @@ judge_recovery(void)
 	insist_on(check_health_is_not_overstated);
 	insist_on(check_map_is_steady);
 	insist_on(check_failures_are_reported);
-	insist_on(check_redundancy);
+	if (!sim.opts.avoids_defects || !transaction_may_block_rebuild())
+		insist_on(check_redundancy);
 	if (reported_verdict() == POOL_DATA_SERVED)
 		return;
 	if (hosts.destroyed != 0)

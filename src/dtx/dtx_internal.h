@@ -246,6 +246,8 @@ void dtx_part_decide(struct dtx_lead *lead, enum dtx_ref_state outcome);
 /** Of a prepared record that is a part: *ret_state as the decider's group says, PREPARED: not known yet. Of others it stays. */
 MAY_YIELD int dtx_part_outcome(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref, enum dtx_ref_state *ret_state,
 			       enum dtx_needs *ret_needs) MUST_CHECK;
+/** The error for a request that needs the outcome of the prepared write @id. DATA_LOSS: its decider is lost | AGAIN */
+int dtx_part_doubt(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id *id) MUST_CHECK;
 MAY_YIELD int dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr) MUST_CHECK;
 
 /* dtx_marks.c */

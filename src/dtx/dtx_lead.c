@@ -705,6 +705,6 @@ dtx_await(struct ds_cont_hdl *hdl, const struct dtx_id *id)
 	if (rc == 0)
 		rc = dtx_settle(tgt);
 	if (rc == 0 && vos_dtx_check(hdl->sch_vos, id, NULL) == VOS_DTX_PREPARED) /* another group decides it */
-		rc = -DER_AGAIN;
+		rc = dtx_part_doubt(tgt, hdl->sch_vos, id);
 	return rc;
 }

@@ -222,6 +222,31 @@ dtx_part_outcome(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_re
 	return 0;
 }
 
+/** Errors: AGAIN the decider's group waits for absent members | DATA_LOSS it is lost, until an administrator accepts that */
+static int
+decider_check(struct dtx_tgt *tgt, const struct dtx_note *note)
+{
+	struct dtx_group group;
+
+	if (dtx_group_find(tgt->child, note->oid.id_pub, note->oid.id_shard, &group) != 0 || group.leader.rank != CRT_NO_RANK)
+		return 0;
+	return group.waits ? -DER_AGAIN : -DER_DATA_LOSS;
+}
+
+int
+dtx_part_doubt(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id *id)
+{
+	struct dtx_note note;
+	d_iov_t         iov;
+
+	vos_dtx_get_note(cont, id, &iov);
+	if (iov.iov_len != sizeof(note))
+		return -DER_AGAIN;
+	memcpy(&note, iov.iov_buf, sizeof(note));
+	return daos_obj_id_is_nil(note.oid.id_pub) ? -DER_AGAIN : decider_check(tgt, &note) ?: -DER_AGAIN;
+}
+
+/** An attempt holds up snapshots and readers. So a part whose decider is out of service stays only prepared, as after a restart. */
 MAY_YIELD void
 dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note)
 {
@@ -229,7 +254,7 @@ dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note)
 	int                value;
 
 	D_ASSERT(lead->promised && lead->att.epoch != 0); /* invariant 1 */
-	while (lead->outcome == DTX_REF_PREPARED && !lead->tgt->stopping) {
+	while (lead->outcome == DTX_REF_PREPARED && !lead->tgt->stopping && decider_check(lead->tgt, note) == 0) {
 		if (ult_eventual_timedwait(&lead->decided, ASK_NS, &value) == 0)
 			continue;
 		dss_wait_has_reason();
