@@ -46,6 +46,7 @@ static const char usage[] =
 	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
 	"  --transactions     with --disasters: half of the writes change two objects in one transaction\n"
+	"  --drains           with --disasters: the administrator drains a host among the events, and takes it back afterwards\n"
 	"  --avoid-defects    with --disasters: the administrator takes the ways around the known defects\n"
 	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling or crowded;\n"
 	"                     with files, the requests for small files and for a listing\n"
@@ -158,6 +159,7 @@ enum {
 	OPT_SPLITS,
 	OPT_COPIED,
 	OPT_TRANSACTIONS,
+	OPT_DRAINS,
 	OPT_AVOID_DEFECTS
 };
 
@@ -167,6 +169,7 @@ static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
 					     {"progressive", 0, NULL, OPT_PROGRESSIVE},
 					     {"copied", 0, NULL, OPT_COPIED},
 					     {"transactions", 0, NULL, OPT_TRANSACTIONS},
+					     {"drains", 0, NULL, OPT_DRAINS},
 					     {"avoid-defects", 0, NULL, OPT_AVOID_DEFECTS},
 					     {"splits", 0, NULL, OPT_SPLITS},
 					     {"seed", 1, NULL, OPT_SEED},
@@ -382,6 +385,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_TRANSACTIONS:
 		o->transactions = true;
 		return 0;
+	case OPT_DRAINS:
+		o->drains = true;
+		return 0;
 	case OPT_AVOID_DEFECTS:
 		o->avoids_defects = true;
 		return 0;
@@ -433,6 +439,7 @@ option_applies(int option, enum sim_scenario scenario)
 	switch (option) {
 	case OPT_HOSTS:
 	case OPT_TRANSACTIONS:
+	case OPT_DRAINS:
 	case OPT_AVOID_DEFECTS:
 		return scenario == SIM_SCENARIO_DISASTERS;
 	case OPT_NODES:
@@ -570,6 +577,8 @@ scenario_opts_print(FILE *out, const struct sim_opts *o)
 		fprintf(out, " --count %s", count_names[o->scenario]);
 	if (o->transactions)
 		fprintf(out, " --transactions");
+	if (o->drains)
+		fprintf(out, " --drains");
 	if (o->avoids_defects)
 		fprintf(out, " --avoid-defects");
 	if (o->host_nr != 0)

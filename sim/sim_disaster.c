@@ -138,7 +138,7 @@ episode_begin(void)
 static void
 episode_run(void)
 {
-	uint32_t event_nr = psim_between(1, EVENT_NR_MAX);
+	uint32_t event_nr = psim_between(1, EVENT_NR_MAX), drain_at = sim.opts.drains ? psim_below(event_nr) : event_nr;
 
 	episode_begin();
 	hosts_sleep(SIM_SEC);
@@ -147,6 +147,10 @@ episode_run(void)
 	sim_log("an episode begins: clients %s, and values survive the loss of %u hosts",
 		values_are_written() ? "write" : "only read", hosts.tolerance);
 	for (uint32_t i = 0; i < event_nr; i++) {
+		if (i == drain_at) {
+			judge_ask_to_drain();
+			pause_between_events();
+		}
 		event_strike_any();
 		pause_between_events();
 		if (psim_below(8) == 0)

@@ -36,6 +36,7 @@ struct hosts {
 	uint32_t destroyed; /**< engines that have died, lost their disks or got older ones in this episode */
 	uint32_t rewound;   /**< engines that have got older disks in this episode */
 	uint32_t missed;    /**< engines without which something may have been written in this episode */
+	uint32_t drained;   /**< engines whose drain the administrator has asked for in this episode */
 	uint32_t tolerance; /**< hosts whose loss every value survived when this episode began */
 	bool     troubled;  /**< an event has struck in this episode, so calls may time out */
 	bool     has_hung;  /**< a disk has hung or failed in this episode, so calls may get its errors */
@@ -236,6 +237,8 @@ void rot_judge(bool may_have_lost_groups);
 void judge_outage(void);
 /** One attempt of the administrator to accept the pool's loss through @se, and to give up the dead hosts. */
 int judge_ask_to_accept(struct sim_engine *se);
+/** One attempt of the administrator to drain a running host. judge_recovery() takes it back. */
+void judge_ask_to_drain(void);
 /** Checks the pool after all living hosts have returned, accepts a loss if there is one, and waits for full redundancy. */
 void judge_recovery(void);
 /** Waits until the pool has all the redundancy that its living hosts allow, and checks that all is well. */

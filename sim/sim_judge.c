@@ -268,18 +268,24 @@ check_failures_are_reported(void)
 
 /* ---- the administrator ---- */
 
+struct command {
+	enum pool_map_change change;
+	uint32_t             engines;
+};
+
 MAY_YIELD static int
-accept_ult(void *arg)
+command_ult(void *arg)
 {
-	d_rank_t                  dead[DISASTER_ENGINE_MAX];
+	const struct command     *command = arg;
+	d_rank_t                  named[DISASTER_ENGINE_MAX];
 	d_rank_list_t             svc = {.rl_ranks = sim.pools[0].svc_ranks, .rl_nr = sim.pools[0].svc_nr};
-	d_rank_list_t             ranks = {.rl_ranks = dead};
-	struct pool_map_change_in in = {.change = POOL_MAP_ACCEPT_LOSS, .ranks = &ranks};
+	d_rank_list_t             ranks = {.rl_ranks = named};
+	struct pool_map_change_in in = {.change = command->change, .ranks = &ranks};
 	crt_rpc_t                *rpc;
 	int                       rc;
 
-	FOR_EACH_ENGINE(se, hosts.dead)
-		dead[ranks.rl_nr++] = se->rank;
+	FOR_EACH_ENGINE(se, command->engines)
+		named[ranks.rl_nr++] = se->rank;
 	uuid_copy(in.pool.b, sim.pools[0].uuid);
 	rc = ds_pool_svc_call(&svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), SVC_TIMEOUT_S, &rpc);
 	if (rc == 0)
@@ -288,15 +294,44 @@ accept_ult(void *arg)
 }
 
 static int
-accept_job(struct engine *eng, void *arg)
+command_job(struct engine *eng, void *command)
 {
-	return dss_ult_execute(eng, DSS_TAG_SYS, accept_ult, arg);
+	return dss_ult_execute(eng, DSS_TAG_SYS, command_ult, command);
+}
+
+static int
+command_run(enum pool_map_change change, uint32_t engines)
+{
+	return sim_engine_do(&sim.engines[__builtin_ctz(hosts_running())], command_job, &(struct command){change, engines});
 }
 
 int
 judge_ask_to_accept(struct sim_engine *se)
 {
-	return sim_engine_do(se, accept_job, NULL);
+	return sim_engine_do(se, command_job, &(struct command){POOL_MAP_ACCEPT_LOSS, hosts.dead});
+}
+
+/** The pool may refuse the drain, or have no service. */
+void
+judge_ask_to_drain(void)
+{
+	uint32_t engines = hosts_engines_of(psim_below(sim.opts.host_nr));
+	int      rc;
+
+	if ((engines & ~hosts_running()) != 0 || !hosts_have_quorum(hosts_running()))
+		return;
+	census_take();
+	hosts.drained = engines;
+	rc = command_run(POOL_MAP_DRAIN, engines);
+	sim_log("event: drain, engines %x: %d", engines, rc);
+}
+
+static const char *
+check_drained_are_taken_back(void)
+{
+	int rc = (hosts.drained & hosts_living()) == 0 ? 0 : command_run(POOL_MAP_REINTEGRATE, hosts.drained);
+
+	return rc == 0 ? NULL : complain(NULL, "the drained host cannot be reintegrated: " DF_RC, DP_RC(rc));
 }
 
 static const char *
@@ -378,6 +413,8 @@ judge_recovery(void)
 {
 	hosts_await(living_hosts_run, PATIENCE_NS, "the engines boot");
 	values_set_load(VALUES_IDLE, 0);
+	insist_on(check_drained_are_taken_back);
+	hosts.drained = 0;
 	sim_log("judging the recovery: engines %x run", hosts_running());
 	if (is_within_tolerance())
 		return;
