@@ -196,6 +196,21 @@ def test_a_mount_that_has_lost_a_database_does_not_overwrite_its_log(c, mount):
         assert (c.two / 'db-wal').read_bytes() == log
 
 
+def test_a_commit_fails_after_the_loss_of_its_lock_and_does_not_wait(c, mount, request):
+    """SQLite takes ENOLCK for a busy database. It would keep its lost lock until its timeout, and no program here could use the file."""
+    mnt = mount()
+    with contextlib.closing(sqlite3.connect(mnt / request.node.name, isolation_level=None)) as db:
+        db.execute('CREATE TABLE t (n)')
+        db.execute('BEGIN IMMEDIATE')
+        db.execute('INSERT INTO t VALUES (1)')
+        evict(c, mnt)
+        with pytest.raises(sqlite3.OperationalError, match='disk I/O error'):
+            db.execute('COMMIT')
+        db.rollback()
+        db.execute('INSERT INTO t VALUES (2)')
+        assert db.execute('SELECT n FROM t').fetchall() == [(2,)]
+
+
 @pytest.mark.parametrize('locks_late', [False, True])
 def test_an_intercepted_read_fails_after_the_loss_of_its_lock(c, mount, file, request, locks_late):
     mnt, rival = mount(), file(c.one)

@@ -94,7 +94,7 @@ struct dfs_lock_wait {
 };
 /** Takes the data of @file out of the write-back cache. After the loss of a lock, its refused write would hold up a whole batch. */
 int dfs_lock_prepare(dfs_obj_t *file) MUST_CHECK;
-/** Waiters get a lock in the order of their arrival. Errors: EAGAIN | EDEADLK | ENOLCK */
+/** Waiters get a lock in the order of their arrival. Errors: EAGAIN | EDEADLK | EIO the owner has lost a lock there | ENOLCK */
 int dfs_lock_take(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const struct dfs_lock_wait *wait) MUST_CHECK;
 /** EAGAIN: @ret_other is in the way */
 int dfs_lock_test(dfs_t *dfs, uint64_t ino, const struct cont_lock *want, const struct dfs_lock_wait *wait,

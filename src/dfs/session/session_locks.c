@@ -367,6 +367,15 @@ call_try(struct lock_call *call)
 	return 0;
 }
 
+/** SQLite takes ENOLCK for a busy file, and would wait with the lost lock that is in its own way. Other owners do well to wait. */
+static int
+call_failure(const struct lock_call *call)
+{
+	const struct cont_lock all = {.owner = call->want->owner, .last = CONT_LOCK_END, .is_flock = call->want->is_flock};
+
+	return call->file->state == DFS_LOCKS_LOST && held_in(call->file, &all) != CONT_LOCK_NONE ? EIO : ENOLCK;
+}
+
 /** Asks until the lock is granted (0) or refused (EAGAIN). */
 static int
 call_decide(struct lock_call *call)
@@ -381,7 +390,7 @@ call_decide(struct lock_call *call)
 		if (rc == 0 || client_waits(call->file->session->client))
 			heard_ns = plat_now_ns();
 		if (rc != 0 && rc != -DER_EVICTED && rc != -DER_ALREADY && !daos_rc_ask_again(rc))
-			return ENOLCK;
+			return call_failure(call);
 		rc = plat_now_ns() - heard_ns > OUTAGE_NS ? ENOLCK : call_pause(call, ns);
 	}
 	return rc;
