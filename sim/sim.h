@@ -42,7 +42,6 @@ enum sim_scenario {
 	SIM_SCENARIO_REVIVAL,
 	SIM_SCENARIO_STRAY,
 	SIM_SCENARIO_DROPPED,
-	SIM_SCENARIO_MIRROR,
 };
 
 struct sim_opts {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The system database as the arbiter of the pool's service, with --disasters and in the story "mirror". The decisions are those of
- * daos_server (server_arbiter.c). So the service keeps copies, and on two hosts its mirror takes over when the voter is lost.
+ * The system database as the arbiter of the pool's service, in runs with --disasters. The decisions are those of daos_server
+ * (server_arbiter.c). So the service keeps copies, and on two hosts its mirror takes over when the voter is lost.
  */
 #include "sim_disaster.h"
 

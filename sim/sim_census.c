@@ -34,6 +34,7 @@ struct copy {
 	uint32_t     version;  /**< of that epoch; 0: none */
 	uint32_t     maybe_to; /**< the target may hold a version up to this one that a census cannot see */
 	uint32_t     established_version;
+	bool         is_prepared; /**< a write that is only prepared hides the copy */
 };
 
 struct value_census {
@@ -172,7 +173,8 @@ part_look(struct vos_cont *cont, struct value *value, uint32_t part, struct copy
 	if (rc == 0 && part == 0 && copy->epoch != 0 && version_of(&census[value - values], copy->epoch) == 0)
 		rc = tag_learn(&at, &census[value - values]);
 	SIM_CHECK(rc == 0 || rc == -DER_INPROGRESS, "%s cannot be looked at: " DF_RC, values_name(value), DP_RC(rc));
-	copy->maybe_to = rc == -DER_INPROGRESS ? value->issued : 0;
+	copy->is_prepared = rc == -DER_INPROGRESS;
+	copy->maybe_to = copy->is_prepared ? value->issued : 0;
 }
 
 MAY_YIELD static int
@@ -268,6 +270,18 @@ census_has_newest(const struct value *value, uint32_t engines)
 		for (uint32_t part = 0; part < part_nr(value) && is_among(tgt, engines); part++)
 			parts |= (uint32_t)(vc->copies[tgt][part].established_version == newest) << part;
 	return census_has(value, engines) && parts_suffice(value, parts);
+}
+
+static bool
+copy_is_prepared(const struct copy *copy, uint32_t floor)
+{
+	return copy->is_prepared;
+}
+
+bool
+census_is_prepared(const struct value *value)
+{
+	return parts_with(value, hosts_running(), copy_is_prepared) != 0;
 }
 
 bool

@@ -221,11 +221,12 @@ for options in '--only rot,away,lose,blackout --seeds 1..10', '--only rot,away -
     say(code == 0, f'blocks rot on all hosts, and each one with a readable copy is read, {options}: {last(out)}', out[-3000:])
 code, out = sim('--disasters', '--transactions', '--seeds', '1..10', '--jobs', jobs)
 say(code == 0, f'transactions stay atomic in disasters, seeds 1..10: {last(out)}', out[-3000:])
+code, out = sim('--disasters', '--drains', '--seeds', '1..6', '--jobs', jobs)
+say(code == 0, f'a host is drained during disasters, seeds 1..6: {last(out)}', out[-3000:])
 code, out = sim('--disasters', '--transactions', '--avoid-defects', '--seed', '270')
 say(code == 0, 'a key whose transaction has lost its coordinator gives an error until the loss is accepted', out[-3000:])
 for story, promise in (('siblings', 'a target without witnesses counts as old if another one of its engine is found'),
                        ('dropped', 'a returning host that drops a prepared write stays intact for an unnoticed loss'),
-                       ('mirror', 'a mirror that takes over the service knows that an excluded target has missed no write'),
                        ('revival', 'a destroyed container that an old image brings back is removed'),
                        ('stray', 'such a container does not stall a rebuild, even if nothing shows that the image is old')):
     code, out = sim('--story', story, '--seeds', '1..2', '--jobs', jobs)

@@ -50,7 +50,7 @@ static const char usage[] =
 	"  --avoid-defects    with --disasters: the administrator takes the ways around the known defects\n"
 	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling or crowded;\n"
 	"                     with files, the requests for small files and for a listing\n"
-	"  --story NAME       a fixed course of disasters: siblings, revival, stray, dropped or mirror\n"
+	"  --story NAME       a fixed course of disasters: siblings, revival, stray or dropped\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -278,8 +278,7 @@ count_parse(struct sim_opts *opts, const char *name)
 static const char *const story_names[] = {[SIM_SCENARIO_SIBLINGS] = "siblings",
 					  [SIM_SCENARIO_REVIVAL] = "revival",
 					  [SIM_SCENARIO_STRAY] = "stray",
-					  [SIM_SCENARIO_DROPPED] = "dropped",
-					  [SIM_SCENARIO_MIRROR] = "mirror"};
+					  [SIM_SCENARIO_DROPPED] = "dropped"};
 
 static int
 story_parse(struct sim_opts *opts, const char *name)
@@ -287,7 +286,7 @@ story_parse(struct sim_opts *opts, const char *name)
 	for (opts->scenario = SIM_SCENARIO_SIBLINGS; opts->scenario < ARRAY_NR(story_names); opts->scenario++)
 		if (strcmp(name, story_names[opts->scenario]) == 0)
 			return 0;
-	fprintf(stderr, "daos_sim: --story takes siblings, revival, stray, dropped or mirror, not '%s'\n", name);
+	fprintf(stderr, "daos_sim: --story takes siblings, revival, stray or dropped, not '%s'\n", name);
 	return -1;
 }
 

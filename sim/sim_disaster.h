@@ -143,8 +143,6 @@ void values_give_up_past(const struct value *value);
 int values_accept_loss(daos_handle_t poh, void *arg);
 /** Returns whether the write of this older version has failed, so that it may take effect after the current one. */
 bool values_may_come_late(const struct value *value, uint32_t version);
-/** Returns whether a current version is of a transaction whose other value the last probe could not read. */
-bool values_outcome_is_away(const struct value *value);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
 /** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */
@@ -184,6 +182,8 @@ bool census_has(const struct value *value, uint32_t engines);
 bool census_has_anywhere(const struct value *value, uint32_t engines);
 /** census_has() for their newest version. That may be a write whose call has failed, and whose other cells are lost. */
 bool census_has_newest(const struct value *value, uint32_t engines);
+/** Returns whether a running target has a write of the value that is only prepared. */
+bool census_is_prepared(const struct value *value);
 /** Returns whether running members on different hosts hold all replicas and cells of the current version. */
 bool census_is_redundant(const struct value *value);
 /** Prints where the value is, for the analysis of a failure. */

@@ -280,11 +280,7 @@ engine_main(void *arg)
 		bio_dev_set_time_limit(eng->devs[i].dev, ENGINE_IO_TIMEOUT_S); /* as under daos_server */
 	dss_rank_set(eng, se->rank);
 	sim_seal_garble(eng);
-	ds_mgmt_set_resolver(eng,
-			     sim.opts.scenario == SIM_SCENARIO_DISASTERS || sim.opts.scenario == SIM_SCENARIO_MIRROR
-				     ? sim_arbiter_resolver()
-				     : &sim_resolver,
-			     NULL);
+	ds_mgmt_set_resolver(eng, sim.opts.scenario == SIM_SCENARIO_DISASTERS ? sim_arbiter_resolver() : &sim_resolver, NULL);
 	SIM_CHECK(engine_uri(eng, 0, se->uri, sizeof(se->uri)) == 0, "%s has no address", se->name);
 	se->eng = eng;
 	se->life = crt_life(dss_crt(eng));

@@ -66,11 +66,25 @@ is_within_tolerance(void)
 	return hosts_count(hosts.destroyed | hosts.missed | absent | hosts.partial) <= hosts.tolerance;
 }
 
+/** Returns whether the value is a prepared part of a transaction, whose outcome only hosts that are away or behind may know. */
+static bool
+is_in_doubt(const struct value *value)
+{
+	for (uint32_t version = value->doubts_from; version <= value->issued && census_is_prepared(value); version++) {
+		const struct value *partner = &values[value->partners[version].value];
+
+		if (value->partners[version].version != 0 && partner->probe_rc != 0 &&
+		    !census_has(partner, hosts_running() & ~hosts.missed))
+			return true;
+	}
+	return false;
+}
+
 /** Returns whether running hosts have the value and the outcome of its transaction, and nothing was written without them. */
 static bool
 must_be_readable(const struct value *value)
 {
-	return is_within_tolerance() || (census_has(value, hosts_running() & ~hosts.missed) && !values_outcome_is_away(value));
+	return is_within_tolerance() || (census_has(value, hosts_running() & ~hosts.missed) && !is_in_doubt(value));
 }
 
 /** Returns the best verdict that is true, and the value that causes it. A host that is absent might still have any value. */
@@ -233,7 +247,7 @@ check_settled(void)
 static const char *
 check_working_disks_serve(void)
 {
-	FOR_EACH_ENGINE(se, hosts.partial & hosts_running()) {
+	FOR_EACH_ENGINE(se, hosts.partial & hosts_running() & ~hosts.drained) {
 		for (uint32_t t = 0; t < sim.opts.tgt_nr; t++) {
 			const struct pool_target *tgt =
 				sim_newest_map() == NULL ? NULL : pool_map_find(sim_newest_map(), se->rank, t);
@@ -403,7 +417,7 @@ static bool
 transaction_may_block_rebuild(void)
 {
 	for (const struct value *value = values; value < values + VALUE_NR; value++)
-		if (value->probe_rc != 0 && values_outcome_is_away(value))
+		if (is_in_doubt(value))
 			return true;
 	return false;
 }

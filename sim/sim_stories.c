@@ -4,7 +4,6 @@
 
 #include <daos_errno.h>
 #include "placement/placement.h"
-#include "pool/pool_internal.h"
 
 #define HOST_NR       7u
 #define DATA_BYTES    (16ull << 20)
@@ -33,7 +32,7 @@ stories_opts_set(struct sim_opts *opts)
 	opts->client_nr = DISASTER_CLIENT_NR;
 	opts->redun_fac = 1;
 	opts->tgt_nr = 2;
-	opts->engine_nr = opts->host_nr = opts->scenario == SIM_SCENARIO_MIRROR ? 2 : HOST_NR;
+	opts->engine_nr = opts->host_nr = HOST_NR;
 }
 
 /* ---- an old image of which only one target has a witness ---- */
@@ -223,73 +222,9 @@ revival_tell(bool lacks_writes)
 	values_stop();
 }
 
-/* ---- the mirror of the service takes over while one of its own targets is excluded ---- */
-
-MAY_YIELD static int
-target_change_ult(void *change)
-{
-	d_rank_t                  self = crt_rank_self(dss_crt(dss_engine())), both[] = {0, 1};
-	d_rank_list_t             ranks = {.rl_ranks = &self, .rl_nr = 1}, svc = {.rl_ranks = both, .rl_nr = ARRAY_NR(both)};
-	struct pool_map_change_in in = {.change = *(uint32_t *)change, .ranks = &ranks, .tgts = {.nr = 1, .v = &(uint32_t){1}}};
-	crt_rpc_t                *rpc;
-	int                       rc;
-
-	uuid_copy(in.pool.b, sim.pools[0].uuid);
-	rc = ds_pool_svc_call(&svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), SETTLE_NS_MAX / SIM_SEC, &rpc);
-	if (rc == 0)
-		crt_req_decref(rpc);
-	return rc;
-}
-
-static int
-target_change_job(struct engine *eng, void *change)
-{
-	return dss_ult_execute(eng, DSS_TAG_SYS, target_change_ult, change);
-}
-
-static void
-target_change(uint32_t engine, uint32_t change)
-{
-	int rc = sim_engine_do(&sim.engines[__builtin_ctz(engine)], target_change_job, &change);
-
-	SIM_CHECK(rc == 0, "the map cannot be changed: " DF_RC, DP_RC(rc));
-}
-
-static bool
-has_mirror(void)
-{
-	return sim_arbiter_mirror() != 0;
-}
-
-static void
-mirror_tell(void)
-{
-	uint32_t mirror;
-
-	hosts_set_up(5, DATA_BYTES);
-	values_start();
-	hosts_await(has_mirror, SETTLE_NS_MAX, "the service has a mirror");
-	hosts_sleep(QUIET_NS);
-	mirror = sim_arbiter_mirror();
-	hosts.troubled = true;
-	target_change(mirror, POOL_MAP_REBUILD_STOP);
-	target_change(mirror, POOL_MAP_EXCLUDE);
-	hosts_sleep(QUIET_NS);
-	hosts.dead = hosts_living() & ~mirror;
-	events_lose(hosts.dead, DISASTER_NEVER);
-	hosts_sleep(60 * SIM_SEC);
-	target_change(mirror, POOL_MAP_REINTEGRATE);
-	judge_health(); /* Nothing was written without that target, so nothing waits for the dead host. */
-	values_stop();
-}
-
 void
 stories_direct(struct sim_result *result)
 {
-	if (sim.opts.scenario == SIM_SCENARIO_MIRROR) {
-		mirror_tell();
-		return;
-	}
 	hosts_set_up(sim.opts.scenario == SIM_SCENARIO_DROPPED ? 300 : 5, DATA_BYTES);
 	SIM_CHECK(hosts_service_engines() == SERVICE, "the story would take a replica from the service");
 	if (sim.opts.scenario == SIM_SCENARIO_SIBLINGS)

@@ -113,16 +113,6 @@ values_may_come_late(const struct value *value, uint32_t version)
 	return version < value->floor && version >= value->doubts_from && (value->flags[version] & VERSION_DOUBTFUL) != 0;
 }
 
-bool
-values_outcome_is_away(const struct value *value)
-{
-	for (uint32_t version = value->doubts_from; version <= value->issued; version++)
-		if (window_has(value, window_now(value), version) && value->partners[version].version != 0 &&
-		    values[value->partners[version].value].probe_rc != 0)
-			return true;
-	return false;
-}
-
 void
 values_forget_doubts(void)
 {

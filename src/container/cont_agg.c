@@ -588,7 +588,9 @@ ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
 MAY_YIELD static void
 pass_await(struct cont_tgt *tgt, uint64_t since)
 {
-	while (!tgt->stopping && tgt->reclaim.covered < since && tgt->pool->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
+	struct ds_pool *pool = tgt->pool->spc_pool;
+
+	while (!tgt->stopping && !ds_pool_is_stopping(pool) && tgt->reclaim.covered < since && pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
 		move_await(tgt, since);
 }
 
@@ -611,7 +613,7 @@ ds_cont_reclaim_all(struct ds_pool_child *child)
 		return;
 	since = now_less(tgt, 0);
 	pass_await(tgt, since);
-	if (has_less_free(tgt, FULL_FREE_PCT) && history_trim(tgt, &since) == 0)
+	if (tgt->reclaim.covered >= since && has_less_free(tgt, FULL_FREE_PCT) && history_trim(tgt, &since) == 0)
 		pass_await(tgt, since);
 }
 

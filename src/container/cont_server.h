@@ -102,5 +102,5 @@ MAY_YIELD int ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since) 
 void ds_cont_copied(struct ds_pool_child *child);
 /** Returns when the target has reclaimed all that was deleted before. A full target also gives up some of its history. */
 MAY_YIELD void ds_cont_reclaim_all(struct ds_pool_child *child);
-/** The same only on a target that is more than half full, which gives up no history. Others keep what a returning rank needs. */
+/** The same without giving up history. A target that is at most half full keeps its versions, which shorten a resync. */
 MAY_YIELD void ds_cont_reclaim_if_crowded(struct ds_pool_child *child);

@@ -222,15 +222,17 @@ dtx_part_outcome(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_re
 	return 0;
 }
 
-/** Errors: AGAIN the decider's group waits for absent members | DATA_LOSS it is lost, until an administrator accepts that */
+/** Errors: AGAIN the decider's group waits for absent members or cells | DATA_LOSS it is lost, until an administrator accepts that */
 static int
 decider_check(struct dtx_tgt *tgt, const struct dtx_note *note)
 {
 	struct dtx_group group;
 
-	if (dtx_group_find(tgt->child, note->oid.id_pub, note->oid.id_shard, &group) != 0 || group.leader.rank != CRT_NO_RANK)
+	if (dtx_group_find(tgt->child, note->oid.id_pub, note->oid.id_shard, &group) != 0)
 		return 0;
-	return group.waits ? -DER_AGAIN : -DER_DATA_LOSS;
+	if (group.waits)
+		return -DER_AGAIN;
+	return group.leader.rank == CRT_NO_RANK ? -DER_DATA_LOSS : 0;
 }
 
 int
@@ -254,13 +256,15 @@ dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note)
 	int                value;
 
 	D_ASSERT(lead->promised && lead->att.epoch != 0); /* invariant 1 */
-	while (lead->outcome == DTX_REF_PREPARED && !lead->tgt->stopping && decider_check(lead->tgt, note) == 0) {
+	while (lead->outcome == DTX_REF_PREPARED && !lead->tgt->stopping) {
 		if (ult_eventual_timedwait(&lead->decided, ASK_NS, &value) == 0)
 			continue;
 		dss_wait_has_reason();
 		state = decider_ask(lead->tgt, note, lead->att.cont, lead->att.epoch);
 		if (lead->outcome == DTX_REF_PREPARED) /* the decider may have told it meanwhile */
 			lead->outcome = state;
+		if (decider_check(lead->tgt, note) != 0)
+			break;
 	}
 	dtx_part_finish(lead);
 }

@@ -113,7 +113,7 @@ old_mirror_report(struct ds_pool *pool, uint64_t last_index, d_rank_t voter)
 	entry->old_mirror_index = last_index;
 	dss_ras(pool->sp_engine, &event,
 		"the mirror of the pool service does not take over, because it has gone back in time and lacks changes. "
-		"Start rank %u. If that does not help, run `dmg pool recover-service`",
+		"Start rank %u. If that does not help, run `dmg pool recover-service --force`",
 		voter);
 }
 

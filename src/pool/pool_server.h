@@ -34,7 +34,8 @@ struct ds_pool {
 		sp_layout_nr;              /**< Objects that its targets have listed for rebuilds, and layouts computed. */
 	_Atomic bool     sp_degraded;      /**< Some group may lack a member. */
 	_Atomic uint32_t sp_copy_nr;       /**< How often sp_filling has become true. */
-	_Atomic uint32_t sp_round_nr;      /**< The maps of the present copy so far. Each one makes the copy begin again. */
+	_Atomic uint32_t sp_crowded_nr;    /**< So many rounds of the present copy have ended because writers lacked space, */
+	_Atomic uint32_t sp_crowded_at;    /**< and the last one had this version of the map. */
 	_Atomic uint32_t sp_wrote;         /**< The service knows that this engine wrote under this version: ds_pool_witness(). */
 	_Atomic uint64_t sp_opened_epoch;  /**< The highest epoch that a shard had stored when it was opened. */
 	_Atomic uint32_t sp_salvaged;      /**< Under this version of the map, reverted groups have got all old copies. */

@@ -399,12 +399,6 @@ change_record(const struct pool_svc *svc, struct pool_map *map, struct pool_chan
 }
 
 int
-pool_svc_map_continue(const struct pool_svc *svc, struct pool_map *map)
-{
-	return change_record(svc, map, (struct pool_change){0});
-}
-
-int
 pool_svc_map_trace(const struct pool_svc *svc, struct pool_map *map)
 {
 	return change_record(svc, map, (struct pool_change){.begins = true});

@@ -60,7 +60,5 @@ struct pool_commit {
  * Errors: AGAIN the map or the record has changed meanwhile | UNINIT the resync that would be complete has missed a write
  */
 MAY_YIELD int pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct pool_map *map) MUST_CHECK;
-/** Gives the next map the history of svc->ps_map, if that has one. Errors: those of pool_map_record() */
-int pool_svc_map_continue(const struct pool_svc *svc, struct pool_map *map) MUST_CHECK;
 /** Gives a possible next map a history, even if the pool would keep none, so that it tells which groups are lost. */
 int pool_svc_map_trace(const struct pool_svc *svc, struct pool_map *map) MUST_CHECK;

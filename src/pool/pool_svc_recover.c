@@ -236,12 +236,9 @@ keep_newest_map(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 	return 0;
 }
 
-/**
- * Takes the newest map that the service or any engine has, and gives it a version that no earlier leader has used.
- * *@has_reports says that the rebuild record is complete. It is cleared if an engine's newer map disproves that.
- */
+/** Takes the newest map that the service or any engine has, and gives it a version that no earlier leader has used. */
 MAY_YIELD static int
-recovered_map(struct pool_svc *svc, bool *has_reports, struct pool_map **ret_map)
+recovered_map(struct pool_svc *svc, struct pool_map **ret_map)
 {
 	struct pool_svc_state_in in = {.wants_map = true};
 	struct pool_map         *newest;
@@ -255,13 +252,8 @@ recovered_map(struct pool_svc *svc, bool *has_reports, struct pool_map **ret_map
 	rc = state_multicast(ranks, &in, keep_newest_map, &newest);
 	if (rc == 0)
 		rc = pool_map_skip_versions(newest, MAP_VERSION_JUMP, ret_map);
-	*has_reports = *has_reports && newest == svc->ps_map;
-	if (rc == 0) {
-		rc = *has_reports ? pool_svc_map_continue(svc, *ret_map)
-				  : pool_map_record(*ret_map, newest, &(struct pool_change){.data_nr = svc->ps_data_nr});
-		if (rc != 0)
-			pool_map_decref(*ret_map);
-	}
+	if (rc == 0 && (rc = pool_map_record(*ret_map, newest, &(struct pool_change){.data_nr = svc->ps_data_nr})) != 0)
+		pool_map_decref(*ret_map);
 	pool_map_decref(newest);
 	d_rank_list_free(ranks);
 	return rc;
@@ -315,7 +307,7 @@ recover_snaps(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 }
 
 MAY_YIELD static int
-store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch, bool has_reports)
+store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
 	struct rdb_path                path = pool_path(POOL_KVS_POOL);
@@ -333,7 +325,7 @@ store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch,
 		rc = rdb_tx_update(tx, &path, &key, &value);
 	if (rc == 0)
 		rc = pool_map_put(tx, map);
-	if (rc == 0 && !has_reports)
+	if (rc == 0)
 		rc = pool_record_recover(svc, tx, map);
 	if (rc == 0 && ops != NULL)
 		rc = ops->recover(tx);
@@ -345,7 +337,6 @@ pool_svc_finish_recovery(struct pool_svc *svc)
 {
 	uint32_t         epoch = RAFT_EPOCH(svc->ps_rsvc.rs_term), finished;
 	struct pool_map *map;
-	bool             has_reports;
 	int              rc;
 
 	if (epoch == 0)
@@ -353,11 +344,10 @@ pool_svc_finish_recovery(struct pool_svc *svc)
 	rc = stored_epoch(svc, &finished);
 	if (rc != 0 || finished >= epoch)
 		return rc;
-	has_reports = was_mirror(svc, epoch); /* A leader has confirmed no report that its mirror lacks. */
-	rc = recovered_map(svc, &has_reports, &map);
+	rc = recovered_map(svc, &map);
 	if (rc != 0)
 		return rc;
-	rc = recover_snaps(svc, map, epoch) ?: store_recovery(svc, map, epoch, has_reports);
+	rc = recover_snaps(svc, map, epoch) ?: store_recovery(svc, map, epoch);
 	if (rc != 0) {
 		pool_map_decref(map);
 		return rc;

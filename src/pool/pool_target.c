@@ -484,7 +484,8 @@ note_status(struct ds_pool *pool, const struct pool_map *map)
 	}
 	pool->sp_moving = pool_map_moves(map);
 	pool->sp_copy_nr += !pool->sp_filling && pool_map_is_copying(map);
-	pool->sp_round_nr = pool_map_is_copying(map) ? pool->sp_round_nr + 1 : 0;
+	if (!pool_map_is_copying(map))
+		pool->sp_crowded_nr = 0;
 	pool->sp_filling = pool->sp_moving || pool_map_count(map, PO_COMP_ST_UP) > 0;
 	pool->sp_shared = pool_map_rank_nr(map) > 1;
 	pool->sp_degraded = pool_map_has_history(map) || pool_map_count(map, PO_ST_FAILED | PO_COMP_ST_UP) > 0;

@@ -229,6 +229,10 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	}
 	if (in->what == POOL_HEAL_RECLAIM)
 		pool->sp_round_ended = version; /* This also ends a running copy. */
+	if (in->what == POOL_HEAL_RECLAIM && in->epoch == POOL_HEAL_IF_CROWDED && pool->sp_crowded_at != version) {
+		pool->sp_crowded_at = version;
+		pool->sp_crowded_nr++;
+	}
 	if (in->what == POOL_HEAL_FILL)
 		pool->sp_salvaged = version;
 	if ((in->what == POOL_HEAL_FILL || in->what >= POOL_HEAL_SALVAGE) && ds_pool_round_has_ended(pool))

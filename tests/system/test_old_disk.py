@@ -185,9 +185,9 @@ def test_an_old_image_of_the_mirror_does_not_take_over():
         c.dmg('system', 'start', check=True)
         c.await_survival(hosts=1)
         c.daos('cont', 'create', 'tank', 'home', check=True)
-        before = service()['map_index']
+        before = service()['mirror_index']
         c.daos('pool', 'set-attr', 'tank', 'name:a later change', check=True)
-        wait_until('the system database hears of it', lambda: service()['map_index'] > before)
+        wait_until('the system database hears of it', lambda: service()['mirror_index'] > before)
         c.power_off(0)
         c.power_off(1)
         go_back()

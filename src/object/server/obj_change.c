@@ -171,6 +171,8 @@ obj_call_await(struct obj_call *call, int rc)
 		return rc;
 	vos_dtx_blocker(obj_call_vos(call), &id);
 	rc = dtx_await(call->hdl, &id);
+	if (rc == -DER_DATA_LOSS && call->copies) /* The key is only in doubt, and the copy would mark it as lost. */
+		return -DER_AGAIN;
 	return rc == 0 ? OBJ_CALL_REPEAT : rc;
 }
 

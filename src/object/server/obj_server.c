@@ -53,7 +53,7 @@
 #define OBJ_GAIN_BYTES     (4u << 20) /**< Enough for the largest append. A trickle of garbage must not end the wait. */
 #define OBJ_RECLAIM_NS_MAX NSEC_PER_SEC
 
-#define PACED_ROUND_NR 3u /**< see obj_pace_rebuild() */
+#define PACED_ROUND_NR 2u /**< see obj_pace_rebuild() */
 
 static_assert(OBJ_TAG_OF_TGT(0) == DSS_TAG_TGT0, "clients know where targets listen");
 
@@ -124,13 +124,13 @@ obj_pace_own(void)
 
 /**
  * A round of copying holds back the reclaiming of space, so writers that lack space end it. Each new round lasts twice as long, and
- * those writers wait or fail meanwhile. After PACED_ROUND_NR rounds, a quick end of the copy helps them more than the throttle does.
+ * those writers wait or fail meanwhile. After PACED_ROUND_NR such rounds, a quick end of the copy helps them more than the throttle does.
  */
 MAY_YIELD uint64_t
 obj_pace_rebuild(const uuid_t pool)
 {
 	struct ds_pool_child *child = ds_pool_child_lookup(pool);
-	bool                  is_urgent = child != NULL && child->spc_pool->sp_round_nr > PACED_ROUND_NR;
+	bool                  is_urgent = child != NULL && child->spc_pool->sp_crowded_nr >= PACED_ROUND_NR;
 
 	if (child != NULL)
 		ds_pool_child_put(child);

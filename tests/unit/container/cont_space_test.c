@@ -92,6 +92,12 @@ child_whole_through(const struct ds_pool_child *c)
 	return whole_through;
 }
 
+bool
+ds_pool_is_stopping(const struct ds_pool *pool)
+{
+	return false;
+}
+
 const struct ds_pool_dtx_ops *
 ds_pool_dtx_ops(struct engine *e)
 {

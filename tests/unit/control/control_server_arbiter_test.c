@@ -76,14 +76,16 @@ static void
 test_an_older_image_of_the_mirror_does_not_take_over(void **state)
 {
 	struct mgmt_svc_claim later = report, old = take_over, current = take_over;
-	struct ms_pool       *pool = &(struct ms_pool){0};
+	struct ms_pool       *pool = &(struct ms_pool){0}, other;
 
 	later.commit = current.commit = CONF + 5;
 	old.commit = CONF + 4;
 	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, report), 0);
 	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, later), 0);
 	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, old), -DER_DATA_LOSS);
+	other = *pool;
 	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, current), 0);
+	assert_int_equal(decide_with(&other, MS_MEMBER_EXCLUDED, take_over), 0); /* without an index, as in release d558e95 */
 }
 
 static void

@@ -79,8 +79,9 @@ record_report(struct ms_service *service, const struct mgmt_svc_claim *claim)
 	if (claim->mirror != MGMT_NO_MIRROR) {
 		service->leader = claim->rank;
 		service->mirror = (struct ms_optional_rank){true, claim->mirror};
+		service->mirror_index = claim->commit;
 	}
-	if (claim->map_version > service->map_version || claim->mirror != MGMT_NO_MIRROR) {
+	if (claim->map_version > service->map_version) {
 		service->map_version = claim->map_version;
 		service->map_index = claim->commit;
 	}
@@ -126,7 +127,8 @@ decide_for_mirror(struct ms_pool *pool, const struct ms_db *db, const struct mgm
 		return -DER_STALE;
 	if (claim->epoch > arbiter_epoch(pool) || arbiter_mirror(pool) != claim->rank || !leader_is_gone(pool, db, claim))
 		return -DER_NO_PERM;
-	if (claim->commit < pool->service.map_index) /* The mirror has stored every commit, so this is an older image of it. */
+	/* A mirror has stored every commit, unless it runs on an older image. One of release d558e95 sends no index. */
+	if (claim->commit != 0 && claim->commit < pool->service.mirror_index)
 		return -DER_DATA_LOSS;
 	if (pool->service.serial != serial_of(claim))
 		return -DER_NO_PERM;
@@ -191,5 +193,5 @@ arbiter_choose(const struct ms_pool *pool, const struct arbiter_replica *replica
 	*ret_epoch = epoch + 1;
 	if (RAFT_EPOCH(newest->last_term) < epoch)
 		return is_pending_for(pool, newest->rank) ? ARBITER_RECOVER : ARBITER_OUTDATED;
-	return newest->last_index < pool->service.map_index ? ARBITER_OUTDATED : ARBITER_RECOVER;
+	return newest->last_index < MAX_OF(pool->service.map_index, pool->service.mirror_index) ? ARBITER_OUTDATED : ARBITER_RECOVER;
 }

@@ -119,6 +119,7 @@ static const struct field service_fields[] = {
 	{"pending", AT(ms_service, pending), &boolean, UNLESS_ZERO},
 	{"map_version", AT(ms_service, map_version), &u32},
 	{"map_index", AT(ms_service, map_index), &u64},
+	{"mirror_index", AT(ms_service, mirror_index), &u64, UNLESS_ZERO},
 	{0},
 };
 static const struct field pool_fields[] = {

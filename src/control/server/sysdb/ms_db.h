@@ -74,7 +74,8 @@ struct ms_service {
 	bool                    settled;     /**< the service has made all its copies */
 	bool                    pending;     /**< from the grant of an epoch until its leader reports */
 	uint32_t                map_version; /**< the pool map of a replica whose log reaches map_index */
-	uint64_t                map_index;   /**< with a mirror, it follows each commit within a second */
+	uint64_t                map_index;
+	uint64_t                mirror_index; /**< the last commit that a leader with a mirror has reported */
 };
 
 enum ms_pool_state { MS_POOL_READY, MS_POOL_CREATING };

@@ -290,7 +290,7 @@ on_saved(void *arg, const struct ms_db *now)
 {
 	struct server_db_copier *copier = arg;
 
-	if (server_db_differs_in_events_only(copier->doc, now->stored))
+	if (server_db_differs_in_news_only(copier->doc, now->stored))
 		return;
 	json_decref(copier->doc);
 	copier->doc = json_incref(now->stored);

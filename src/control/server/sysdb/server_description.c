@@ -49,17 +49,26 @@ server_description_complete(json_t *copy, const json_t *own)
 	return doc;
 }
 
-bool
-server_db_differs_in_events_only(json_t *a, json_t *b)
+static json_t *
+without_news(json_t *doc)
 {
-	json_t *of_a = json_copy(a), *of_b = json_copy(b);
-	bool    equal;
+	json_t *kept = json_copy(doc), *pools = json_deep_copy(json_object_get(doc, "pools")), *pool;
+	size_t  i;
 
-	json_object_del(of_a, "serial");
-	json_object_del(of_b, "serial");
-	json_object_del(of_a, "events");
-	json_object_del(of_b, "events");
-	equal = json_equal(of_a, of_b);
+	json_object_del(kept, "serial");
+	json_object_del(kept, "events");
+	json_array_foreach(pools, i, pool)
+		json_object_del(json_object_get(pool, "service"), "mirror_index");
+	json_object_set_new(kept, "pools", pools);
+	return kept;
+}
+
+bool
+server_db_differs_in_news_only(json_t *a, json_t *b)
+{
+	json_t *of_a = without_news(a), *of_b = without_news(b);
+	bool    equal = json_equal(of_a, of_b);
+
 	json_decref(of_a);
 	json_decref(of_b);
 	return equal;
@@ -152,7 +161,7 @@ update_run(void *arg)
 	json_t        *old = server_description_read(u->path, u->disk), *db = json_object_get(u->description, "db");
 
 	if (!json_equal(json_object_get(old, "engine"), json_object_get(u->description, "engine")) ||
-	    !server_db_differs_in_events_only(json_object_get(old, "db"), db))
+	    !server_db_differs_in_news_only(json_object_get(old, "db"), db))
 		u->err = write_description(u->path, u->disk, u->description);
 	json_decref(old);
 	if (u->err == EFBIG) {

@@ -4,8 +4,8 @@
 
 #include "control/server/server.h"
 
-/** Either database may be NULL. */
-bool server_db_differs_in_events_only(json_t *a, json_t *b);
+/** Events and the commits of mirrors change too often to be copied to all hosts and disks. Either database may be NULL. */
+bool server_db_differs_in_news_only(json_t *a, json_t *b);
 /**
  * Updates the disks of this host's running engines. A NULL @doc stands for the host's own replica or copy. Without the lock.
  * False: a disk in service has not acknowledged it. A disk or an engine that hangs costs a few seconds.
