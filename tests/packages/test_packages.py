@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The packages of `make deb` in a bare Debian 12, which debootstrap makes in build/bare: they install, and the command of the systemd
-unit gives a system that is used. So does `make install` in a clone, and the tarball of `meson dist` builds. Needs root and Debian's archive.
+unit gives a system that is used. They upgrade those of the last release. `make install` in a clone gives a system too, and the tarball
+of `meson dist` builds. Needs root and Debian's archive.
 
 `make soak` runs it. MIRROR names another archive; `test_packages.py NAME` runs one test, with the packages that are there."""
 import os, pathlib, re, shutil, subprocess, sys, time
@@ -92,6 +93,46 @@ wait $pid || rc=$?
 echo "tank $pools ended with $rc"
 '''
 
+# docs/operate/upgrade.md on one host. The earlier daemons go on running after their files have been replaced.
+UPGRADE = '''
+set -E
+trap 'echo "FAILED: $BASH_COMMAND"; tail -n 30 /var/log/daos_*.console' ERR
+check() {
+	diff -r --no-dereference /root/files /mnt/home/files
+	echo "$1" | dd of=/mnt/home/log oflag=append conv=notrunc,fsync status=none
+}
+end() { pid=$(pidof -s "$1"); kill "$pid"; tail --pid="$pid" -f /dev/null; }
+cp -r /usr/share/doc /root/files
+daos_quickstart /mnt/home
+cp -r /root/files /mnt/home/
+daos container create-snap tank home --snap before
+daos container create tank python --type PYTHON
+python3 -c 'import pydaos; pydaos.DCont("tank", "python").dict("d", {"a": b"1"})'
+check earlier
+
+apt-get install -y --no-install-recommends /root/new/*.deb
+check installed
+dmg system query
+daos container query tank home
+dmg system stop
+dmg system start
+check engine
+
+end daos_server
+end daos_agent
+daos_quickstart /mnt/home
+check server
+fusermount3 -u /mnt/home
+daos_quickstart /mnt/home
+check mount
+
+daos container list-snaps tank home | grep before
+python3 -c 'import pydaos; assert pydaos.DCont("tank", "python").get("d")["a"] == b"1"'
+dmg server-version
+echo log: $(cat /mnt/home/log)
+fusermount3 -u /mnt/home
+'''
+
 
 def make_bare() -> None:
     """A fresh copy for each test: what one installs would hide what the next one lacks."""
@@ -113,13 +154,32 @@ def check_quickstart() -> None:
     print(f'daos_quickstart took {seconds[0]} s')
 
 
+def copy_packages(source: pathlib.Path, folder: pathlib.Path) -> None:
+    packages = [p for p in source.glob('*.deb') if 'dbgsym' not in p.name]
+    assert len(packages) == (top / 'debian/control').read_text().count('\nPackage: '), packages
+    folder.mkdir(exist_ok=True)
+    for package in packages:
+        shutil.copy(package, folder)
+
+
+def packages_of_the_last_release() -> pathlib.Path:
+    """That release was made for Debian's own compiler."""
+    release = (top / 'tests/formats/release').read_text().split()[0]
+    folder = build / 'earlier' / release / 'deb'
+    if not any(folder.glob('*.changes')):
+        shutil.rmtree(folder, ignore_errors=True)
+        (folder / 'daos').mkdir(parents=True)
+        run('git', '-C', top, 'archive', '--output', folder / 'daos.tar', release)
+        run('tar', '-xf', folder / 'daos.tar', '-C', folder / 'daos')
+        run('dpkg-buildpackage', '--build=binary', '--unsigned-source', '--unsigned-changes', cwd=folder / 'daos',
+            env={**os.environ, 'CC': '/usr/bin/gcc', 'DEB_CFLAGS_STRIP': '-g', 'DEB_BUILD_OPTIONS': 'noautodbgsym'})
+    return folder
+
+
 @test
 def a_bare_debian_becomes_a_system():
     make_bare()
-    packages = sorted(p for p in (build / 'deb').glob('*.deb') if 'dbgsym' not in p.name)
-    assert len(packages) == (top / 'debian/control').read_text().count('\nPackage: '), packages
-    for package in packages:
-        shutil.copy(package, bare / 'root')
+    copy_packages(build / 'deb', bare / 'root')
     in_bare('apt-get update; apt-get install -y --no-install-recommends /root/*.deb gcc libc6-dev pkg-config; rm /root/*.deb', network=True)
     script = USE
     for word, unit in (('SERVER', 'daos_server'), ('AGENT', 'daos_agent')):
@@ -133,6 +193,18 @@ def a_bare_debian_becomes_a_system():
     shutil.copy(top / 'utils/container/daos-container', bare / 'usr/bin')
     assert in_bare(CONTAINER).endswith('tank 1 ended with 0\n')
     in_bare('apt-get purge -y daos-client daos-server daos-s3 daos-dev python3-pydaos')
+
+
+@test
+def the_packages_upgrade_the_last_release() -> None:
+    make_bare()
+    copy_packages(packages_of_the_last_release(), bare / 'root/old')
+    copy_packages(build / 'deb', bare / 'root/new')
+    in_bare('apt-get update; apt-get install -y --no-install-recommends /root/old/*.deb; '
+            'apt-get install -y --no-install-recommends --download-only /root/new/*.deb', network=True)
+    out = in_bare(UPGRADE)
+    version = re.search(r'\((.*?)\)', (top / 'debian/changelog').read_text())[1]
+    assert out.endswith(f'{version}\nlog: earlier installed engine server mount\n'), out[-2000:]
 
 
 @test
