@@ -60,8 +60,8 @@ struct sim_opts {
 	bool        progressive; /**< file systems are upgraded to the progressive layout */
 	bool        splits;      /**< the mounts of the shared file system split directories at random */
 	bool        copied;      /**< objects have more shards than the pool has targets, as after a copy from a wider pool */
-	bool        transactions; /**< in a disaster, half of the writes change two objects at once */
-	bool        drains; /**< a host is drained among the events of a disaster */
+	bool        transactions;   /**< in a disaster, half of the writes change two objects at once */
+	bool        drains;         /**< a host is drained among the events of a disaster */
 	bool        avoids_defects; /**< the administrator of a disaster takes the ways around the known defects */
 	bool        seal;       /**< containers have checksums, and engines flip bits of what they send and receive */
 	bool        verbose, json;

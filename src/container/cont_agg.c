@@ -590,7 +590,8 @@ pass_await(struct cont_tgt *tgt, uint64_t since)
 {
 	struct ds_pool *pool = tgt->pool->spc_pool;
 
-	while (!tgt->stopping && !ds_pool_is_stopping(pool) && tgt->reclaim.covered < since && pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
+	while (!tgt->stopping && !ds_pool_is_stopping(pool) && tgt->reclaim.covered < since &&
+	       pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
 		move_await(tgt, since);
 }
 

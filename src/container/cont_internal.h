@@ -382,7 +382,7 @@ struct cont_reclaim {
 	bool             all_touched; /**< Each container that may have something to reclaim is dirty. */
 	bool             wants_all;   /**< ds_cont_review() was called, and the service has not yet answered for each container. */
 	uint64_t         review_from_ns; /**< An unanswered review pauses until then, because each question costs seconds. */
-	bool             met_discard; /**< The last pass left out a container, because a rebuild was discarding in it. */
+	bool             met_discard;    /**< The last pass left out a container, because a rebuild was discarding in it. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */

@@ -74,8 +74,8 @@ struct pool_entry {
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
 	uint64_t             old_mirror_index; /**< the end of the mirror's log when an event last called it old */
-	bool                 tending;         /**< a ULT of pool_tgt_missing.c runs */
-	struct pool_shard   *shards;          /**< [dss_tgt_nr()] */
+	bool                 tending;          /**< a ULT of pool_tgt_missing.c runs */
+	struct pool_shard   *shards;           /**< [dss_tgt_nr()] */
 	_Atomic bool         is_missing[]; /**< [dss_tgt_nr()] the disks here lack the shard or a part of it, or it did not open */
 };
 /** ds_pool_child and what others need not see. */

@@ -76,7 +76,7 @@ struct pool_svc {
 	uint64_t           ps_heal_term;     /**< a ULT brings ranks back, as long as this term lasts; 0: none */
 	uint64_t           ps_care_term;     /**< a ULT looks after the replicas while this term lasts; 0: none */
 	uint32_t           ps_cared_version; /**< of the map they were compared with last */
-	uint64_t           ps_reported_commit; /**< the last one that the system database has heard of */
+	uint64_t               ps_reported_commit; /**< the last one that the system database has heard of */
 	bool               ps_care;          /**< it has to look again */
 	struct hlc_past    ps_past;          /**< tells which records of requests are old, if the clock was set, too */
 

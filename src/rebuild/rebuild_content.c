@@ -124,8 +124,9 @@ bytes_hash(const struct content *c, uint64_t *ret_digest)
 MAY_YIELD static int
 content_digest(struct rebuild_round *round, const struct rebuild_content_in *in, uint64_t *ret_digest)
 {
-	struct content c = {.pool = round->child->spc_pool,
-			    .param = {.dkey = in->dkey, .akey = in->akey, .epoch = round->epoch, .all = true}, .floor = in->floor};
+	struct content      c = {.pool = round->child->spc_pool,
+				 .param = {.dkey = in->dkey, .akey = in->akey, .epoch = round->epoch, .all = true},
+				 .floor = in->floor};
 	struct ds_cont_hdl *hdl;
 	int                 rc = ds_cont_hdl_informed(round->child->spc_pool->sp_uuid, in->cont.b, &hdl);
 

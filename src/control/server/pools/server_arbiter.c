@@ -193,5 +193,6 @@ arbiter_choose(const struct ms_pool *pool, const struct arbiter_replica *replica
 	*ret_epoch = epoch + 1;
 	if (RAFT_EPOCH(newest->last_term) < epoch)
 		return is_pending_for(pool, newest->rank) ? ARBITER_RECOVER : ARBITER_OUTDATED;
-	return newest->last_index < MAX_OF(pool->service.map_index, pool->service.mirror_index) ? ARBITER_OUTDATED : ARBITER_RECOVER;
+	return newest->last_index < MAX_OF(pool->service.map_index, pool->service.mirror_index) ? ARBITER_OUTDATED
+												: ARBITER_RECOVER;
 }
