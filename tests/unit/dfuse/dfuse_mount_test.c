@@ -252,6 +252,8 @@ space_and_ioctl(void **state)
 	assert_int_equal(statvfs(main_mount.dir, &st), 0);
 	assert_true(st.f_blocks > 0 && st.f_bavail > 0 && st.f_bavail <= st.f_blocks);
 	assert_int_equal(st.f_namemax, 255);
+	if (getenv("MESON_EXE_WRAPPER") != NULL)
+		skip(); /* qemu-user passes only the ioctls that it knows to the kernel */
 	fill(in("io"), "x");
 	fd = open(in("io"), O_RDONLY);
 	assert_int_equal(ioctl(fd, DFUSE_IOCTL_IL, &il), 0);
