@@ -219,7 +219,7 @@ rolling_count(void)
 
 /* ---- a rebuild beside busy writers, in a pool that has little free space ---- */
 
-/** A round of copying holds back the reclaiming of what the writers overwrite. ballast_write() fails the run if they find no space. */
+/** A round of copying holds back the space of what the writers overwrite. ballast_write() fails the run if they find none. */
 static void
 crowded_count(void)
 {

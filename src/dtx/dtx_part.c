@@ -222,7 +222,7 @@ dtx_part_outcome(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_re
 	return 0;
 }
 
-/** Errors: AGAIN the decider's group waits for absent members or cells | DATA_LOSS it is lost, until an administrator accepts that */
+/** Errors: AGAIN the decider's group waits for absent members or cells | DATA_LOSS it is lost, and that is not accepted yet */
 static int
 decider_check(struct dtx_tgt *tgt, const struct dtx_note *note)
 {

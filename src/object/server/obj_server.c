@@ -124,7 +124,7 @@ obj_pace_own(void)
 
 /**
  * A round of copying holds back the reclaiming of space, so writers that lack space end it. Each new round lasts twice as long, and
- * those writers wait or fail meanwhile. After PACED_ROUND_NR such rounds, a quick end of the copy helps them more than the throttle does.
+ * those writers wait or fail meanwhile. After PACED_ROUND_NR such rounds, a quick end of the copy helps them more than a throttle.
  */
 MAY_YIELD uint64_t
 obj_pace_rebuild(const uuid_t pool)
