@@ -367,7 +367,7 @@ call_try(struct lock_call *call)
 	return 0;
 }
 
-/** SQLite takes ENOLCK for a busy file, and would wait with the lost lock that is in its own way. Other owners do well to wait. */
+/** SQLite retries after ENOLCK, and keeps its lost lock meanwhile. EIO makes it unlock. Other owners can succeed by retrying. */
 static int
 call_failure(const struct lock_call *call)
 {
