@@ -24,6 +24,7 @@ def isolate():
     if os.geteuid() != 0:
         cmd += ['--user', '--map-root-user']
     os.environ['CLUSTER_ISOLATED'] = '1'
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # A background job of a shell ignores it, and so would all programs of the test.
     os.execvp('unshare', cmd + [sys.executable] + sys.orig_argv[1:])
 
 

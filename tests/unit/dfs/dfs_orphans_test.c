@@ -584,8 +584,11 @@ refuse_request(void)
 static void
 a_file_that_is_freed_during_its_lookup_cannot_be_kept(void **state)
 {
+	/* Engines cannot read sealed entries, so they refuse a listing with attributes. */
+	enum lookup last = tc_env_props() == NULL ? LOOKUP_BY_LISTING : LOOKUP_OF_ITEM;
+
 	user_start();
-	for (enum lookup how = LOOKUP_BY_PATH; how <= LOOKUP_BY_LISTING; how++) {
+	for (enum lookup how = LOOKUP_BY_PATH; how <= last; how++) {
 		file_make("f", 4);
 		user_look_up(how, NULL);
 		after_fetch = refuse_request;
