@@ -37,11 +37,13 @@ enum sim_scenario {
 	SIM_SCENARIO_RESTARTS, /**< counts the bytes of a rebuild during which engines restart */
 	SIM_SCENARIO_ROLLING,  /**< counts the bytes that a rolling restart copies */
 	SIM_SCENARIO_CROWDED,  /**< counts the rounds of a rebuild in a pool whose writers need reclaimed space */
+	SIM_SCENARIO_KEYS,     /**< counts the flushes and messages of a rebuild of small and removed keys */
 	SIM_SCENARIO_FILES,    /**< counts the requests for small files and for a listing */
 	SIM_SCENARIO_SIBLINGS, /**< the first of sim_stories.c */
 	SIM_SCENARIO_REVIVAL,
 	SIM_SCENARIO_STRAY,
 	SIM_SCENARIO_DROPPED,
+	SIM_SCENARIO_VACANT,
 };
 
 struct sim_opts {

@@ -227,6 +227,7 @@ code, out = sim('--disasters', '--transactions', '--avoid-defects', '--seed', '2
 say(code == 0, 'a key whose transaction has lost its coordinator gives an error until the loss is accepted', out[-3000:])
 for story, promise in (('siblings', 'a target without witnesses counts as old if another one of its engine is found'),
                        ('dropped', 'a returning host that drops a prepared write stays intact for an unnoticed loss'),
+                       ('vacant', 'a transaction whose coordinator is lost stalls no resync after the loss is accepted'),
                        ('revival', 'a destroyed container that an old image brings back is removed'),
                        ('stray', 'such a container does not stall a rebuild, even if nothing shows that the image is old')):
     code, out = sim('--story', story, '--seeds', '1..2', '--jobs', jobs)
@@ -235,6 +236,7 @@ for count, promise in (('scan', 'a target of 100 engines does at most twice the 
                        ('restarts', 'a rebuild with a restart every minute ends, and copies at most 1.5 times the bytes'),
                        ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica'),
                        ('crowded', 'busy writers in a crowded pool find space during a rebuild, and the rebuild ends'),
+                       ('keys', 'a rebuild takes no flush for a small key, and no request for a removed one'),
                        ('files', 'a small file takes as many requests on 100 engines as on 3, and a listing takes few')):
     code, out = sim('--count', count)
     say(code == 0, promise, out[-3000:])

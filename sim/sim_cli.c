@@ -48,9 +48,10 @@ static const char usage[] =
 	"  --transactions     with --disasters: half of the writes change two objects in one transaction\n"
 	"  --drains           with --disasters: the administrator drains a host among the events, and takes it back afterwards\n"
 	"  --avoid-defects    with --disasters: the administrator takes the ways around the known defects\n"
-	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling or crowded;\n"
+	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling, crowded or "
+	"keys;\n"
 	"                     with files, the requests for small files and for a listing\n"
-	"  --story NAME       a fixed course of disasters: siblings, revival, stray or dropped\n"
+	"  --story NAME       a fixed course of disasters: siblings, revival, stray, dropped or vacant\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -236,11 +237,9 @@ io500_parse(struct cli *cli, const char *list)
 	return rc;
 }
 
-static const char *const count_names[] = {[SIM_SCENARIO_SCAN] = "scan",
-					  [SIM_SCENARIO_RESTARTS] = "restarts",
-					  [SIM_SCENARIO_ROLLING] = "rolling",
-					  [SIM_SCENARIO_CROWDED] = "crowded",
-					  [SIM_SCENARIO_FILES] = "files"};
+static const char *const count_names[] = {
+	[SIM_SCENARIO_SCAN] = "scan",       [SIM_SCENARIO_RESTARTS] = "restarts", [SIM_SCENARIO_ROLLING] = "rolling",
+	[SIM_SCENARIO_CROWDED] = "crowded", [SIM_SCENARIO_KEYS] = "keys",         [SIM_SCENARIO_FILES] = "files"};
 
 static int
 count_parse(struct sim_opts *opts, const char *name)
@@ -248,14 +247,15 @@ count_parse(struct sim_opts *opts, const char *name)
 	for (opts->scenario = SIM_SCENARIO_SCAN; opts->scenario < ARRAY_NR(count_names); opts->scenario++)
 		if (strcmp(name, count_names[opts->scenario]) == 0)
 			return 0;
-	fprintf(stderr, "daos_sim: --count takes scan, restarts, rolling, crowded or files, not '%s'\n", name);
+	fprintf(stderr, "daos_sim: --count takes scan, restarts, rolling, crowded, keys or files, not '%s'\n", name);
 	return -1;
 }
 
 static const char *const story_names[] = {[SIM_SCENARIO_SIBLINGS] = "siblings",
 					  [SIM_SCENARIO_REVIVAL] = "revival",
 					  [SIM_SCENARIO_STRAY] = "stray",
-					  [SIM_SCENARIO_DROPPED] = "dropped"};
+					  [SIM_SCENARIO_DROPPED] = "dropped",
+					  [SIM_SCENARIO_VACANT] = "vacant"};
 
 static int
 story_parse(struct sim_opts *opts, const char *name)
@@ -263,7 +263,7 @@ story_parse(struct sim_opts *opts, const char *name)
 	for (opts->scenario = SIM_SCENARIO_SIBLINGS; opts->scenario < ARRAY_NR(story_names); opts->scenario++)
 		if (strcmp(name, story_names[opts->scenario]) == 0)
 			return 0;
-	fprintf(stderr, "daos_sim: --story takes siblings, revival, stray or dropped, not '%s'\n", name);
+	fprintf(stderr, "daos_sim: --story takes siblings, revival, stray, dropped or vacant, not '%s'\n", name);
 	return -1;
 }
 

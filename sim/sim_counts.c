@@ -8,6 +8,7 @@
 #include "sim_disaster.h"
 
 #include <stdlib.h>
+#include "bio/bio_ram.h"
 #include "placement/placement.h"
 #include "pool/pool_internal.h"
 
@@ -29,6 +30,11 @@
 #define CROWDED_HOT_NR     256u
 #define CROWDED_DATA_BYTES (32ull << 20)
 #define CROWDED_SLOW_X     200u
+
+#define KEYS_NR          4000u
+#define KEYS_KEPT_ONE_IN 4u
+#define KEYS_RECLAIM_NS  (90 * SIM_SEC)
+#define KEYS_SLOW_X      20u
 
 #define SETTLE_NS_MAX (300 * SIM_SEC)
 
@@ -247,6 +253,95 @@ crowded_count(void)
 	ballast_verify(&ballast);
 }
 
+/* ---- one object with many small keys, most of them removed ---- */
+
+static bool
+is_on_victim(daos_obj_id_t oid)
+{
+	struct pl_layout *layout;
+	bool              is_on = false;
+
+	SIM_CHECK(pl_obj_layout(sim_newest_map(), oid, &layout) == 0, "an object has no layout");
+	for (uint32_t shard = 0; shard < layout->shard_nr; shard++)
+		is_on |= layout->shards[shard].rank == victim->rank;
+	free(layout);
+	return is_on;
+}
+
+static int
+key_write(daos_handle_t oh, uint64_t nr)
+{
+	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(nr), .iod_nr = 1};
+	d_iov_t    key;
+	int        rc;
+
+	d_iov_set(&key, &nr, sizeof(nr));
+	iod.iod_name = key;
+	rc = daos_obj_update(oh, DAOS_TX_NONE, 0, &key, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &key}, NULL);
+	return rc != 0 || nr % KEYS_KEPT_ONE_IN == 0 ? rc : daos_obj_punch_dkeys(oh, DAOS_TX_NONE, 0, 1, &key, NULL);
+}
+
+/** The snapshot keeps the punches, as it does in a quota's ledger after a backup. */
+static int
+keys_write(daos_handle_t poh, void *arg)
+{
+	daos_obj_id_t oid = {0};
+	daos_handle_t coh, oh;
+	daos_epoch_t  snapshot;
+	int           rc = daos_cont_create_with_label(poh, "keys", NULL, NULL, NULL);
+
+	rc = rc ?: daos_cont_open(poh, "keys", DAOS_COO_RW, &coh, NULL, NULL);
+	rc = rc ?: daos_cont_create_snap(coh, &snapshot, NULL, NULL);
+	for (uint64_t lo = 1; rc == 0 && (lo == 1 || !is_on_victim(oid)); lo++) {
+		oid = (daos_obj_id_t){.lo = lo};
+		rc = daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_HASHED, OC_RP_2G1, 0, 0);
+	}
+	rc = rc ?: daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL);
+	for (uint64_t nr = 0; nr < KEYS_NR && rc == 0; nr++)
+		rc = key_write(oh, nr);
+	psim_sleep_ns(KEYS_RECLAIM_NS);
+	rc = rc ?: daos_obj_close(oh, NULL);
+	return rc ?: daos_cont_close(coh, NULL);
+}
+
+static uint64_t
+flushes_count(void)
+{
+	uint64_t nr = 0;
+
+	FOR_EACH_ENGINE(se, hosts_living()) {
+		struct bio_ram_stat stat;
+
+		bio_ram_stat(se->disk, &stat);
+		nr += stat.flush_nr;
+	}
+	return nr;
+}
+
+static void
+keys_count(void)
+{
+	uint64_t flush_nr;
+
+	hosts_set_up(1, 4ull << 20);
+	victim_pick();
+	SIM_CHECK(hosts_client_run(keys_write, NULL) == 0, "the keys cannot be written");
+	sim_engine_kill(victim, true);
+	hosts.dead = 1u << victim->rank;
+	FOR_EACH_ENGINE(se, hosts_living())
+		hosts_set_disk(se, KEYS_SLOW_X, false);
+	flush_nr = flushes_count();
+	hosts.message_nr = 0;
+	hosts_await(victim_is_rebuilt, SETTLE_NS_MAX, "the lost engine is rebuilt");
+	flush_nr = flushes_count() - flush_nr;
+	printf("%u keys, of which %u have a value: the rebuild took %lu flushes and %lu messages\n", KEYS_NR,
+	       KEYS_NR / KEYS_KEPT_ONE_IN, (unsigned long)flush_nr, (unsigned long)hosts.message_nr);
+	SIM_CHECK(flush_nr <= KEYS_NR / 20, "the rebuild took more than one flush for 20 keys");
+	SIM_CHECK(hosts.message_nr <= 8ul * (KEYS_NR / KEYS_KEPT_ONE_IN), "the rebuild took more than four requests for a value");
+	SIM_CHECK(hosts.message_nr >= KEYS_NR / KEYS_KEPT_ONE_IN, "the rebuild has copied too little to show anything");
+	sim_equal_verify(hosts_are_settled);
+}
+
 void
 counts_direct(struct sim_result *result)
 {
@@ -256,6 +351,8 @@ counts_direct(struct sim_result *result)
 		restarts_count();
 	else if (sim.opts.scenario == SIM_SCENARIO_CROWDED)
 		crowded_count();
+	else if (sim.opts.scenario == SIM_SCENARIO_KEYS)
+		keys_count();
 	else if (sim.opts.scenario == SIM_SCENARIO_FILES)
 		counts_of_files(result);
 	else

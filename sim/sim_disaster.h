@@ -47,6 +47,7 @@ struct hosts {
 	uint64_t rebuild_after_ns;                  /**< DAOS_REBUILD_AFTER */
 	uint64_t transfer_delay_ns; /**< is added to each bulk transfer between engines, so that copying takes time */
 	uint64_t transfer_bytes;    /**< the sum of all bulk transfers between engines */
+	uint64_t message_nr;        /**< all messages between engines */
 };
 extern struct hosts hosts;
 

@@ -152,6 +152,7 @@ message_fate(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *ret_
 		if (psim_now() < cut->end_ns && bytes >= cut->bytes_min)
 			return NA_SIM_LOST;
 	}
+	hosts.message_nr++;
 	if (bytes > NA_MSG_BYTES_MAX) {
 		hosts.transfer_bytes += bytes;
 		*ret_delay_ns += hosts.transfer_delay_ns / 2; /* a transfer takes a round trip */

@@ -56,9 +56,11 @@ is_placed(daos_obj_id_t oid, uint32_t tgt_idx)
 	return has_old && has_other;
 }
 
+/** @arg: a function that says whether an object may be the one with that index. */
 static int
 pair_create(daos_handle_t poh, void *arg)
 {
+	bool (*suits)(daos_obj_id_t oid, uint32_t idx) = arg;
 	daos_handle_t coh;
 	int           rc = daos_cont_create_with_label(poh, "pair", NULL, NULL, NULL);
 
@@ -66,7 +68,7 @@ pair_create(daos_handle_t poh, void *arg)
 	for (uint64_t lo = 1, i = 0; i < ARRAY_NR(oids) && rc == 0; lo++) {
 		oids[i] = (daos_obj_id_t){.lo = lo};
 		rc = daos_obj_generate_oid(coh, &oids[i], DAOS_OT_MULTI_HASHED, OC_RP_2G1, 0, 0);
-		i += rc == 0 && is_placed(oids[i], i);
+		i += rc == 0 && suits(oids[i], i);
 	}
 	return rc ?: daos_cont_close(coh, NULL);
 }
@@ -115,7 +117,7 @@ siblings_tell(void)
 	static struct access access;
 	int                  rc;
 
-	SIM_CHECK(hosts_client_run(pair_create, NULL) == 0, "the container cannot be created");
+	SIM_CHECK(hosts_client_run(pair_create, is_placed) == 0, "the container cannot be created");
 	pair_write(1);
 	events_save_images_of(OLD_HOST);
 	pair_write(2);
@@ -133,15 +135,21 @@ siblings_tell(void)
 /* ---- a host returns with a prepared write, just after another one has lost its disk ---- */
 
 static uint32_t
-follower_of(daos_obj_id_t oid)
+engines_of(daos_obj_id_t oid)
 {
 	struct pl_layout *layout;
 	uint32_t          engines;
 
 	SIM_CHECK(pl_obj_layout(sim_newest_map(), oid, &layout) == 0, "an object has no layout");
-	engines = (1u << layout->shards[0].rank | 1u << layout->shards[1].rank) & ~OLD_HOST;
+	engines = 1u << layout->shards[0].rank | 1u << layout->shards[1].rank;
 	free(layout);
 	return engines;
+}
+
+static uint32_t
+follower_of(daos_obj_id_t oid)
+{
+	return engines_of(oid) & ~OLD_HOST;
 }
 
 static uint64_t crash_ns;
@@ -164,7 +172,7 @@ dropped_tell(void)
 	uint32_t             follower;
 	int                  rc;
 
-	SIM_CHECK(hosts_client_run(pair_create, NULL) == 0, "the container cannot be created");
+	SIM_CHECK(hosts_client_run(pair_create, is_placed) == 0, "the container cannot be created");
 	follower = follower_of(oids[1]);
 	pair_write(1);
 	hosts_cut_links(OLD_HOST, follower_of(oids[0]), 0, DISASTER_NEVER);
@@ -181,6 +189,82 @@ dropped_tell(void)
 	SIM_CHECK(rc == 0 && access.version == 1, "a replica has missed no write, but a read gives version %u and " DF_RC,
 		  access.version, DP_RC(rc));
 	hosts_await(hosts_are_settled, SETTLE_NS_MAX, "all hosts are in service");
+}
+
+/* ---- both replicas of a transaction's coordinator die, and the loss is accepted ---- */
+
+#define COORDINATORS hosts_from(3, 2)
+#define PARTICIPANTS hosts_from(5, 2)
+
+static bool
+is_apart(daos_obj_id_t oid, uint32_t idx)
+{
+	return engines_of(oid) == (idx == 0 ? COORDINATORS : PARTICIPANTS);
+}
+
+/** Writes the version at @arg to both objects. The group of the first write coordinates. */
+static int
+pair_transact(daos_handle_t poh, void *arg)
+{
+	daos_iod_t    iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(uint32_t), .iod_nr = 1};
+	d_iov_t       iov;
+	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_handle_t coh, th, ohs[ARRAY_NR(oids)];
+	int           rc = daos_cont_open(poh, "pair", DAOS_COO_RW, &coh, NULL, NULL) ?: daos_tx_open(coh, &th, 0, NULL);
+
+	d_iov_set(&iod.iod_name, "k", 1);
+	d_iov_set(&iov, arg, sizeof(uint32_t));
+	for (uint32_t i = 0; i < ARRAY_NR(oids) && rc == 0; i++)
+		rc = daos_obj_open(coh, oids[i], DAOS_OO_RW, &ohs[i], NULL)
+			     ?: daos_obj_update(ohs[i], th, 0, &iod.iod_name, 1, &iod, &sgl, NULL);
+	SIM_CHECK(rc == 0, "a transaction cannot begin: " DF_RC, DP_RC(rc));
+	if (*(const uint32_t *)arg > 1) { /* The participants prepare their part, but nobody hears of it. */
+		hosts_cut_links(PARTICIPANTS, COORDINATORS, 0, DISASTER_NEVER);
+		crash_ns = psim_now() + SIM_SEC / 2;
+	}
+	rc = daos_tx_commit(th, NULL);
+	(void)daos_tx_close(th, NULL);
+	for (uint32_t i = 0; i < ARRAY_NR(oids); i++)
+		(void)daos_obj_close(ohs[i], NULL);
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
+static void
+coordinators_die(void)
+{
+	if (psim_now() < crash_ns)
+		return;
+	crash_ns = DISASTER_NEVER;
+	events_lose(COORDINATORS, DISASTER_NEVER);
+	hosts.dead = COORDINATORS;
+}
+
+static void
+vacant_tell(void)
+{
+	static struct access access;
+	static uint32_t      version = 1;
+	struct sim_engine   *away = &sim.engines[__builtin_ctz(LAST_HOST)];
+	int                  rc;
+
+	SIM_CHECK(hosts_client_run(pair_create, is_apart) == 0, "the container cannot be created");
+	SIM_CHECK(hosts_client_run(pair_transact, &version) == 0, "a transaction fails in a healthy pool");
+	version++;
+	crash_ns = DISASTER_NEVER;
+	hosts_set_watch(coordinators_die);
+	SIM_CHECK(hosts_client_run(pair_transact, &version) != 0, "a transaction succeeds without its coordinator");
+	access = (struct access){oids[1]};
+	SIM_CHECK(hosts_client_run(value_access, &access) != 0, "no part is in doubt, so the story shows nothing");
+	sim_engine_kill(away, false);
+	hosts.back_ns[away->rank] = psim_now() + 30 * SIM_SEC;
+	hosts_sleep(60 * SIM_SEC);
+	rc = judge_ask_to_accept(&sim.engines[__builtin_ctz(SERVICE)]);
+	SIM_CHECK(rc == 0, "the loss cannot be accepted: " DF_RC, DP_RC(rc));
+	hosts_await(hosts_are_settled, SETTLE_NS_MAX, "the living hosts are in service after the loss was accepted");
+	rc = hosts_client_run(value_access, &access);
+	SIM_CHECK(rc == 0 && access.version == 1, "the transaction has failed, but a read gives version %u and " DF_RC,
+		  access.version, DP_RC(rc));
 }
 
 /* ---- old images with a destroyed container, which has corrupt blocks ---- */
@@ -225,12 +309,16 @@ revival_tell(bool lacks_writes)
 void
 stories_direct(struct sim_result *result)
 {
-	hosts_set_up(sim.opts.scenario == SIM_SCENARIO_DROPPED ? 300 : 5, DATA_BYTES);
+	bool waits = sim.opts.scenario == SIM_SCENARIO_DROPPED || sim.opts.scenario == SIM_SCENARIO_VACANT;
+
+	hosts_set_up(waits ? 300 : 5, DATA_BYTES);
 	SIM_CHECK(hosts_service_engines() == SERVICE, "the story would take a replica from the service");
 	if (sim.opts.scenario == SIM_SCENARIO_SIBLINGS)
 		siblings_tell();
 	else if (sim.opts.scenario == SIM_SCENARIO_DROPPED)
 		dropped_tell();
+	else if (sim.opts.scenario == SIM_SCENARIO_VACANT)
+		vacant_tell();
 	else
 		revival_tell(sim.opts.scenario == SIM_SCENARIO_REVIVAL);
 }

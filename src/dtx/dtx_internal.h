@@ -357,7 +357,7 @@ MAY_YIELD int dtx_take_over(struct dtx_tgt *tgt, const struct dtx_group *group) 
 MAY_YIELD int dtx_settle(struct dtx_tgt *tgt) MUST_CHECK;
 /** The same for one change that this target's group decides. */
 MAY_YIELD int dtx_settle_one(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr) MUST_CHECK;
-/** Asks the leaders once about all writes that are prepared here, and commits those that they have committed. */
+/** Asks the leaders about all writes that are prepared here, and commits those that they have committed. */
 MAY_YIELD void dtx_ask_leaders(struct dtx_tgt *tgt);
 /** Something is prepared here: should it stay so, its leader is asked. */
 void dtx_look_after(struct dtx_tgt *tgt);

@@ -193,8 +193,11 @@ decider_ask(struct dtx_tgt *tgt, const struct dtx_note *note, const uuid_t cont,
 	uuid_copy(ref.cont, cont);
 	if (D_PLANTED(D_PLANTED_PART_ALONE))
 		return DTX_REF_COMMITTED;
-	if (dtx_group_find(tgt->child, note->oid.id_pub, note->oid.id_shard, &group) != 0 || group.leader.rank == CRT_NO_RANK ||
-	    dtx_call(tgt, &group.leader, DTX_OUTCOME, &ref, 1, &rpc) != 0)
+	if (dtx_group_find(tgt->child, note->oid.id_pub, note->oid.id_shard, &group) != 0)
+		return state;
+	if (group.vacant) /* Its next members will not know the transaction, and it gets them only after all parts have ended. */
+		return DTX_REF_UNKNOWN;
+	if (group.leader.rank == CRT_NO_RANK || dtx_call(tgt, &group.leader, DTX_OUTCOME, &ref, 1, &rpc) != 0)
 		return state;
 	answer = ((struct dtx_call_out *)rpc->cr_output)->refs.iov_buf;
 	if (((struct dtx_call_out *)rpc->cr_output)->refs.iov_len == sizeof(*answer))

@@ -230,6 +230,7 @@ group_compute(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, stru
 	ret_group->waits = pl_group_state(lo, 0) == PL_GROUP_WAITING;
 	ret_group->salvaged = lo->shards[0].salvaged;
 	ret_group->reverted = lo->shards[0].reverted;
+	ret_group->vacant = lo->shards[0].vacant;
 	ret_group->leader = leader != NULL ? member_of(leader) : (struct dtx_member){.rank = CRT_NO_RANK};
 	ret_group->leads = ret_group->leader.rank == self.rank && ret_group->leader.tgt_idx == self.tgt_idx;
 	for (const struct pl_shard *shard = lo->shards; shard < lo->shards + lo->grp_size; shard++)

@@ -37,7 +37,7 @@ struct dtx_group {
 	bool              leads;   /**< this target does */
 	bool              lacks;   /**< A member takes no part, because it is out of service or has missed writes. */
 	bool              waits;   /**< PL_GROUP_WAITING. A group that lacks cells and does not wait will never get them back. */
-	bool              salvaged, reverted; /**< as in struct pl_shard */
+	bool              salvaged, reverted, vacant; /**< as in struct pl_shard */
 	struct dtx_member leader;  /**< who does; rank CRT_NO_RANK: nobody is left */
 	uint32_t          nr;      /**< others than this target */
 	uint32_t          full_nr; /**< of those; they come first */

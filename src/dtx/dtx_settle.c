@@ -8,6 +8,7 @@
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
 #include <stdlib.h>
+#include "base/errno_map.h"
 #include "base/log.h"
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
@@ -18,6 +19,8 @@
 #define CALL_TIMEOUT_S 5
 #define PAUSE_NS       (20 * NSEC_PER_MSEC)
 #define LOOK_NS        (2 * NSEC_PER_SEC) /**< what is prepared for so long is asked about */
+#define ASK_NS_MAX     (10 * NSEC_PER_SEC) /**< see dtx_ask_leaders() */
+#define ASK_PAUSE_NS   (200 * NSEC_PER_MSEC)
 
 /* ---- asking members ---- */
 
@@ -478,28 +481,40 @@ dtx_pause(struct ds_pool_child *child, uint64_t ns)
 	return !tgt->stopping;
 }
 
-MAY_YIELD static void
+/** Returns false if a question has failed that may succeed later. */
+MAY_YIELD static bool
 ask_leaders(struct dtx_tgt *tgt, const struct left *before)
 {
 	struct vos_cont *cont;
+	bool             is_answered = true;
 
 	for (uint32_t i = 0; i < before->nr && !tgt->stopping; i++) {
 		if (vos_cont_open(tgt->child->spc_vos, before->v[i].cont, &cont) != 0)
 			continue;
 		if (dtx_ref_state(cont, &before->v[i]) == DTX_REF_PREPARED)
-			(void)!ask_leader(tgt, cont, &before->v[i]);
+			is_answered &= !daos_rc_is_transient(ask_leader(tgt, cont, &before->v[i]));
 		vos_cont_close(cont);
 	}
+	return is_answered;
 }
 
+/**
+ * A returning target drops what is still prepared afterwards, although that may be the last copy of an acknowledged write once its
+ * leader has failed. So it repeats failed questions. It does not do that for ever, because other groups may be waiting for it.
+ */
 MAY_YIELD void
 dtx_ask_leaders(struct dtx_tgt *tgt)
 {
-	struct left left;
+	uint64_t until_ns = plat_boot_ns() + ASK_NS_MAX;
+	uint32_t version = tgt->child->spc_pool->sp_map_version;
+	bool     is_answered;
 
-	if (left_list(tgt, &left) == 0)
-		ask_leaders(tgt, &left);
-	free(left.v);
+	do {
+		struct left left;
+
+		is_answered = left_list(tgt, &left) == 0 && ask_leaders(tgt, &left);
+		free(left.v);
+	} while (!is_answered && plat_boot_ns() < until_ns && dtx_pause(tgt->child, ASK_PAUSE_NS) && map_is(tgt, version));
 }
 
 /** Looks at intervals, and ends when nothing is prepared. */
@@ -516,7 +531,7 @@ look_ult(void *arg)
 		(void)!ult_eventual_timedwait(&tgt->stop, LOOK_NS, &value);
 		if (rc == 0 && !tgt->stopping && tgt->child->spc_pool->sp_map_version != 0) {
 			(void)!dtx_settle(tgt);
-			ask_leaders(tgt, &before);
+			(void)ask_leaders(tgt, &before);
 		}
 		free(before.v);
 	}

@@ -236,6 +236,8 @@ CRT_RPC_DECLARE(obj_punch, OBJ_PUNCH_IN, OBJ_PUNCH_OUT)
 	F(uint64_t, rsize) F(uint64_t, need) F(obj_anchor, anchor) F(u32s, key_sums)             \
 	F(uint32_t, code) F(u64s, deaths)
 CRT_RPC_DECLARE(obj_enum, OBJ_ENUM_IN, OBJ_ENUM_OUT)
+/** The kd_val_type of a dkey without akeys, in a list for a copy. Engines of earlier releases neither set it nor look at it. */
+#define OBJ_DKEY_BARE 0x100u
 
 /** A query for max_epoch that also counts quiet changes; `used` is 1 if the shard has data. Older engines reply -DER_INVAL. */
 #define OBJ_QUERY_LAST_CHANGE (1u << 31)

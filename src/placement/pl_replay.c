@@ -538,6 +538,7 @@ group_publish(const struct replay *replay, uint32_t grp)
 		shard->has_cells = group->data_nr != 0 && (cells >> slot & 1);
 		shard->state = (uint8_t)state_of(group, serving, kind);
 		shard->salvaged = group->salvaged;
+		shard->vacant = group->vacant && group->salvaged;
 		shard->reverted = group->reverted && pool_map_has_accepted(replay->map);
 		shard->needed = group->vacant || ((active != 0 ? group->cells.intact : group->copies.intact) >> slot & 1);
 		/* A member that lacks data receives writes only while data is being copied. */

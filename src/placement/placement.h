@@ -28,6 +28,7 @@ struct pl_shard {
 	bool     needed;    /**< If the group is waiting, the return of this member helps it. */
 	bool salvaged; /**< A loss was accepted. The member's cells have to be compared with the leader's, although it has them. */
 	bool reverted; /**< A loss was accepted, and the group continues with a replica that is outdated or empty. */
+	bool vacant;   /**< A loss was accepted, and the group has no member until a migration gives it new ones. */
 	uint8_t state; /**< pl_group_state() */
 };
 struct pl_layout {

@@ -40,6 +40,7 @@ struct rebuild_punches {
 struct rebuild_key {
 	d_iov_t         key;
 	bool            is_array;
+	bool            is_bare; /**< A dkey without akeys. */
 	daos_epoch_t    newest;
 	const uint64_t *punches;
 	uint32_t        punch_nr;

@@ -83,6 +83,7 @@ rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *at, st
 	if (bytes > out->keys.iov_len - at->used || at->epoch_nr + 2 > out->epochs.nr)
 		return false;
 	*ret_key = (struct rebuild_key){.is_array = out->kds.v[at->nr].kd_val_type == DAOS_IOD_ARRAY,
+					.is_bare = out->kds.v[at->nr].kd_val_type == OBJ_DKEY_BARE,
 					.newest = out->epochs.v[at->epoch_nr],
 					.punches = &out->epochs.v[at->epoch_nr + 2],
 					.punch_nr = (uint32_t)out->epochs.v[at->epoch_nr + 1]};

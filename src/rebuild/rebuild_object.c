@@ -4,6 +4,8 @@
  *
  * At each level the copy first adds what the source has, and then removes what the source lacks. An interrupted copy therefore
  * leaves the old data, or newer data, but never less. It can start again at any point.
+ *
+ * Punches and small values do not wait for the log, which keeps their order. The copy of a shard waits once, at its end.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -40,6 +42,7 @@ struct dkey_job {
 	struct rebuild_copy   *copy;
 	daos_key_t             dkey;
 	daos_epoch_t           newest;
+	bool                   is_bare;
 	struct rebuild_punches punches;
 	uint64_t               mem[]; /**< The punches, and then the key. */
 };
@@ -63,7 +66,7 @@ akeys_copy(const struct dkey_job *job)
 	daos_anchor_t        anchor = {0};
 	int                  rc = 0;
 
-	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+	while (rc == 0 && !job->is_bare && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
 		struct rebuild_keys_at at = {0};
 		struct rebuild_key     akey;
 		crt_rpc_t             *rpc;
@@ -114,7 +117,8 @@ dkey_start(struct rebuild_copy *copy, const struct rebuild_key *dkey, const stru
 	job = malloc(sizeof(*job) + dkey->punch_nr * sizeof(job->mem[0]) + dkey->key.iov_len);
 	if (job == NULL)
 		return -DER_NOMEM;
-	*job = (struct dkey_job){.copy = copy, .newest = dkey->newest, .punches = {of_object, job->mem, dkey->punch_nr}};
+	*job = (struct dkey_job){
+		.copy = copy, .newest = dkey->newest, .is_bare = dkey->is_bare, .punches = {of_object, job->mem, dkey->punch_nr}};
 	memcpy(job->mem, dkey->punches, dkey->punch_nr * sizeof(job->mem[0]));
 	d_iov_set(&job->dkey, job->mem + dkey->punch_nr, dkey->key.iov_len);
 	memcpy(job->dkey.iov_buf, dkey->key.iov_buf, dkey->key.iov_len);
@@ -286,6 +290,16 @@ rebuild_item_newest(struct rebuild_round *round, const struct rebuild_item *item
 	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
 }
 
+/** It waits for the log after a failure too, because the readable part of an old copy counts as collected. */
+MAY_YIELD static int
+copy_end(struct rebuild_copy *copy, int rc)
+{
+	int log_rc = vos_cont_wait_durable(copy->vos);
+
+	vos_cont_close(copy->vos);
+	return log_rc ?: rc;
+}
+
 /** The source does not have the object. */
 MAY_YIELD static int
 object_remove(struct rebuild_copy *copy)
@@ -301,10 +315,8 @@ rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 	struct rebuild_copy copy = copy_of(round, item);
 	int                 rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
 
-	if (rc == 0) {
-		rc = item->entry.is_own ? object_remove(&copy) : object_copy(&copy, item);
-		vos_cont_close(copy.vos);
-	}
+	if (rc == 0)
+		rc = copy_end(&copy, item->entry.is_own ? object_remove(&copy) : object_copy(&copy, item));
 	round->work.stored_nr += copy.record_nr > 0;
 	if (rc == -DER_NONEXIST) /* The container was destroyed. */
 		return 0;
@@ -348,7 +360,6 @@ rebuild_ranges_copy(struct rebuild_round *round, const struct rebuild_entry *ent
 	copy.mode = REBUILD_COMPARE;
 	copy.since = 0;
 	copy.only = only;
-	rc = unlisted_copy(&copy);
-	vos_cont_close(copy.vos);
+	rc = copy_end(&copy, unlisted_copy(&copy));
 	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
 }

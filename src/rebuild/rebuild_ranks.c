@@ -11,7 +11,7 @@
 #define JOB_TIMEOUT_S   5
 #define PROBE_TIMEOUT_S 1                   /**< A silent rank delays the driver by this time, each time that it is probed. */
 #define START_WAIT_NS   (20 * NSEC_PER_SEC) /**< A rank that has not joined the system by then counts as dead. */
-#define READY_WAIT_NS   (10 * NSEC_PER_SEC) /**< So long a returning rank that cannot start its job holds up the others. */
+#define READY_WAIT_NS   (10 * NSEC_PER_SEC) /**< So long a returning rank that cannot complete its job holds up the others. */
 #define SHUN_NS_MAX     (30 * NSEC_PER_SEC)
 #define RETIRED_NS      (5 * NSEC_PER_SEC) /**< Ranks whose data has moved away are probed at this interval. */
 
@@ -339,16 +339,20 @@ rebuild_probe(struct rebuild_driver *driver)
 	free(ranks.rl_ranks);
 }
 
-/** A rank that cannot get ready is left out for a while, so that it does not hold up the others. */
+/**
+ * A rank that cannot get ready is left out for a while, so that it does not hold up the others. That includes one whose job keeps
+ * starting again. Only the first copy after an accepted loss waits for such a rank, because that copy collects its old data.
+ */
 static void
 readiness_judge(struct rebuild_driver *driver, uint32_t idx)
 {
 	struct rebuild_engine *engine = &driver->engines[idx];
+	bool                   is_working = engine->rc == -DER_INPROGRESS;
 
 	faulty_note(driver->svc, pool_map_domain(driver->map, idx)->rank, engine->rc);
-	if (engine->asked_ns == 0 || engine->rc == 0 || engine->rc == -DER_INPROGRESS)
+	if (engine->asked_ns == 0 || engine->rc == 0 || (is_working && pool_map_wants_sync(driver->map)))
 		engine->asked_ns = plat_boot_ns();
-	else if (engine->rc != -DER_AGAIN || plat_boot_ns() >= engine->asked_ns + READY_WAIT_NS)
+	else if (!is_working && (engine->rc != -DER_AGAIN || plat_boot_ns() >= engine->asked_ns + READY_WAIT_NS))
 		rank_shun(driver, idx);
 }
 

@@ -457,9 +457,11 @@ map_follow(struct rebuild_driver *driver)
 			rank->down_ns = plat_boot_ns();
 		if (rank->down_ns != 0 && (svc->ps_down_ns == 0 || rank->down_ns < svc->ps_down_ns))
 			svc->ps_down_ns = rank->down_ns;
+		if (is_new) /* A new map makes its job fail. */
+			driver->engines[r].asked_ns = 0;
 		if (is_new && pool_rank_has(driver->map, r, PO_ST_SERVES)) {
 			driver->engines[r].copied = (struct pool_copied){0};
-			driver->engines[r].asked_ns = driver->engines[r].lost_version = 0;
+			driver->engines[r].lost_version = 0;
 		}
 	}
 	if (!pool_map_is_copying(driver->map)) {

@@ -167,8 +167,11 @@ struct vos_io;
 #define VOS_UPDATE_AT_END \
 	(1ull << 62) /**< alone: each array must end where its first extent begins. EXIST it is longer | NONEXIST shorter */
 #define VOS_UPDATE_BEYOND (1ull << 61) /**< the same, but an array may end before that: EXIST alone */
-#define VOS_UPDATE_COPY \
-	(1ull << 59) /**< updates and punches: of what another member has, at whatever epoch it was; implies JUDGED */
+/**
+ * For updates and punches of what another member has, at whatever epoch it was. It implies JUDGED.
+ * A copy that needs no data block returns before it is durable, so the caller ends with vos_cont_wait_durable().
+ */
+#define VOS_UPDATE_COPY   (1ull << 59)
 #define VOS_UPDATE_LOST   (1ull << 58) /**< with COPY: no member can read these bytes; readers here get CSUM, too */
 #define VOS_UPDATE_JUDGED (1ull << 60) /**< updates and punches of transactions: whoever leads the group found that it may happen */
 #define VOS_UPDATE_QUIET  (1ull << 63) /**< is not the object's newest change (vos_obj_query_key) */
@@ -227,7 +230,7 @@ MAY_YIELD int vos_obj_fetch(struct vos_cont *cont, daos_unit_oid_t oid, daos_epo
 MAY_YIELD int vos_obj_punch(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
 			    unsigned akey_nr, const daos_key_t *akeys) MUST_CHECK;
 
-/** The newest change of an object was at @epoch: what was copied quietly does not say so. */
+/** The newest change of an object was at @epoch: what was copied quietly does not say so. It is not durable yet. */
 MAY_YIELD int vos_obj_note_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch) MUST_CHECK;
 
 /* ---- iteration and queries ---- */
@@ -260,6 +263,7 @@ struct vos_iter_entry {
 	uint32_t                   punch_nr;   /**< OBJ, DKEY, AKEY with `all`: when it was punched, vos_entry_punch() */
 	const struct vos_punch_df *punches;
 	bool            is_array;   /**< AKEY */
+	bool                       is_bare;    /**< DKEY: it has no akeys, not even punched or lost ones */
 	bool                       summed;     /**< DKEY, AKEY: a parcel was stored below, */
 	uint32_t                   key_sum;    /**< which had this checksum of the key */
 };

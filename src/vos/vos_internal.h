@@ -220,8 +220,10 @@ MAY_YIELD int vos_tx_end(struct vos_pool *pool, struct vos_cont_df *cont, int rc
 /** As vos_tx_end(), but does not wait: umem_wait_durable(*ret_seq) would. */
 MAY_YIELD int vos_tx_end_async(struct vos_pool *pool, struct vos_cont_df *cont, int rc,
 			       uint64_t *ret_seq) MUST_CHECK;
-/** The same for the end of a prepared transaction: its outcome follows from what is durable already, so readers need not wait
- * for the record of it. */
+/** vos_tx_end() if @waits, and else vos_tx_end_async(). */
+MAY_YIELD int vos_tx_end_if(struct vos_pool *pool, struct vos_cont_df *cont, int rc, bool waits) MUST_CHECK;
+/** As vos_tx_end_async(), for the end of a prepared transaction: its outcome follows from what is durable already, so readers
+ * need not wait for the record of it. */
 MAY_YIELD int vos_tx_end_settled(struct vos_pool *pool, struct vos_cont_df *cont, int rc,
 				 uint64_t *ret_seq) MUST_CHECK;
 /** Until what vos_tx_end_async() gave is durable; then blocks may be used again. */

@@ -68,14 +68,13 @@ keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind,
 
 	for (nr = 0; ent != NULL && nr < VOS_ITER_SLICE_NR && rc == 0; nr++) {
 		struct vos_key_df    *key = vos_key_of(it->pool, ent);
-		struct vos_iter_entry e = {
-			.oid = it->param->oid,
-			.epoch = key->inc.change_epoch,
-			.summed = key->summed != 0,
-			.key_sum = key->sum,
-			.is_array = key->level == VOS_AKEY && key->type == VOS_AKEY_ARRAY,
-			.rsize =
-				key->level == VOS_AKEY && key->type == VOS_AKEY_ARRAY ? key->rsize : 0};
+		struct vos_iter_entry e = {.oid = it->param->oid,
+					   .epoch = key->inc.change_epoch,
+					   .summed = key->summed != 0,
+					   .key_sum = key->sum,
+					   .is_bare = key->level == VOS_DKEY && key->akeys.nr == 0 && !vos_has_lost(it->pool),
+					   .is_array = key->level == VOS_AKEY && key->type == VOS_AKEY_ARRAY,
+					   .rsize = key->level == VOS_AKEY && key->type == VOS_AKEY_ARRAY ? key->rsize : 0};
 
 		d_iov_set(&e.key, vos_key_bytes(key), key->key_bytes);
 		if (it->param->all)

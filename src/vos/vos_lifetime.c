@@ -122,7 +122,7 @@ vos_key_note_change(struct vos_cont *cont, daos_unit_oid_t oid, const daos_key_t
 	if (key == NULL || key->inc.change_epoch >= epoch)
 		return vos_sighted(cont->pool, rc);
 	vos_tx_begin(cont->pool);
-	return vos_tx_end(cont->pool, cont->df, path_touch(cont, &path, epoch));
+	return vos_tx_end_if(cont->pool, cont->df, path_touch(cont, &path, epoch), false);
 }
 
 daos_epoch_t

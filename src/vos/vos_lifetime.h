@@ -16,7 +16,8 @@ MAY_YIELD int vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *
 MAY_YIELD int vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint32_t code) MUST_CHECK;
 /**
  * Raises the newest change of @akey, or of @dkey if that is NULL, to @epoch. The source may have reclaimed that change, and a lost
- * range takes its epoch from this record. A missing key stays missing. Errors: NOSPACE | NOMEM | IO
+ * range takes its epoch from this record. A missing key stays missing. As with VOS_UPDATE_COPY, the change is not durable yet.
+ * Errors: NOSPACE | NOMEM | IO
  */
 MAY_YIELD int vos_key_note_change(struct vos_cont *cont, daos_unit_oid_t oid, const daos_key_t *dkey, const daos_key_t *akey,
 				  daos_epoch_t epoch) MUST_CHECK;

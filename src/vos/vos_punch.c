@@ -191,7 +191,7 @@ vos_obj_punch(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, ui
 		return vos_sighted(cont->pool, rc);
 	vos_cont_get(cont);
 	vos_change_begin(cont->pool);
-	rc = vos_tx_end(cont->pool, cont->df, vos_change_check(cont->pool, vos_punch_apply(&p)));
+	rc = vos_tx_end_if(cont->pool, cont->df, vos_change_check(cont->pool, vos_punch_apply(&p)), (flags & VOS_UPDATE_COPY) == 0);
 	vos_cont_close(cont);
 	return rc;
 }

@@ -126,7 +126,7 @@ vos_sealed_share(struct vos_cont *cont, const struct vos_wanted *wanted, const s
 	d_list_init(&io.reserved);
 	vos_tx_begin(cont->pool);
 	rc = vos_heap_ref(&cont->pool->space, seg.addr, 1);
-	return vos_tx_end(cont->pool, cont->df, rc != 0 ? rc : vos_update_apply(&io));
+	return vos_tx_end_if(cont->pool, cont->df, rc != 0 ? rc : vos_update_apply(&io), false);
 }
 
 /* ---- mending ---- */

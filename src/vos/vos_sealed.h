@@ -16,7 +16,7 @@
  *  values. */
 MAY_YIELD int vos_dtx_sealed_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
 				   const daos_iod_t *iods, const d_iov_t *seals, struct vos_io **ret_io) MUST_CHECK;
-/** Store a copy of @wanted, which may be any records of its parcels. */
+/** Store a copy of @wanted, which may be any records of its parcels. It is durable as with VOS_UPDATE_COPY. */
 MAY_YIELD int vos_sealed_copy(struct vos_cont *cont, const struct vos_wanted *wanted, const d_iov_t *seals,
 			      const d_sg_list_t *payloads) MUST_CHECK;
 /** The same for an extent of a parcel that other records brought before, which is not stored again. NONEXIST: it is not here. */

@@ -215,12 +215,18 @@ vos_tx_end_async(struct vos_pool *pool, struct vos_cont_df *cont, int rc, uint64
 }
 
 MAY_YIELD int
-vos_tx_end(struct vos_pool *pool, struct vos_cont_df *cont, int rc)
+vos_tx_end_if(struct vos_pool *pool, struct vos_cont_df *cont, int rc, bool waits)
 {
 	uint64_t seq = 0;
 
 	rc = vos_tx_end_async(pool, cont, rc, &seq);
-	return rc != 0 ? rc : vos_tx_wait(pool, seq);
+	return rc != 0 || !waits ? rc : vos_tx_wait(pool, seq);
+}
+
+MAY_YIELD int
+vos_tx_end(struct vos_pool *pool, struct vos_cont_df *cont, int rc)
+{
+	return vos_tx_end_if(pool, cont, rc, true);
 }
 
 MAY_YIELD int

@@ -785,7 +785,7 @@ MAY_YIELD int
 vos_obj_note_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch)
 {
 	vos_change_begin(cont->pool);
-	return vos_tx_end(cont->pool, cont->df, vos_change_check(cont->pool, change_note(cont, &oid, epoch)));
+	return vos_tx_end_if(cont->pool, cont->df, vos_change_check(cont->pool, change_note(cont, &oid, epoch)), false);
 }
 
 MAY_YIELD int
@@ -799,8 +799,10 @@ vos_update_end(struct vos_io *io, int rc)
 	if (rc == 0 && UNLIKELY(io->cont->pool->ts != NULL))
 		rc = vos_dtx_update_is_new(io->cont, &io->cond, 0);
 	if (rc == 0) {
+		bool waits = io->blk_nr > 0 || (io->cond.flags & VOS_UPDATE_COPY) == 0;
+
 		vos_change_begin(io->cont->pool);
-		rc = vos_tx_end(io->cont->pool, io->cont->df, vos_change_check(io->cont->pool, vos_update_apply(io)));
+		rc = vos_tx_end_if(io->cont->pool, io->cont->df, vos_change_check(io->cont->pool, vos_update_apply(io)), waits);
 	} else {
 		rc = vos_sighted(io->cont->pool, rc);
 	}

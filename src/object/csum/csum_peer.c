@@ -306,7 +306,7 @@ obj_csum_copy(const struct obj_peer *source, struct vos_cont *vos, const struct 
 	int              rc = fetch_from_any(source, &f);
 
 	if (rc == 0 || (rc == -DER_CSUM && least)) {
-		uint64_t begun = obj_pace_begin(pace);
+		uint64_t begun = obj_pace_rebuild(source->child->spc_pool->sp_uuid);
 
 		rc = rc == 0 ? fetched_store(vos, &f) : lost_store(vos, wanted);
 		obj_pace_end(pace, begun);

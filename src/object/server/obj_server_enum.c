@@ -78,6 +78,14 @@ add_history(struct enum_state *st, const struct vos_iter_entry *ent)
 	return 0;
 }
 
+static uint32_t
+key_type(const struct enum_state *st, const struct vos_iter_entry *ent)
+{
+	if (st->type == VOS_ITER_DKEY)
+		return st->copies && ent->is_bare ? OBJ_DKEY_BARE : 0;
+	return ent->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE;
+}
+
 static int
 add_named(struct enum_state *st, const struct vos_iter_entry *ent)
 {
@@ -87,9 +95,7 @@ add_named(struct enum_state *st, const struct vos_iter_entry *ent)
 	if (rc == 0 && st->type == VOS_ITER_OBJ)
 		rc = add_key(st, &ent->oid, sizeof(ent->oid), 0);
 	else if (rc == 0)
-		rc = add_key(st, ent->key.iov_buf, ent->key.iov_len,
-			     st->type == VOS_ITER_DKEY ? 0 : ent->is_array ? DAOS_IOD_ARRAY
-									   : DAOS_IOD_SINGLE);
+		rc = add_key(st, ent->key.iov_buf, ent->key.iov_len, key_type(st, ent));
 	if (rc < 0)
 		st->epoch_nr = before;
 	else if (st->key_sums != NULL) /* a key that was only punched has none stored */

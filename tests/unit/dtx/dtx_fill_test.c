@@ -223,6 +223,38 @@ test_return(void **state)
 	dw_run(3, run_return);
 }
 
+/** Its prepared copy of an acknowledged write is the last one if the other members fail before the resync. */
+static void
+run_return_asks_again(void)
+{
+	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 2, 0), .epoch = 5};
+	struct dtx_group group;
+	uint32_t         member;
+
+	assert_int_equal(dtx_group_find(&dw_self()->child, change.oid.id_pub, 0, &group), 0);
+	member = group.others[0].rank;
+	dw_map_set(member, PO_COMP_ST_DOWN);
+	dw_put(0, &change, VOS_DTX_COMMITTED);
+	dw_put(member, &change, VOS_DTX_PREPARED);
+	dw_be(member);
+	dw_trouble(DTX_ASK, 1, DW_LOST);
+	assert_int_equal(dtx_target_return(&dw_self()->child, 0), 0);
+	assert_true(dw_rec(member, &change.id).now.applied);
+
+	change = (struct dw_change){.id = dw_id(2), .oid = change.oid, .epoch = 6};
+	dw_put(member, &change, VOS_DTX_PREPARED);
+	dw_trouble(DTX_ASK, UINT32_MAX, DW_LOST); /* Other groups may be waiting for this target. */
+	assert_int_equal(dtx_target_return(&dw_self()->child, 0), 0);
+	assert_int_equal(dw_rec(member, &change.id).now.state, VOS_DTX_UNKNOWN);
+	dw_be(0);
+}
+
+static void
+test_return_asks_again(void **state)
+{
+	dw_run(3, run_return_asks_again);
+}
+
 /** While it is filled it gets all changes, and of older ones it says that it will have them. */
 static struct filling {
 	uint32_t     status;
@@ -397,6 +429,7 @@ main(void)
 		cmocka_unit_test(test_excluded),
 		cmocka_unit_test(test_hold_after_start),
 		cmocka_unit_test(test_return),
+		cmocka_unit_test(test_return_asks_again),
 		cmocka_unit_test(test_state_while_filled),
 		cmocka_unit_test(test_copies),
 		cmocka_unit_test(test_groups),

@@ -962,6 +962,45 @@ test_failing_review_pauses(void **state)
 	run(5, 2, run_failing_review_pauses);
 }
 
+/* ---- a rank that cannot get ready ---- */
+
+#define UNREADY_RANK 3u
+
+/** Each attempt begins, and then fails. */
+static void
+unready_serve(d_rank_t rank, crt_rpc_t *rpc)
+{
+	static uint32_t                asked_nr;
+	const struct pool_tgt_heal_in *in = rpc->cr_input;
+
+	if (rank == UNREADY_RANK && rpc->cr_opc == POOL_OPC(POOL_TGT_HEAL) && in->what == POOL_HEAL_RETURN)
+		((struct pool_tgt_heal_out *)rpc->cr_output)->rc = asked_nr++ % 2 == 0 ? -DER_INPROGRESS : -DER_AGAIN;
+}
+
+static void
+run_unready_rank_holds_up_nobody(void)
+{
+	sw_rank_down(UNREADY_RANK);
+	sw_rank_down(4);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(4), PO_COMP_ST_DOWNOUT);
+	sw.replied = unready_serve;
+	sw_rank_up(UNREADY_RANK, false);
+	sw_rank_up(4, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(4), PO_COMP_ST_UPIN);
+	assert_int_equal(status_of(UNREADY_RANK), PO_COMP_ST_DOWNOUT);
+	sw.replied = NULL;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+}
+
+static void
+test_unready_rank_holds_up_nobody(void **state)
+{
+	run(5, 2, run_unready_rank_holds_up_nobody);
+}
+
 /* ---- ranks that join ---- */
 
 MAY_YIELD static void
@@ -1096,6 +1135,7 @@ main(void)
 		cmocka_unit_test(test_question_is_lost),
 		cmocka_unit_test(test_cleaned_after_return),
 		cmocka_unit_test(test_failing_review_pauses),
+		cmocka_unit_test(test_unready_rank_holds_up_nobody),
 		cmocka_unit_test(test_map_changes_under_a_join),
 		cmocka_unit_test(test_at_random),
 	};
