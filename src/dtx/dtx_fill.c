@@ -247,6 +247,8 @@ dtx_target_return(struct ds_pool_child *child, daos_epoch_t since)
 	if (rc != 0)
 		return rc;
 	dtx_ask_leaders(child->spc_dtx);
+	if (ds_pool_is_stopping(child->spc_pool)) /* No resync would follow the drops. */
+		return -DER_SHUTDOWN;
 	rc = whole_to_find(child, since, &whole_to);
 	if (rc == 0) /* The epochs of the prepared writes are part of this, so it has to be durable before they go. */
 		rc = vos_pool_set_whole_to(child->spc_vos, whole_to);

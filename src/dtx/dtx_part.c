@@ -195,7 +195,7 @@ decider_ask(struct dtx_tgt *tgt, const struct dtx_note *note, const uuid_t cont,
 		return DTX_REF_COMMITTED;
 	if (dtx_group_find(tgt->child, note->oid.id_pub, note->oid.id_shard, &group) != 0)
 		return state;
-	if (group.vacant) /* Its next members will not know the transaction, and it gets them only after all parts have ended. */
+	if (group.vacant) /* It gets a leader only in a migration, which waits for all parts to end. */
 		return DTX_REF_UNKNOWN;
 	if (group.leader.rank == CRT_NO_RANK || dtx_call(tgt, &group.leader, DTX_OUTCOME, &ref, 1, &rpc) != 0)
 		return state;

@@ -507,14 +507,14 @@ dtx_ask_leaders(struct dtx_tgt *tgt)
 {
 	uint64_t until_ns = plat_boot_ns() + ASK_NS_MAX;
 	uint32_t version = tgt->child->spc_pool->sp_map_version;
-	bool     is_answered;
+	bool     is_over;
 
 	do {
 		struct left left;
 
-		is_answered = left_list(tgt, &left) == 0 && ask_leaders(tgt, &left);
+		is_over = (left_list(tgt, &left) == 0 && ask_leaders(tgt, &left)) || ds_pool_is_stopping(tgt->child->spc_pool);
 		free(left.v);
-	} while (!is_answered && plat_boot_ns() < until_ns && dtx_pause(tgt->child, ASK_PAUSE_NS) && map_is(tgt, version));
+	} while (!is_over && plat_boot_ns() < until_ns && dtx_pause(tgt->child, ASK_PAUSE_NS) && map_is(tgt, version));
 }
 
 /** Looks at intervals, and ends when nothing is prepared. */

@@ -180,6 +180,14 @@ job_is_same(const struct pool_heal_job *job, const struct pool_tgt_heal_in *in)
 	return job->version == in->version && job->what == in->what && job->epoch == in->epoch;
 }
 
+/** Does the running job count as progress for the request? The epoch of a return changes when further ranks return. */
+static bool
+job_leads_to(const struct pool_heal_job *job, const struct pool_tgt_heal_in *in)
+{
+	return job_is_same(job, in) || in->what == POOL_HEAL_RECLAIM ||
+	       (in->what == POOL_HEAL_RETURN && job->what == in->what && job->version == in->version);
+}
+
 static int
 job_begin(struct pool_entry *entry, const struct pool_tgt_heal_in *in)
 {
@@ -238,7 +246,7 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	if ((in->what == POOL_HEAL_FILL || in->what >= POOL_HEAL_SALVAGE) && ds_pool_round_has_ended(pool))
 		return pool->sp_reclaiming > 0 ? -DER_INPROGRESS : -DER_EP_OLD;
 	if (job->running)
-		return job_is_same(job, in) || in->what == POOL_HEAL_RECLAIM ? -DER_INPROGRESS : -DER_AGAIN;
+		return job_leads_to(job, in) ? -DER_INPROGRESS : -DER_AGAIN;
 	if (job->version == 0 || !job_is_same(job, in))
 		return job_begin(entry, in);
 	if (job->rc != 0) /* A failed job may start again. The result of a successful one is kept until the engine stops. */

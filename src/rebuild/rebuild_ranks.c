@@ -12,6 +12,7 @@
 #define PROBE_TIMEOUT_S 1                   /**< A silent rank delays the driver by this time, each time that it is probed. */
 #define START_WAIT_NS   (20 * NSEC_PER_SEC) /**< A rank that has not joined the system by then counts as dead. */
 #define READY_WAIT_NS   (10 * NSEC_PER_SEC) /**< So long a returning rank that cannot complete its job holds up the others. */
+#define REFUSAL_NR_MAX  3u
 #define SHUN_NS_MAX     (30 * NSEC_PER_SEC)
 #define RETIRED_NS      (5 * NSEC_PER_SEC) /**< Ranks whose data has moved away are probed at this interval. */
 
@@ -340,9 +341,16 @@ rebuild_probe(struct rebuild_driver *driver)
 }
 
 /**
- * A rank that cannot get ready is left out for a while, so that it does not hold up the others. That includes one whose job keeps
- * starting again. Only the first copy after an accepted loss waits for such a rank, because that copy collects its old data.
+ * Whether a job that starts again gets more time. With a history, groups may need the rank's data. While a rank in service is
+ * silent, the job can fail for that one's fault.
  */
+static bool
+is_patient_with(const struct rebuild_driver *driver, const struct rebuild_engine *engine)
+{
+	return engine->refusal_nr < REFUSAL_NR_MAX || pool_map_has_history(driver->map) || driver->svc->ps_dying.rl_nr > 0;
+}
+
+/** A rank that cannot get ready is left out for a while, so that it does not hold up the others. */
 static void
 readiness_judge(struct rebuild_driver *driver, uint32_t idx)
 {
@@ -350,7 +358,8 @@ readiness_judge(struct rebuild_driver *driver, uint32_t idx)
 	bool                   is_working = engine->rc == -DER_INPROGRESS;
 
 	faulty_note(driver->svc, pool_map_domain(driver->map, idx)->rank, engine->rc);
-	if (engine->asked_ns == 0 || engine->rc == 0 || (is_working && pool_map_wants_sync(driver->map)))
+	engine->refusal_nr = engine->asked_ns == 0 || engine->rc == 0 ? 0 : engine->refusal_nr + (engine->rc == -DER_AGAIN);
+	if (engine->asked_ns == 0 || engine->rc == 0 || (is_working && is_patient_with(driver, engine)))
 		engine->asked_ns = plat_boot_ns();
 	else if (!is_working && (engine->rc != -DER_AGAIN || plat_boot_ns() >= engine->asked_ns + READY_WAIT_NS))
 		rank_shun(driver, idx);

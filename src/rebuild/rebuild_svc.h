@@ -19,6 +19,7 @@ struct rebuild_engine {
 	bool               lacks_disk;    /**< Some of its targets are unusable. */
 	uint32_t           failure_nr;    /**< Attempts in a row, to return or to copy, that have failed. */
 	uint64_t           asked_ns;      /**< When it was first asked to get ready for its return. 0: it is not getting ready. */
+	uint32_t           refusal_nr;    /**< Since then, so many replies have said that its job has failed or cannot start. */
 	uint64_t           shunned_ns;    /**< It gets no further attempt to return before then. */
 	uint32_t           ready_version; /**< Under this version of the map, its excluded targets have got ready to return, */
 	daos_epoch_t       ready_since;   /**< from this epoch on. */

@@ -273,6 +273,12 @@ ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint6
 	return 0;
 }
 
+bool
+ds_pool_is_stopping(const struct ds_pool *pool)
+{
+	return false;
+}
+
 /* ---- engines come and go ---- */
 
 static const struct ds_pool_dtx_ops *
