@@ -20,6 +20,7 @@
  *  2. A part's epoch is later than all writes and reads of its dkey. Otherwise the coordinator chooses a later epoch.
  *  3. An attempt waits only for attempts with earlier epochs, so there is no deadlock.
  *  4. A prepared part that writes is dropped only when no member of the coordinator's group has the transaction or will accept it.
+ *     The exception is an accepted loss that has left that group without replicas: see lost-coordinator-drops-a-part.
  *
  * The check function, in dtx_lead.c, asserts the local half of invariant 1 and the order of epochs behind invariant 3.
  * tests/unit/dtx/dtx_parts_test.c covers the rest.
