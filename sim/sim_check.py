@@ -125,10 +125,11 @@ def say(ok, name, why=''):
     return ok
 
 
-def sim(*options, dir='sim', cc=None, timeout=3600):
+def sim(*options, dir='sim', cc=None):
+    """The limit is on CPU time, because this script may get only the time that other tests leave unused."""
     env = {**os.environ, 'SIM_BUILD': f'{build}/{dir}', 'BUILD': build} | ({'CC': cc} if cc else {})
-    p = subprocess.run(['scripts/sim', *options], cwd=top, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                       errors='replace', timeout=timeout, stdin=subprocess.DEVNULL)
+    p = subprocess.run(['prlimit', '--cpu=3600', 'scripts/sim', *options], cwd=top, env=env, stdout=subprocess.PIPE,
+                       stderr=subprocess.STDOUT, text=True, errors='replace', stdin=subprocess.DEVNULL)
     return p.returncode, p.stdout
 
 
@@ -157,7 +158,7 @@ def find(bugs):
 
 tests_itself = sys.argv[1:] == ['itself']
 for dir, cc in (('sim', None), ('sim-clang', 'clang-22'))[:1 + tests_itself]:
-    code, out = sim('build', dir=dir, cc=cc, timeout=None)
+    code, out = sim('build', dir=dir, cc=cc)
     if not say(code == 0, f'simulation builds with {cc or "the default compiler"}', out[-2000:]):
         sys.exit(1)
 if tests_itself:

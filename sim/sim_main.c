@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,9 +18,10 @@
 
 #define RUN_S_DEFAULT     300
 #define CLIENT_NR_DEFAULT 5
-#define HANG_S            240 /* of real time */
+#define HANG_S            240 /* of CPU time */
 #define HANG_RATIO        20  /* and a second for so many of virtual time */
 #define SCALE_HANG_S      3600
+#define STARVED_S         3600 /* how long other programs may keep a run from the cores */
 #define SCALE_CLIENT_NR   8
 #define SHRINK_SEED_NR    6
 #define JOB_NR_MAX        64
@@ -87,6 +89,19 @@ struct child {
 	struct sim_opts opts;
 };
 
+/**
+ * A run that hangs nearly always spins, so the limit is on CPU time. The clock also counts the time in which other programs have the
+ * cores, and scripts/check runs simulations at idle priority. So the alarm comes much later. It ends a run that waits for a mutex.
+ */
+static void
+limit_time(const struct sim_opts *opts)
+{
+	struct itimerval limit = {.it_value.tv_sec = opts->scale ? SCALE_HANG_S : HANG_S + opts->run_ns / SIM_SEC / HANG_RATIO};
+
+	(void)setitimer(ITIMER_PROF, &limit, NULL);
+	alarm(limit.it_value.tv_sec + STARVED_S);
+}
+
 static int
 child_start(struct child *child, const struct sim_opts *opts, const char *trace_path)
 {
@@ -101,7 +116,7 @@ child_start(struct child *child, const struct sim_opts *opts, const char *trace_
 		close(out[1]);
 		return child->pid > 0 ? 0 : -1;
 	}
-	alarm(opts->scale ? SCALE_HANG_S : HANG_S + opts->run_ns / SIM_SEC / HANG_RATIO);
+	limit_time(opts);
 	dup2(err, STDERR_FILENO);
 	run_here(*opts, trace_path, &report);
 	fflush(stdout);
@@ -150,7 +165,7 @@ child_end(struct child *child, struct report *report)
 	close(child->err);
 	if (WIFSIGNALED(status))
 		fprintf(stderr, "FAILED seed %lu: %s\n", (unsigned long)child->opts.seed,
-			WTERMSIG(status) == SIGALRM ? "it hangs" : strsignal(WTERMSIG(status)));
+			WTERMSIG(status) == SIGPROF || WTERMSIG(status) == SIGALRM ? "it hangs" : strsignal(WTERMSIG(status)));
 	return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : 1;
 }
 
