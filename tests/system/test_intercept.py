@@ -174,7 +174,7 @@ def test_a_failed_write_gives_back_no_range_of_another(other_writes: str, end: i
     preload = str(c.dir / 'overtaker.so') if other_writes == 'meanwhile' else ''
     if preload:
         c.run('gcc', '-shared', '-fPIC', '-xc', '-', '-o', preload, input=OVERTAKER, check=True)
-    c.cont('tank', name)
+    c.cont('tank', name, may_be_aged=False)
     mount = c.mount('tank', name, '--disable-caching', name=name)
     try:
         with contextlib.suppress(OSError), open(mount / 'file', 'wb', 0) as f:
@@ -274,7 +274,7 @@ def test_without_an_agent_the_mount_serves() -> None:
 def test_rights_are_the_users_own() -> None:
     """The program asks an agent in whose user namespace it is nobody, so it has fewer rights than the mount."""
     c = system()
-    c.cont('tank', 'guarded')
+    c.cont('tank', 'guarded', may_be_aged=False)
     mount = c.mount('tank', 'guarded', name='guarded')
     try:
         c.configure_agent('stranger')
