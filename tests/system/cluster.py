@@ -34,7 +34,13 @@ def shared(start):
     @functools.wraps(start)
     def running():
         if start not in shared_clusters:
-            shared_clusters[start] = start()
+            earlier = Cluster.newest
+            try:
+                shared_clusters[start] = start()
+            except BaseException:
+                if Cluster.newest is not earlier:  # nobody else can end it, and it would keep its ports and disks
+                    Cluster.newest.close()
+                raise
         return shared_clusters[start]
     return running
 
@@ -180,6 +186,7 @@ class Cluster:
 
     It is like an installed system in all but its network and its hand-written configuration. `security` is its fabric_security, or
     INSECURE. Clients reach a single engine through shared memory, as on one host. Several engines stand for several hosts, and use TCP."""
+    newest = None
 
     def __init__(self, engines=1, targets=2, disk='1GiB', ram=None, providers=('ofi+tcp',), security='signed', helpers=0):
         assert security in (INSECURE, 'none', 'signed', 'encrypted'), security
@@ -188,6 +195,7 @@ class Cluster:
         self.engines, self.targets, self.disk, self.security, self.ram = engines, targets, disk, security, ram
         self.providers, self.helpers = providers, helpers
         self.procs, self.mounts = {}, []
+        Cluster.newest = self
         self.env = {**os.environ, **self.variables(), 'DFUSE_UNSAVED_DIR': str(self.dir),
                     'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
                     'D_LOG_FILE': str(self.dir / 'client.log'), 'XDG_CACHE_HOME': str(self.dir / 'cache')}
