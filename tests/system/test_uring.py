@@ -43,7 +43,8 @@ def stopped(pid: int) -> typing.Iterator[None]:
         wait_until('it stops', lambda: all(') T ' in text_of(p) for p in pathlib.Path(f'/proc/{pid}/task').glob('*/stat')))
         yield
     finally:
-        os.kill(pid, signal.SIGCONT)
+        with contextlib.suppress(ProcessLookupError):  # a test may have killed it, and the init of a pod reaps it at once
+            os.kill(pid, signal.SIGCONT)
 
 
 def child(fn: typing.Callable[[], object], *places: str) -> int:
