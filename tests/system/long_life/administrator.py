@@ -104,6 +104,12 @@ def switch_quota(life):
         life.command('daos fs remove-quota tank home --all' if has_quota else 'daos fs set-quota tank home --bytes 50GB --files 1M')
 
 
+def spare_metadata(life):
+    if life.avoids('snapshot-keeps-quota-rows') and life.system.metadata_share_used() > 0.5 and life.system.quotas():
+        life.report.say('  a target has used half of its metadata space, so the quotas end')
+        life.command('daos fs remove-quota tank home --all')
+
+
 # ---- clients ----
 
 def await_gateway(life):
