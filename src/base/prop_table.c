@@ -107,7 +107,7 @@ static const struct prop_desc pool_props[] = {
 	    RANGE(0, U32_MAX_VAL, DAOS_PROP_PO_SCRUB_FREQ_DEFAULT)),
 	NUM(DAOS_PROP_PO_SCRUB_THRESH, "scrub_thresh", "Checksum scrubbing threshold", .alias = "scrub-thresh",
 	    RANGE(0, U32_MAX_VAL, DAOS_PROP_PO_SCRUB_THRESH_DEFAULT)),
-	NUM(DAOS_PROP_PO_SVC_REDUN_FAC, "svc_rf", "Pool service redundancy factor", .flags = PROP_CREATE,
+	NUM(DAOS_PROP_PO_SVC_REDUN_FAC, "svc_rf", "Pool service redundancy factor",
 	    RANGE(0, DAOS_PROP_PO_SVC_REDUN_FAC_MAX, DAOS_PROP_PO_SVC_REDUN_FAC_DEFAULT)),
 	NUM(DAOS_PROP_PO_OBJ_VERSION, "obj_version", "Object Version", .flags = PROP_SERVICE, .def = 2),
 	NUM(DAOS_PROP_PO_PERF_DOMAIN, "perf_domain", "Pool performance domain", .flags = PROP_CREATE,

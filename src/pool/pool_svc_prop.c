@@ -285,12 +285,24 @@ affinity_check(const struct pool_svc *svc, const daos_prop_t *prop)
 	return -DER_NO_PERM;
 }
 
+/** A lower factor would remove replicas, and those that stay might be ones that have just died. */
+MAY_YIELD static int
+svc_redun_check(struct rdb_tx *tx, const daos_prop_t *prop)
+{
+	uint64_t present;
+	int      rc = pool_num_prop(tx, DAOS_PROP_PO_SVC_REDUN_FAC, &present);
+
+	return rc == 0 && prop_list_num(prop, DAOS_PROP_PO_SVC_REDUN_FAC, present) < present ? -DER_NO_PERM : rc;
+}
+
 MAY_YIELD static int
 prop_set_tx(struct pool_op *op, void *prop)
 {
 	struct rdb_path path = pool_path(POOL_KVS_PROPS);
-	int             rc = forget_ops(op, prop);
+	int             rc = svc_redun_check(op->tx, prop);
 
+	if (rc == 0)
+		rc = forget_ops(op, prop);
 	return rc != 0 ? rc : pool_props_put(op->tx, &path, prop);
 }
 
@@ -348,6 +360,8 @@ pool_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = affinity_check(svc, prop);
 	if (rc == 0)
 		rc = set_props(svc, rpc, prop);
+	if (rc == 0 && svc->ps_rsvc.rs_state == RSVC_UP) /* the replicas and the mirror follow svc_rf and rd_fac */
+		pool_svc_care(svc);
 	if (rc == 0)
 		rc = limits_tell(svc, prop);
 	daos_prop_free(prop);

@@ -215,8 +215,10 @@ plan_next(struct care *care, struct pool_svc *svc, enum pool_svc_step *ret_what,
 	struct rdb_replica   v[RDB_REPLICA_NR_MAX], copies[RDB_REPLICA_NR_MAX];
 	struct pool_svc_want want = {.v = v, .copies = copies, .self = crt_rank_self(dss_crt(care->eng)), .barred = care->barred};
 	uint64_t             redun_fac, data_redun_fac;
-	int                  rc = pool_svc_num_prop(svc, DAOS_PROP_PO_SVC_REDUN_FAC, &redun_fac);
+	int                  rc;
 
+	svc->ps_care = false; /* A property can change while the reads yield, and that must cause another look. */
+	rc = pool_svc_num_prop(svc, DAOS_PROP_PO_SVC_REDUN_FAC, &redun_fac);
 	if (rc == 0)
 		rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &data_redun_fac);
 	if (rc != 0)
@@ -230,7 +232,6 @@ plan_next(struct care *care, struct pool_svc *svc, enum pool_svc_step *ret_what,
 	want.nr = rdb_replicas(svc->ps_rsvc.rs_rdb, v);
 	note_dead(care, v, want.nr);
 	svc->ps_cared_version = pool_map_version(svc->ps_map);
-	svc->ps_care = false;
 	*ret_what = pool_svc_plan(&want, ret_rank);
 	return 0;
 }

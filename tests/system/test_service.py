@@ -58,7 +58,15 @@ def test_as_many_as_the_property_says():
         c.up()
         c.pool('tank', '1GB', '--properties=svc_rf:0')
         assert len(replicas(c)) == 1
-        assert c.dmg('pool', 'set-prop', 'tank', 'svc_rf:1').rc != 0 # fixed when the pool is made
+        c.dmg('pool', 'set-prop', 'tank', 'svc_rf:2', check=True)  # as `dmg status` advises
+        wait_replicas(c, 3)
+        before = c.dmg('pool', 'get-prop', 'tank', check=True).out
+        for change, reason in ('svc_rf:0', 'svc_rf can only be raised'), ('perf_domain:group', 'perf_domain cannot be changed'):
+            refused = c.dmg('pool', 'set-prop', 'tank', f'space_rb:7,{change}')
+            assert refused.rc != 0 and reason in refused.err, refused
+        assert c.dmg('pool', 'get-prop', 'tank', check=True).out == before
+        c.dmg('system', 'stop', '--ranks', '0', '--force', check=True)
+        serves(c, 'raised')
 
 
 def test_a_pool_that_grows_gets_more():

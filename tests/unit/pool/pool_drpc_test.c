@@ -336,8 +336,7 @@ run_props(void)
 		{DAOS_PROP_PO_RECLAIM, "now and then", -DER_INVAL, DAOS_RECLAIM_DISABLED},
 		{DAOS_PROP_PO_SPACE_RB, "12%", 0, 12},
 		{DAOS_PROP_PO_SPACE_RB, "120%", -DER_INVAL, 12},
-		{DAOS_PROP_PO_SVC_REDUN_FAC, "1", -DER_NO_PERM,
-		 DAOS_PROP_PO_SVC_REDUN_FAC_DEFAULT}, /* fixed when the pool is made */
+		{DAOS_PROP_PO_SVC_REDUN_FAC, "1", -DER_NO_PERM, DAOS_PROP_PO_SVC_REDUN_FAC_DEFAULT}, /* it can only be raised */
 	};
 
 	for (size_t i = 0; i < ARRAY_NR(rows); i++) {

@@ -176,6 +176,22 @@ wanted_label(const struct pool_props *props)
 	return NULL;
 }
 
+/** The service refuses a change with NO_PERM, and gives no reason. */
+static void
+explain_refusal(const struct pool_props *props, struct answer *a)
+{
+	for (size_t i = 0; i < props->nr; i++) {
+		const struct prop_desc *desc = prop_desc_by_type(props->props[i].number);
+
+		if (desc->flags & (PROP_SERVICE | PROP_CREATE)) {
+			answer_fail(a, -DER_NO_PERM, "%s cannot be changed in an existing pool (DER_NO_PERM)", desc->name);
+			return;
+		}
+		if (desc->type == DAOS_PROP_PO_SVC_REDUN_FAC)
+			answer_fail(a, -DER_NO_PERM, "svc_rf can only be raised, and only by upgraded servers (DER_NO_PERM)");
+	}
+}
+
 /** A label is in the system database and with the pool's service: the first refuses more often, so it goes first. */
 static int
 set_props(struct server *srv, struct pool_call *c, struct pool_props *props, struct answer *a)
@@ -193,6 +209,8 @@ set_props(struct server *srv, struct pool_call *c, struct pool_props *props, str
 	msg.n_svc_ranks = c->svc.n;
 	msg.svc_ranks = c->svc.v;
 	rc = pool_call_send(c, DRPC_METHOD_MGMT_POOL_SET_PROP, &msg.base, &mgmt__daos_resp__descriptor, a);
+	if (rc == -DER_NO_PERM)
+		explain_refusal(props, a);
 	if (rc != 0 && label != NULL && relabel(srv, uuid, c->rec->label, &back) != 0)
 		server_say("pool %s: %s", uuid, back.error);
 	return rc;
