@@ -58,7 +58,7 @@ def test_as_many_as_the_property_says():
         c.up()
         c.pool('tank', '1GB', '--properties=svc_rf:0')
         assert len(replicas(c)) == 1
-        c.dmg('pool', 'set-prop', 'tank', 'svc_rf:2', check=True)  # as `dmg status` advises
+        c.dmg('pool', 'set-prop', 'tank', 'svc_rf:1', check=True)  # as `dmg status` advises
         wait_replicas(c, 3)
         before = c.dmg('pool', 'get-prop', 'tank', check=True).out
         for change, reason in ('svc_rf:0', 'svc_rf can only be raised'), ('perf_domain:group', 'perf_domain cannot be changed'):

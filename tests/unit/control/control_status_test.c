@@ -235,7 +235,7 @@ test_a_pool_that_survives_too_little(void **state)
 	hosts[0].is_replica = hosts[2].is_replica = false;
 	expect_report("warning pool_at_risk", "set-replicas b,a,c`");
 	pool.survives = (struct status_survival){.data = 1, .database = 1, .text = ""};
-	expect_report("warning pool_at_risk", "svc_rf:2");
+	expect_report("warning pool_at_risk", "svc_rf:1");
 	pool.ranks.n = pool.domain_nr = 2;
 	expect_report("warning pool_at_risk", "extend tank --ranks 2`");
 	pool.rank_target_nr = 2;

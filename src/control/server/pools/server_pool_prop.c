@@ -180,6 +180,8 @@ wanted_label(const struct pool_props *props)
 static void
 explain_refusal(const struct pool_props *props, struct answer *a)
 {
+	const char *redundancy_rule = "", *affinity_rule = "";
+
 	for (size_t i = 0; i < props->nr; i++) {
 		const struct prop_desc *desc = prop_desc_by_type(props->props[i].number);
 
@@ -188,8 +190,11 @@ explain_refusal(const struct pool_props *props, struct answer *a)
 			return;
 		}
 		if (desc->type == DAOS_PROP_PO_SVC_REDUN_FAC)
-			answer_fail(a, -DER_NO_PERM, "svc_rf can only be raised, and only by upgraded servers (DER_NO_PERM)");
+			redundancy_rule = "; svc_rf can only be raised, and only by upgraded servers";
+		if (desc->type == DAOS_PROP_PO_EC_PDA || desc->type == DAOS_PROP_PO_RP_PDA)
+			affinity_rule = "; ec_pda and rp_pda cannot be changed with perf_domain:group";
 	}
+	answer_fail(a, -DER_NO_PERM, "the pool refuses this change (DER_NO_PERM)%s%s", redundancy_rule, affinity_rule);
 }
 
 /** A label is in the system database and with the pool's service: the first refuses more often, so it goes first. */

@@ -210,8 +210,9 @@ status_check_risk(struct verdict *v, const struct status_pool *pool)
 		if (lacks_hosts(pool) || survives->data < pool->redun_fac)
 			add_advice(v, "Start its hosts, or add one and run `dmg pool extend %s --ranks NEW_RANKS`.", pool->label);
 		else
-			add_advice(v, "If its service does not add replicas within a minute, run `dmg pool set-prop %s svc_rf:%u`.",
-				   pool->label, QUORUM_LOSS_MAX);
+			add_advice(v,
+				   "If that lasts over a minute, and its svc_rf is below %u, run `dmg pool set-prop %s svc_rf:%u`.",
+				   goal, pool->label, goal);
 	}
 	if (survives->database < goal)
 		advise_database(v, 2 * goal + 1);
