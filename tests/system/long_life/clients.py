@@ -98,6 +98,15 @@ class Dfuse(Service):
         with self.stalled(), paused(*self.pids()):
             yield
 
+    @contextlib.contextmanager
+    def may_lose_its_session(self):
+        holders = [process for process in self.processes if process.kind is OpenFiles]
+        for process in holders:
+            process.call('begin_silence')
+        yield
+        for process in holders:
+            process.call('end_silence')
+
 
 class Gateway(Service):
     keys = None

@@ -252,7 +252,7 @@ def pause_mount(life, host, dice):
 def outlast_lock(life, host, dice):
     """A mount pauses while its teller has a lock, until other tellers have taken that lock."""
     mount, rival, teller = dice.choice(list(zip(life.clients.mounts, life.clients.rivals, life.clients.tellers)))
-    with rival.working:
+    with rival.working, mount.may_lose_its_session():
         book = wait_until('the teller has a lock', lambda: teller.locked_book, TAKEOVER_LIMIT_S)
         with mount.paused():
             before = life.ledger.state()[book]

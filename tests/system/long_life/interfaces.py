@@ -2,11 +2,11 @@
 """The ways to a file. A method returns when its change is durable, and repeats nothing. Not every interface has every method.
 
 Each interface runs in a process of its own. So it can have another user, and the test survives its crash or its hang."""
-import contextlib, ctypes, os, pickle, re, select, stat, subprocess, sys, threading, time, traceback
+import contextlib, ctypes, errno, os, pickle, re, select, stat, subprocess, sys, threading, time, traceback
 import cluster, s3_http, tree_oracle
 from .books import Books
 from .mapping import Mapping
-from .model import draft_of
+from .model import FOLDERS, draft_of
 
 CALL_LIMIT_S, FILE_BYTES_MAX = 300, 3 << 20
 PUNCH_HOLE = 3  # FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
@@ -109,9 +109,30 @@ class OpenFiles(Mount):
     def __init__(self, root):
         super().__init__(root)
         self.flags = os.O_RDONLY if os.statvfs('.').f_flag & os.ST_RDONLY else os.O_RDWR
-        self.files, self.mappings = {}, {}
+        self.files, self.inodes, self.mappings = {}, {}, {}
+        self.is_silent, self.unprotected = False, set()
+
+    def begin_silence(self):
+        """The mount is about to be silent for longer than its session lasts."""
+        self.is_silent = True
+
+    def end_silence(self):
+        self.is_silent, self.unprotected = False, set(self.files)
+
+    @contextlib.contextmanager
+    def unless_freed(self, path):
+        """As on NFS, a file without a name may be freed while its mount is silent. The descriptor is then closed."""
+        try:
+            yield
+        except OSError as error:
+            if error.errno != errno.ESTALE or not (self.is_silent or path in self.unprotected):
+                raise
+            if any(entry.inode() == self.inodes[path] for folder in FOLDERS for entry in list(os.scandir(folder))):
+                raise
+            self.close_file(path)
 
     def close_file(self, path):
+        self.unprotected.discard(path)
         if path in self.mappings:
             self.mappings.pop(path).close()
         os.close(self.files.pop(path))
@@ -123,11 +144,12 @@ class OpenFiles(Mount):
     def is_open(self, path):
         """Closes a descriptor whose file has lost this name."""
         if path in self.files:
-            inode = os.fstat(self.files[path]).st_ino
-            with contextlib.suppress(FileNotFoundError):
-                if os.stat(path).st_ino == inode:
-                    return True
-            self.close_file(path)
+            with self.unless_freed(path):
+                inode = os.fstat(self.files[path]).st_ino
+                with contextlib.suppress(FileNotFoundError):
+                    if os.stat(path).st_ino == inode:
+                        return True
+                self.close_file(path)
         return False
 
     def descriptor(self, path):
@@ -135,6 +157,7 @@ class OpenFiles(Mount):
             if len(self.files) == self.FILES_MAX:
                 self.close_file(next(iter(self.files)))
             self.files[path] = os.open(path, self.flags)
+            self.inodes[path] = os.fstat(self.files[path]).st_ino
         return self.files[path]
 
     @staticmethod
@@ -146,7 +169,10 @@ class OpenFiles(Mount):
 
     def read(self, path):
         """The old descriptor reads first, because a look at the name could refresh the caches."""
-        data = self.read_all(self.files[path]) if path in self.files else None
+        data = None
+        if path in self.files:
+            with self.unless_freed(path):
+                data = self.read_all(self.files[path])
         if self.is_open(path):
             return data
         with contextlib.suppress(FileNotFoundError):
