@@ -90,8 +90,9 @@ struct child {
 };
 
 /**
- * A run that hangs nearly always spins, so the limit is on CPU time. The clock also counts the time in which other programs have the
- * cores, and scripts/check runs simulations at idle priority. So the alarm comes much later. It ends a run that waits for a mutex.
+ * A run that hangs nearly always spins, so the limit is on CPU time. The clock also counts the time in which other programs have
+ * the cores, and scripts/check runs simulations at idle priority. So the alarm comes much later. It ends a run that waits for a
+ * mutex.
  */
 static void
 limit_time(const struct sim_opts *opts)
