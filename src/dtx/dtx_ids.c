@@ -2,6 +2,8 @@
 /**
  * Ids that nobody will tell us to forget: their leader has ended before it could, or they came with a copy. Which of them
  * somebody may still ask for, no single target knows; the pool's service finds it out (rebuild/rebuild_forget.c).
+ * It has those forgotten that are too old for any client. It releases later ones, which the object module forgets as soon as it
+ * knows that their clients have their answers.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -47,6 +49,20 @@ dtx_ids_look(struct ds_pool_child *child, daos_epoch_t before, struct ds_pool_id
 	dtx_marks_floor(tgt, before);
 	rc = vos_pool_prepared_list(child->spc_vos, earliest_cb, &ret_ids->needed);
 	return rc != 0 ? rc : ends_await(tgt, before);
+}
+
+/* ---- releasing ---- */
+
+void
+dtx_ids_release(struct ds_pool_child *child, daos_epoch_t before)
+{
+	child->spc_dtx->released = MAX_OF(child->spc_dtx->released, before);
+}
+
+bool
+dtx_id_is_released(const struct ds_pool_child *child, const struct dtx_id *id, daos_epoch_t epoch)
+{
+	return child->spc_dtx != NULL && MAX_OF(id->hlc, epoch) < child->spc_dtx->released;
 }
 
 /* ---- forgetting ---- */

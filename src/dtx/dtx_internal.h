@@ -188,6 +188,7 @@ struct dtx_tgt {
 	bool                  stopping;
 	bool                  looking; /**< a ULT looks after what stays prepared */
 	struct hlc_past       past;
+	daos_epoch_t          released;      /**< No target asks for the ID of an earlier change (dtx_ids.c). */
 	struct dtx_marks     *marks;         /**< dtx_marks.c; NULL: no transaction was here */
 	uint32_t              plain_nr;      /**< changes under way that are not led */
 	bool                  ready;         /**< It may be a member that lacks data (dtx_fill.c). */
@@ -312,6 +313,7 @@ MAY_YIELD int  dtx_answer_confirmed(struct dtx_tgt *tgt, crt_rpc_t *rpc) MUST_CH
 /* dtx_ids.c: struct ds_pool_dtx_ops */
 MAY_YIELD int dtx_ids_look(struct ds_pool_child *child, daos_epoch_t before, struct ds_pool_ids *ret_ids) MUST_CHECK;
 MAY_YIELD int dtx_ids_forget(struct ds_pool_child *child, daos_epoch_t before) MUST_CHECK;
+void          dtx_ids_release(struct ds_pool_child *child, daos_epoch_t before);
 
 /* dtx_lease.c */
 void dtx_lease_heard(struct dtx_peer *peer, uint64_t sent_ns, uint32_t version, daos_epoch_t clock);

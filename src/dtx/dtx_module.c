@@ -170,7 +170,8 @@ static const struct ds_pool_dtx_ops pool_ops = {.child_open = child_open,
 						.child_whole_through = dtx_target_whole_through,
 						.child_told = child_told,
 						.child_ids_look = dtx_ids_look,
-						.child_ids_forget = dtx_ids_forget};
+						.child_ids_forget = dtx_ids_forget,
+						.child_ids_release = dtx_ids_release};
 
 /* ---- the module ---- */
 

@@ -263,6 +263,8 @@ void dtx_stored(struct ds_pool_child *child);
 bool dtx_was_dropped(const struct ds_pool_child *child, const struct dtx_id *id, daos_epoch_t epoch);
 /** Some ids that nobody will ask for. */
 MAY_YIELD void dtx_forget_some(struct ds_pool_child *child);
+/** Is it certain that no target will ask for the joint @id, which was committed at @epoch? Its client still may. */
+bool dtx_id_is_released(const struct ds_pool_child *child, const struct dtx_id *id, daos_epoch_t epoch);
 
 /** Does the client have all answers up to this change? Asked on target xstreams, of whoever knows; one an engine, set in
  *  sm_init. */

@@ -441,7 +441,10 @@ ask_leader(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref
 		return 0;
 	if (state != DTX_REF_COMMITTED)
 		return unknown_drop(tgt, cont, ref, &group);
-	return vos_dtx_commit(cont, &ref->id);
+	rc = vos_dtx_commit(cont, &ref->id);
+	if (rc == 0) /* The leader will forget the ID. An image from before this commit would then drop the write. */
+		dtx_rewind_committed(dtx_peer_get(tgt, &group.leader));
+	return rc;
 }
 
 MAY_YIELD int

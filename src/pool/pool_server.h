@@ -98,6 +98,8 @@ struct ds_pool_dtx_ops {
 	/** It leads no change of before @before any more, and has ended those that it did. ret_ids->needed <= @before. */
 	MAY_YIELD int (*child_ids_look)(struct ds_pool_child *child, uint64_t before, struct ds_pool_ids *ret_ids);
 	MAY_YIELD int (*child_ids_forget)(struct ds_pool_child *child, uint64_t before);
+	/** No target asks for a change of before @before any more, but a client may. */
+	void (*child_ids_release)(struct ds_pool_child *child, uint64_t before);
 };
 struct vos_wanted;
 /** What the object module does for a pool's shards. On the target's xstream. */

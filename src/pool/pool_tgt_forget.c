@@ -16,7 +16,7 @@ ids_on(void *arg, uint32_t tgt)
 	struct ids_job               *job = arg;
 	const struct ds_pool_dtx_ops *ops = ds_pool_dtx_ops(job->pool->sp_engine);
 	struct ds_pool_child         *child;
-	int                           rc;
+	int                           rc = 0;
 
 	if (tgt >= job->pool->sp_tgt_nr || ops == NULL)
 		return 0;
@@ -26,8 +26,12 @@ ids_on(void *arg, uint32_t tgt)
 	child = ds_pool_child_lookup(job->pool->sp_uuid);
 	if (child == NULL)
 		return -DER_AGAIN;
-	rc = job->in->forget != 0 ? ops->child_ids_forget(child, job->in->before)
-				  : ops->child_ids_look(child, job->in->before, &job->found[tgt]);
+	if (job->in->forget == POOL_IDS_LOOK)
+		rc = ops->child_ids_look(child, job->in->before, &job->found[tgt]);
+	else if (job->in->forget == POOL_IDS_FORGET)
+		rc = ops->child_ids_forget(child, job->in->before);
+	else
+		ops->child_ids_release(child, job->in->before);
 	ds_pool_child_put(child);
 	return rc;
 }
@@ -38,6 +42,8 @@ tgt_ids(struct ds_pool *pool, const struct pool_tgt_old_ids_in *in, struct pool_
 	struct ids_job job = {.in = in, .pool = pool};
 	int            rc;
 
+	if (in->forget > POOL_IDS_RELEASE)
+		return -DER_PROTO;
 	if (in->version != pool->sp_map_version)
 		return -DER_AGAIN;
 	job.found = calloc(dss_tgt_nr(pool->sp_engine), sizeof(*job.found));
@@ -49,6 +55,8 @@ tgt_ids(struct ds_pool *pool, const struct pool_tgt_old_ids_in *in, struct pool_
 		out->needed = MIN_OF(out->needed, job.found[i].needed);
 		out->old = MAX_OF(out->old, job.found[i].old);
 	}
+	if (in->before == 0)
+		out->needed = pool->sp_map_clock;
 	free(job.found);
 	return rc == 0 && in->version != pool->sp_map_version ? -DER_AGAIN : rc;
 }

@@ -1,21 +1,25 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Ids of committed changes that failures have left behind (dtx/dtx_ids.c) are forgotten, each time that a pool is whole again.
- * The service goes round all engines four times, under one map:
+ * The service goes round all engines five times, under one map:
  *
- *  1. What did your clock say an hour ago? No client asks for a change of before the latest answer.
- *  2. Take no change of before then any more, and end those that you lead.
- *  3. Which is the earliest that you have prepared? Nobody asks for what is earlier than all of those.
- *  4. Forget what is earlier.
+ *  1. What did your clock say an hour ago, and when you got this map? No client asks for a change of before the latest answer to
+ *     the first question. The failures were before the earliest answer to the second.
+ *  2. Take no change of before those times any more, and end those that you lead. A new map restarts such transactions anyway.
+ *  3. Which is the earliest that you have prepared? No target asks for what is earlier than all of those.
+ *  4. Release what is earlier, and of before this map. It is then forgotten once its client has its answer.
+ *  5. Forget what is earlier, and an hour old.
  *
- * If anything fails the ids stay until the next time.
+ * A slow write can make a round fail. After a few such tries, the ids stay until the next time.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
 #include "base/log.h"
+#include "platform/platform.h"
 #include "rebuild/rebuild_svc.h"
 
 #define IDS_TIMEOUT_S 2 /**< the service has more urgent things to do; an engine goes on forgetting without it */
+#define IDS_TRIES     5
 
 static int
 round_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
@@ -31,7 +35,8 @@ round_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 }
 
 MAY_YIELD static int
-go_round(const d_rank_list_t *ranks, const struct pool_tgt_old_ids_in *in, struct ds_pool_ids *ret_found)
+go_round(const d_rank_list_t *ranks, struct pool_tgt_old_ids_in *in, enum pool_ids_op op, uint64_t before,
+	 struct ds_pool_ids *ret_found)
 {
 	struct dss_cast all = {.ranks = ranks,
 			       .tag = DSS_TAG_SYS,
@@ -42,7 +47,9 @@ go_round(const d_rank_list_t *ranks, const struct pool_tgt_old_ids_in *in, struc
 			       .done = round_done,
 			       .arg = ret_found};
 
-	*ret_found = (struct ds_pool_ids){.needed = in->before};
+	in->forget = op;
+	in->before = before;
+	*ret_found = (struct ds_pool_ids){.needed = before ?: DAOS_EPOCH_MAX};
 	return dss_rpc_multicast(dss_self(), &all);
 }
 
@@ -59,31 +66,45 @@ is_whole(const struct pool_map *map)
 	return !pool_map_moves(map);
 }
 
-MAY_YIELD void
+MAY_YIELD static int
+rounds_run(const d_rank_list_t *ranks, struct pool_tgt_old_ids_in *in)
+{
+	struct ds_pool_ids clocks, found;
+	uint64_t           needed;
+	int                rc = go_round(ranks, in, POOL_IDS_LOOK, 0, &clocks);
+	uint64_t           changed = clocks.needed, before = MAX_OF(clocks.old, changed);
+
+	if (rc != 0 || before == 0)
+		return rc;
+	for (int round = 2; round <= 3 && rc == 0; round++)
+		rc = go_round(ranks, in, POOL_IDS_LOOK, before, &found);
+	needed = found.needed;
+	if (rc == 0 && MIN_OF(needed, changed) != 0)
+		rc = go_round(ranks, in, POOL_IDS_RELEASE, MIN_OF(needed, changed), &found);
+	if (rc == 0 && MIN_OF(needed, clocks.old) != 0)
+		rc = go_round(ranks, in, POOL_IDS_FORGET, MIN_OF(needed, clocks.old), &found);
+	return rc;
+}
+
+MAY_YIELD uint64_t
 rebuild_forget(struct rebuild_driver *driver)
 {
 	struct pool_svc           *svc = driver->svc;
 	const struct pool_map     *map = driver->map;
 	struct pool_tgt_old_ids_in in = {.version = pool_map_version(map)};
-	struct ds_pool_ids         found;
 	d_rank_list_t             *ranks;
 	int                        rc;
 
 	D_ASSERT(svc->ps_map == map);
-	if (driver->ids_version == in.version || !is_whole(map) || pool_svc_ranks_in(svc, &ranks) != 0)
-		return;
+	if (driver->ids_version != in.version)
+		driver->ids_tries = IDS_TRIES;
 	driver->ids_version = in.version;
+	if (driver->ids_tries == 0 || !is_whole(map) || pool_svc_ranks_in(svc, &ranks) != 0)
+		return REBUILD_OVER;
 	uuid_copy(in.pool.b, driver->pool);
-	rc = go_round(ranks, &in, &found);
-	in.before = found.old;
-	for (int round = 2; round <= 3 && rc == 0 && in.before != 0; round++)
-		rc = go_round(ranks, &in, &found);
-	D_ASSERT(found.needed <= in.before);
-	in.before = found.needed;
-	in.forget = 1;
-	if (rc == 0 && in.before != 0)
-		rc = go_round(ranks, &in, &found);
+	rc = ranks->rl_nr > 0 ? rounds_run(ranks, &in) : 0;
 	d_rank_list_free(ranks);
-	D_DEBUG("pool " DF_UUID ": ids of before %#lx are forgotten: " DF_RC, DP_UUID(driver->pool), (unsigned long)in.before,
-		DP_RC(rc));
+	D_DEBUG("pool " DF_UUID ": ids that failures have left behind are released: " DF_RC, DP_UUID(driver->pool), DP_RC(rc));
+	driver->ids_tries = rc == 0 ? 0 : driver->ids_tries - 1;
+	return driver->ids_tries > 0 ? REBUILD_WATCH_NS : REBUILD_OVER;
 }

@@ -369,7 +369,7 @@ chores_do(struct rebuild_driver *driver, uint64_t wait_ns)
 	uint64_t sweep_ns = containers_sweep(driver), review_ns = kept_review(driver), width_ns = width_review(driver);
 
 	if (sweep_ns == REBUILD_OVER && wait_ns == REBUILD_OVER && driver->svc->ps_map == driver->map)
-		rebuild_forget(driver);
+		wait_ns = rebuild_forget(driver);
 	wait_ns = MIN_OF(review_ns, wait_ns);
 	wait_ns = MIN_OF(width_ns, wait_ns);
 	return MIN_OF(sweep_ns, wait_ns);

@@ -63,7 +63,8 @@ struct rebuild_driver {
 	uint32_t sweep_version; /**< The next two belong to this version of the map. */
 	uuid_t   sweep_at;
 	bool     swept;
-	uint32_t ids_version; /**< Under this version, the IDs of old writes were forgotten. */
+	uint32_t ids_version; /**< Under this version, rebuild_forget() has begun, */
+	uint32_t ids_tries;   /**< and may try this many more times. */
 };
 
 /* rebuild_svc.c */
@@ -86,4 +87,5 @@ MAY_YIELD int rebuild_ready_returning(struct rebuild_driver *driver, const d_ran
 
 /* rebuild_forget.c */
 /** If the pool is whole, the engines forget the IDs of writes that nobody will ask for. */
-MAY_YIELD void rebuild_forget(struct rebuild_driver *driver);
+/** Returns how long the driver pauses afterwards. */
+MAY_YIELD uint64_t rebuild_forget(struct rebuild_driver *driver);

@@ -48,6 +48,7 @@
 #define OBJ_ID_LIFE_NS   (OBJ_RESEND_NS_MAX + 60 * NSEC_PER_SEC)
 #define OBJ_SWEEP_EACH   64u  /**< changes of a target */
 #define OBJ_SWEEP_IDS    128u /**< more than came since the last time, so that few stay */
+#define OBJ_SWEEP_REPEAT 16u  /**< slices of that many, while they find IDs that a failure has left behind */
 
 #define OBJ_RECLAIM_SHARE  4u /**< between two tries of a change without space, reclaiming gets so many times as long as one took */
 #define OBJ_GAIN_BYTES     (4u << 20) /**< Enough for the largest append. A trickle of garbage must not end the wait. */
@@ -532,21 +533,30 @@ obj_call_answer(struct obj_call *call, int rc)
 
 /* ---- forgetting ---- */
 
+struct sweep {
+	const struct obj_call *call;
+	uint32_t               joint_nr; /**< joint IDs that the slice forgets */
+};
+
 static bool
 id_may_go(const struct dtx_id *id, daos_epoch_t epoch, void *arg)
 {
-	struct obj_call *call = arg;
+	struct sweep          *slice = arg;
+	const struct obj_call *call = slice->call;
 
-	if (dtx_id_is_joint(id)) /* others may ask for it: dtx/dtx_news.c */
+	if (dtx_id_is_joint(id) && !dtx_id_is_released(call->hdl->sch_pool, id, epoch)) /* Its leader ends it: dtx/dtx_news.c */
 		return false;
-	return obj_resend_is_settled(&call->tls->resend, id) || epoch < call->tls->past.old;
+	if (!obj_resend_is_settled(&call->tls->resend, id) && epoch >= call->tls->past.old)
+		return false;
+	slice->joint_nr += dtx_id_is_joint(id);
+	return true;
 }
 
 /** Now and then a change looks through some ids of its container; it does so after its answer is on its way. */
 static MAY_YIELD void
 sweep(struct obj_call *call)
 {
-	int rc;
+	int rc = 0;
 
 	if (call->access != OBJ_CHANGES || call->replayed || call->member)
 		return;
@@ -557,7 +567,14 @@ sweep(struct obj_call *call)
 	call->tls->unswept_nr = 0;
 	(void)hlc_past_reading(&call->tls->past, call->epoch, plat_now_ns(), OBJ_ID_LIFE_NS);
 	dtx_forget_some(call->hdl->sch_pool);
-	rc = vos_dtx_sweep(obj_call_vos(call), OBJ_SWEEP_IDS, id_may_go, call);
+	for (uint32_t i = 0; i < OBJ_SWEEP_REPEAT && !call->hdl->sch_pool->spc_damaged; i++) {
+		struct sweep slice = {.call = call};
+
+		rc = vos_dtx_sweep(obj_call_vos(call), OBJ_SWEEP_IDS, id_may_go, &slice);
+		if (rc != 0 || slice.joint_nr == 0)
+			break;
+		ult_yield();
+	}
 	if (rc != 0)
 		D_DEBUG("ids of changes of container " DF_UUID " stay for now: " DF_RC, DP_UUID(call->in->cont.b),
 			DP_RC(rc));

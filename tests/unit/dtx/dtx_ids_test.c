@@ -95,6 +95,28 @@ test_forget(void **state)
 }
 
 static void
+run_release(void)
+{
+	struct ds_pool_child *child = &dw.tgts[0].child;
+	struct dtx_id         early = dw_id(1), late = early;
+
+	early.hlc = 10;
+	late.hlc = 100;
+	assert_false(dtx_id_is_released(child, &early, 20));
+	dtx_ids_release(child, 100);
+	dtx_ids_release(child, 50); /* a late request of an earlier service */
+	assert_true(dtx_id_is_released(child, &early, 99));
+	assert_false(dtx_id_is_released(child, &early, 100));
+	assert_false(dtx_id_is_released(child, &late, 99));
+}
+
+static void
+test_release(void **state)
+{
+	dw_run(3, run_release);
+}
+
+static void
 run_a_commit_is_durable_before_its_id_is_given_up(void)
 {
 	struct dw_change left = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .dkey = 1, .epoch = 60};
@@ -118,6 +140,7 @@ main(void)
 		cmocka_unit_test(test_old),
 		cmocka_unit_test(test_needed),
 		cmocka_unit_test(test_forget),
+		cmocka_unit_test(test_release),
 		cmocka_unit_test(test_a_commit_is_durable_before_its_id_is_given_up),
 	};
 

@@ -276,6 +276,29 @@ run_image_lacks_only_a_commit(void)
 	repair_target();
 }
 
+/** The member was not told of that commit, but has asked its leader. */
+static void
+run_image_lacks_a_commit_that_was_asked_for(void)
+{
+	struct dw_change left = {.id = dw_id(++write_nr), .oid = write_led_by(1), .dkey = 1, .epoch = 60};
+
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	dw_put(1, &left, VOS_DTX_COMMITTED);
+	dw_put(0, &left, VOS_DTX_PREPARED);
+	image = dw.tgts[0].vos;
+	dw_be(0);
+	dtx_stored(&dw_self()->child);
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_int_equal(dw_rec(0, &left.id).now.state, VOS_DTX_COMMITTED);
+	dw.report_rc = -DER_TIMEDOUT;
+	dw_down(0);
+	dw.tgts[0].vos = image;
+	dw_up(0);
+	dw_be(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	repair_target();
+}
+
 /** The image's bound is above the epoch of the lost write, and nothing follows that write. */
 static void
 run_image_lacks_the_last_moment(void)
@@ -525,6 +548,7 @@ main(void)
 		WORLD_TEST(run_finding_of_a_sibling_counts),
 		WORLD_TEST(run_finding_is_shared_after_a_restart_too),
 		WORLD_TEST(run_image_lacks_only_a_commit),
+		WORLD_TEST(run_image_lacks_a_commit_that_was_asked_for),
 		WORLD_TEST(run_image_lacks_the_last_moment),
 		WORLD_TEST(run_resumed_target_gets_no_lease),
 		WORLD_TEST(run_resumed_target_completes_no_write),

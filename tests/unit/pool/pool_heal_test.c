@@ -411,6 +411,49 @@ test_forget(void **state)
 	run(3, 1, run_forget);
 }
 
+MAY_YIELD static void
+assert_ids_after_new_term(uint64_t released, uint64_t forgot)
+{
+	sw_step_over();
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	for (d_rank_t rank = 0; rank < 3; rank++) {
+		assert_int_equal(sw.ranks[rank].released, released);
+		assert_int_equal(sw.ranks[rank].forgot, forgot);
+	}
+}
+
+static void
+run_release(void)
+{
+	sw.ranks[0].changed = 900;
+	sw.ranks[1].changed = 800;
+	assert_ids_after_new_term(0, 0); /* Rank 2 runs an earlier release, and would forget what a client may ask for. */
+	sw.ranks[2].changed = 850;
+	sw.ranks[1].prepared = 700;
+	assert_ids_after_new_term(700, 0);
+	sw.ranks[1].prepared = 0;
+	sw.ranks[0].old = 500;
+	assert_ids_after_new_term(800, 500);
+	sw.ranks[0].old = 5000; /* One clock that was ahead must not release the IDs of future writes. */
+	assert_ids_after_new_term(800, 5000);
+
+	sw.ranks[1].changed = 900;
+	sw.ranks[2].refuses = POOL_OPC(POOL_TGT_IDS); /* It waits for a slow write. */
+	sw.ranks[2].refuse_rc = -DER_TIMEDOUT;
+	sw_step_over();
+	ult_sleep_ns(2 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[0].released, 800);
+	sw.ranks[2].refuses = 0;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[0].released, 850);
+}
+
+static void
+test_release(void **state)
+{
+	run(3, 1, run_release);
+}
+
 /** Does the pool say so of itself? */
 MAY_YIELD static void
 assert_says(const char *words, enum pool_next next)
@@ -1116,6 +1159,7 @@ main(void)
 		cmocka_unit_test(test_rewound_rank),
 		cmocka_unit_test(test_lost_unnoticed),
 		cmocka_unit_test(test_forget),
+		cmocka_unit_test(test_release),
 		cmocka_unit_test(test_by_policy),
 		cmocka_unit_test(test_disk),
 		cmocka_unit_test(test_ranks_return_in_any_order),

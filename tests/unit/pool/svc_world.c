@@ -294,7 +294,11 @@ serve_ids(struct sw_rank *r, const struct pool_tgt_old_ids_in *in, struct pool_t
 		return -DER_AGAIN;
 	out->old = r->old;
 	out->needed = r->prepared == 0 ? in->before : MIN_OF(in->before, r->prepared);
-	if (in->forget != 0)
+	if (in->before == 0)
+		out->needed = r->changed;
+	if (in->forget == POOL_IDS_RELEASE && r->changed != 0)
+		r->released = in->before;
+	else if (in->forget != POOL_IDS_LOOK)
 		r->forgot = in->before;
 	return 0;
 }

@@ -49,6 +49,8 @@ struct sw_rank {
 	uint64_t old;      /**< what its clock said an hour ago */
 	uint64_t prepared; /**< the earliest change that it has prepared; 0: none */
 	uint64_t forgot;   /**< the ids of before this epoch */
+	uint64_t changed;  /**< its clock when it got the map; 0: it runs a release that cannot release IDs */
+	uint64_t released; /**< the IDs of before this epoch */
 };
 
 extern struct sw {
