@@ -299,7 +299,7 @@ enum pool_use {
 #define POOL_WITNESS_OUT(F) POOL_OUT_HEAD(F) F(uint32_t, wrote) /* of the sender, as in struct pool_rank_use */
 CRT_RPC_DECLARE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
 
-/** The values of @forget. Earlier releases take RELEASE for FORGET, so only engines that have reported their `changed` may get it. */
+/** The values of @forget. Earlier releases take RELEASE for FORGET, so it needs a `changed` from each engine. */
 enum pool_ids_op { POOL_IDS_LOOK, POOL_IDS_FORGET, POOL_IDS_RELEASE };
 /**
  * A round of rebuild/rebuild_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. If @before is 0, @needed is `changed`:
