@@ -302,8 +302,8 @@ CRT_RPC_DECLARE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
 /** The values of @forget. Earlier releases take RELEASE for FORGET, so it needs a `changed` from each engine. */
 enum pool_ids_op { POOL_IDS_LOOK, POOL_IDS_FORGET, POOL_IDS_RELEASE };
 /**
- * A round of rebuild/rebuild_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. If @before is 0, @needed is `changed`:
- * the engine's clock when it got the map. Earlier releases reply 0. Errors: AGAIN the map differs from @version
+ * A round of rebuild/rebuild_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. If @before is 0, @needed is
+ * `changed`: the engine's clock when it got the map. Earlier releases reply 0. Errors: AGAIN the map differs from @version
  */
 #define POOL_TGT_IDS_IN(F)  F(uuid, pool) F(uint32_t, version) F(uint32_t, forget) F(uint64_t, before)
 #define POOL_TGT_IDS_OUT(F) F(int32_t, rc) F(uint64_t, needed) F(uint64_t, old)
