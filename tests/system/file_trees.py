@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Random changes to a tree of files, and a complete description of its state."""
-import contextlib, hashlib, os, shutil, stat, struct
+import hashlib, os, pathlib, shutil, stat, struct
 
 WRONG_TIMES = 'past-times-are-wrong'  # an entry of docs/reference/known-defects.md
 ACL = struct.pack('<I' + 'HHi' * 5, 2, 1, 7, -1, 2, 5, 0, 4, 5, -1, 16, 7, -1, 32, 0, -1)
@@ -59,7 +59,7 @@ def truncate(path, size, avoid):
 
 
 def give_away(path, owner):
-    with contextlib.suppress(OSError):  # a user namespace has only one user
+    if pathlib.Path('/proc/self/uid_map').read_text().split()[2] != '1':  # The tests' own user namespace has only one user.
         os.chown(path, owner, owner)
 
 

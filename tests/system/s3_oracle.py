@@ -48,7 +48,7 @@ class Round:
         self.histories = {key: [] for key in KEYS}
         self.etags = {key: [] for key in KEYS}  # (value, ETag) of each put that was begun
         self.ids = {key: [] for key in KEYS}  # (value, version ID) of each acknowledged put or delete marker
-        self.expects_errors = False
+        self.killed_gateway = None  # Only its clients may get errors.
         self.has_mount = bool(site.mount) and not has_versions
         self.is_under_way = threading.Event()
 
@@ -86,8 +86,8 @@ class Client:
             problem = repr(e)
         self.close()
         self.has_failed = True
-        if not self.round.expects_errors:
-            raise Violation(f'{method} {path} has failed without a fault: {problem}')
+        if self.round.killed_gateway != self.number % 2:
+            raise Violation(f'{method} {path} has failed, although its gateway was not killed: {problem}')
         raise NoAnswer
 
     def close(self):
@@ -232,9 +232,7 @@ class MountClient:
                 if e.errno in errors_if_absent:
                     op.kind = 'get'
                     return ABSENT
-                if not self.round.expects_errors:
-                    raise Violation(f'{kind} on the mount has failed without a fault: {e}') from e
-                raise NoAnswer from e
+                raise Violation(f'{kind} on the mount has failed: {e}') from e
         self.round.record(MOUNT_KEY, op, result)
 
     def change(self, kind, value, call):
@@ -313,9 +311,9 @@ class Site:
             return False
         return True
 
-    def inflict(self, fault, dice):
+    def inflict(self, round, fault, dice):
         if fault == 'gateway':
-            i = dice.randrange(2)
+            i = round.killed_gateway = dice.randrange(2)
             self.c.stop(f'web-{self.name}-{i}', signal.SIGKILL)
             self.start_gateway(i)
         else:
@@ -329,7 +327,6 @@ class Site:
         clients = [Client(round, i) for i in range(CLIENT_NR)]
         if round.has_mount:
             clients.append(MountClient(round))
-        round.expects_errors = fault is not None
         with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
             for client in clients:
                 stack.callback(client.close)
@@ -338,12 +335,12 @@ class Site:
                 work.add_done_callback(lambda _: round.is_under_way.set())
             if fault:
                 round.is_under_way.wait()
-                self.inflict(fault, random.Random(seed))
+                self.inflict(round, fault, random.Random(seed))
             for work in running:
                 work.result()
         if fault:
             wait_until('both gateways serve', self.serves, 180)
-        round.expects_errors = False
+        round.killed_gateway = None
         with contextlib.closing(Client(round, CLIENT_NR)) as reader:
             reader.read_everything()
             round.check()

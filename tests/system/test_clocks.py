@@ -2,7 +2,7 @@
 """Hosts, clients and gateways with wrong clocks (docs/internals/clocks.md). `daos_sim --clocks` covers the combinations."""
 import datetime, json, os, re, time
 import pytest
-from cluster import INSECURE, Cluster, wait_until
+from cluster import INSECURE, Cluster, expect_right, wait_until
 from defects import write_synced
 from installed import Installed
 from test_check import write_database
@@ -237,6 +237,23 @@ def test_a_slow_system_time_shortens_no_retention():
         assert began - 5 < head['ObjectLockRetainUntilDate'].timestamp() - 30 * DAY < time.time() + 5
         assert began - 5 < (c.mount('tank', 'vault', '--read-only') / 'key').stat().st_ctime < time.time() + 5
         assert c.dmg('system', 'events').out.count('epochs_ahead') == 1
+
+
+@pytest.mark.known_defect('slow-boot-dates-files-early')
+def test_a_host_that_boots_with_the_time_of_its_shutdown_makes_no_file_old():
+    """The host was off for ten days, in which its clock stood still. The mount runs on it too."""
+    with Local(targets=1) as c:
+        c.set_clock('server0', -10 * DAY)
+        c.up().pool('tank', '100MB')
+        c.cont()
+        c.stop('server0')
+        for file in c.dir.rglob('daos_clock.json'):
+            write_database(file, {**json.loads(file.read_text())['db'], 'boot_id': 'earlier'})
+        c.start_server(0)
+        wait_until('the pool serves', lambda: c.daos('cont', 'list', 'tank').rc == 0)
+        began, mnt = time.time(), c.mount('tank', 'home', '--disable-caching', env=c.clock_env('server0'))
+        write_synced(mnt / 'file', b'text')
+        expect_right((mnt / 'file').stat().st_ctime > began - 5, 'lifecycle rules take the new file for ten days old')
 
 
 @pytest.mark.parametrize('hosts, delays', [(1, {2: 2}), (2, {2: 2, 42: 40})])

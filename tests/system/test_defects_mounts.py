@@ -198,16 +198,18 @@ def test_syncfs_stores_what_was_written(c, name):
             expect_right((c.plain / name).read_bytes() == b'new', 'the write is still in the memory of dfuse')
 
 
-def test_an_unmount_loses_nothing_on_a_host_without_ustat(c, name):
+@pytest.mark.parametrize('options', [
+    pytest.param((), id='default'), pytest.param(('-o', 'leases'), id='leases', marks=pytest.mark.known_defect('leases-outlast-an-unmount'))])
+def test_an_unmount_loses_nothing_on_a_host_without_ustat(c, name, options):
     """A seccomp filter stands for the architectures that lack the call. The host goes down as soon as the unmount has returned."""
-    launcher, mnt = [], c.dir / 'no_ustat'
+    launcher, mnt = [], c.dir / f'{name}.mnt'
     if os.uname().machine == 'x86_64':
         launcher = [c.dir / 'without_ustat']
         c.run('gcc', '-xc', '-', '-o', *launcher, input=NO_URING.replace('__NR_io_uring_setup', '__NR_ustat'), check=True)
     mnt.mkdir()
     for nr in range(2):
         (c.plain / f'{name}{nr}').mkdir()
-        daemon = c.start('no_ustat', *launcher, 'dfuse', '-f', mnt, 'tank', 'home')
+        daemon = c.start('no_ustat', *launcher, 'dfuse', '-f', *options, mnt, 'tank', 'home')
         wait_until('it is mounted', lambda: is_mounted(mnt))
         for file in 'abc':
             (mnt / f'{name}{nr}' / file).write_text('closed')

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The right results for the known defects that need release 3 (docs/reference/known-defects.md). OLD has its programs."""
-import os, pathlib, subprocess, sys
+import os, pathlib, subprocess, sys, time
 import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
@@ -9,6 +9,7 @@ from disk_images import flip_bits, places_of
 from file_trees import write_at
 from partial import CLIENTS
 from test_backup_changes import client_program
+from test_clocks import Local
 from test_copy_shapes import values
 from test_damaged_shards import events
 from test_last_good_block import aggregate_now
@@ -18,10 +19,25 @@ from test_scrub import STRIPE_MAGIC, all_serve
 from test_sessions import intercepted
 from test_shrinking import pool_led_by_rank_0, write_files
 from test_upgrade import OLD, Releases
+from wrong_clock import DAY
 
 pytestmark = pytest.mark.skipif('OLD' not in os.environ, reason='needs the programs of release 3')
 OLD_RELEASE = {'PATH': f'{OLD}:{os.environ["PATH"]}'}
 THIS_RELEASE = {'PATH': f'{cluster.bindir}:{os.environ["PATH"]}'}
+
+
+@pytest.mark.known_defect('slow-old-client-dates-files-early')
+def test_a_slow_mount_of_release_3_makes_no_file_old():
+    with Local(targets=1, disk='256MiB') as c:
+        c.up().pool(size='100MB')
+        c.cont()
+        c.set_clock('old', -40 * DAY)
+        began, old = time.time(), c.mount('tank', 'home', name='old', env={**c.clock_env('old'), **OLD_RELEASE})
+        (old / 'file').touch()
+        c.umount(old)
+        c.wait_closed('tank', 'home')
+        changed = (c.mount('tank', 'home') / 'file').stat().st_ctime
+        expect_right(changed > began - 5, 'lifecycle rules take the new file for 40 days old')
 
 
 @pytest.mark.known_defect('upgrade-frees-open-file')

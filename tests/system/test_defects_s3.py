@@ -77,6 +77,15 @@ def test_a_version_keeps_its_bytes(c, ann):
     expect_right(ann.send('GET', '/contracts/key', versionId=version).body == b'signed', 'the version is lost')
 
 
+@pytest.mark.known_defect('engines-ignore-file-rules')
+def test_no_command_of_a_user_ends_a_retention(c, ann):
+    ann.must('PUT', '/ledgers', headers={'x-amz-bucket-object-lock-enabled': 'true'})
+    lock = {'x-amz-object-lock-mode': 'COMPLIANCE', 'x-amz-object-lock-retain-until-date': '2050-01-01T00:00:00Z',
+            'Content-MD5': base64.b64encode(hashlib.md5(b'signed').digest()).decode()}
+    ann.must('PUT', '/ledgers/key', b'signed', lock)
+    expect_right(c.daos('cont', 'destroy', 'tank', 'ledgers', '--force').rc != 0, 'the retained object is destroyed')
+
+
 @pytest.mark.known_defect('etag-follows-the-time')
 def test_other_bytes_have_another_etag(c, ann):
     ann.make_bucket('songs')

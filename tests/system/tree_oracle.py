@@ -479,6 +479,8 @@ def shuffle_tree(client, top, seed, call_nr, start):
                 try:
                     client.write(file, content_of('f' + unique), 0)
                     stored.add('f' + unique)
+                except OSError as e:
+                    raise AssertionError(f'a write to the open file f{unique} has failed') from e
                 finally:
                     client.close(file)
             elif not names:
