@@ -44,6 +44,7 @@ enum sim_scenario {
 	SIM_SCENARIO_STRAY,
 	SIM_SCENARIO_DROPPED,
 	SIM_SCENARIO_VACANT,
+	SIM_SCENARIO_ROLLBACK,
 };
 
 struct sim_opts {

@@ -85,7 +85,7 @@ planted += [(77, ['--clocks']), (78, ['--clocks'])]
 past = '--work past --clients 2 --targets 1 --seconds 150'.split()
 planted += [(bug, [*past, '--nodes', '1', '--faults', 'none']) for bug in range(68, 73)]
 cut_off_past = '--rf 1 --nodes 2 --clients 4 --targets 1 --cache 65536 --faults storm --only partition,oneway,leader --work map,past'
-planted += [(bug, [*cut_off_past.split(), '--seconds', '100']) for bug in (85, 86)]
+planted += [(85, ['--story', 'rollback']), (86, [*cut_off_past.split(), '--seconds', '100'])]
 # Of membership.
 members = '--faults members --work keys --clients 2 --cache 65536 --seconds 200'.split()
 planted += [(55, members)]
@@ -229,6 +229,7 @@ say(code == 0, 'a key whose transaction has lost its coordinator gives an error 
 for story, promise in (('siblings', 'a target without witnesses counts as old if another one of its engine is found'),
                        ('dropped', 'a returning host that drops a prepared write stays intact for an unnoticed loss'),
                        ('vacant', 'a transaction whose coordinator is lost stalls no resync after the loss is accepted'),
+                       ('rollback', 'an excluded host shows no client what was rolled back'),
                        ('revival', 'a destroyed container that an old image brings back is removed'),
                        ('stray', 'such a container does not stall a rebuild, even if nothing shows that the image is old')):
     code, out = sim('--story', story, '--seeds', '1..2', '--jobs', jobs)

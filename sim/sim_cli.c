@@ -51,7 +51,7 @@ static const char usage[] =
 	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts, rolling, crowded or "
 	"keys;\n"
 	"                     with files, the requests for small files and for a listing\n"
-	"  --story NAME       a fixed course of disasters: siblings, revival, stray, dropped or vacant\n"
+	"  --story NAME       a fixed course of disasters: siblings, revival, stray, dropped, vacant or rollback\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -251,11 +251,9 @@ count_parse(struct sim_opts *opts, const char *name)
 	return -1;
 }
 
-static const char *const story_names[] = {[SIM_SCENARIO_SIBLINGS] = "siblings",
-					  [SIM_SCENARIO_REVIVAL] = "revival",
-					  [SIM_SCENARIO_STRAY] = "stray",
-					  [SIM_SCENARIO_DROPPED] = "dropped",
-					  [SIM_SCENARIO_VACANT] = "vacant"};
+static const char *const story_names[] = {
+	[SIM_SCENARIO_SIBLINGS] = "siblings", [SIM_SCENARIO_REVIVAL] = "revival", [SIM_SCENARIO_STRAY] = "stray",
+	[SIM_SCENARIO_DROPPED] = "dropped",   [SIM_SCENARIO_VACANT] = "vacant",   [SIM_SCENARIO_ROLLBACK] = "rollback"};
 
 static int
 story_parse(struct sim_opts *opts, const char *name)
@@ -263,7 +261,7 @@ story_parse(struct sim_opts *opts, const char *name)
 	for (opts->scenario = SIM_SCENARIO_SIBLINGS; opts->scenario < ARRAY_NR(story_names); opts->scenario++)
 		if (strcmp(name, story_names[opts->scenario]) == 0)
 			return 0;
-	fprintf(stderr, "daos_sim: --story takes siblings, revival, stray, dropped or vacant, not '%s'\n", name);
+	fprintf(stderr, "daos_sim: --story takes siblings, revival, stray, dropped, vacant or rollback, not '%s'\n", name);
 	return -1;
 }
 

@@ -77,6 +77,8 @@ bool     hosts_are_settled(void);
 void hosts_set_disk(struct sim_engine *se, uint32_t slow_x, bool hangs);
 /** Drops messages of at least @bytes_min from the engines @from to the engines @to, until @end_ns. */
 void hosts_cut_links(uint32_t from, uint32_t to, uint32_t bytes_min, uint64_t end_ns);
+/** Messages between @engines and the other engines fail at once, until the links are mended. */
+void hosts_refuse_peers(uint32_t engines);
 void hosts_mend_links(void);
 
 /** Returns the engines that have a replica of the pool's service. */
@@ -238,6 +240,8 @@ void rot_judge(bool may_have_lost_groups);
 void judge_outage(void);
 /** One attempt of the administrator to accept the pool's loss through @se, and to give up the dead hosts. */
 int judge_ask_to_accept(struct sim_engine *se);
+/** One attempt of the administrator to exclude @engines through @se. */
+int judge_ask_to_exclude(struct sim_engine *se, uint32_t engines);
 /** One attempt of the administrator to drain a running host. judge_recovery() takes it back. */
 void judge_ask_to_drain(void);
 /** Checks the pool after all living hosts have returned, accepts a loss if there is one, and waits for full redundancy. */

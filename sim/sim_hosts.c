@@ -17,8 +17,9 @@
 struct hosts hosts;
 
 struct link_cut {
-	uint32_t bytes_min;
-	uint64_t end_ns;
+	uint32_t         bytes_min;
+	uint64_t         end_ns;
+	enum na_sim_fate fate;
 };
 static struct link_cut cuts[DISASTER_ENGINE_MAX][DISASTER_ENGINE_MAX];
 
@@ -150,7 +151,7 @@ message_fate(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *ret_
 		const struct link_cut *cut = &cuts[from - 1][to - 1];
 
 		if (psim_now() < cut->end_ns && bytes >= cut->bytes_min)
-			return NA_SIM_LOST;
+			return cut->fate;
 	}
 	hosts.message_nr++;
 	if (bytes > NA_MSG_BYTES_MAX) {
@@ -165,7 +166,17 @@ hosts_cut_links(uint32_t from, uint32_t to, uint32_t bytes_min, uint64_t end_ns)
 {
 	FOR_EACH_ENGINE(sender, from)
 		FOR_EACH_ENGINE(receiver, to)
-			cuts[sender->rank][receiver->rank] = (struct link_cut){.bytes_min = bytes_min, .end_ns = end_ns};
+			cuts[sender->rank][receiver->rank] = (struct link_cut){bytes_min, end_ns, NA_SIM_LOST};
+}
+
+void
+hosts_refuse_peers(uint32_t engines)
+{
+	const struct link_cut refusal = {.end_ns = DISASTER_NEVER, .fate = NA_SIM_REFUSED};
+
+	FOR_EACH_ENGINE(se, engines)
+		FOR_EACH_ENGINE(peer, ~engines)
+			cuts[se->rank][peer->rank] = cuts[peer->rank][se->rank] = refusal;
 }
 
 void

@@ -325,6 +325,12 @@ judge_ask_to_accept(struct sim_engine *se)
 	return sim_engine_do(se, command_job, &(struct command){POOL_MAP_ACCEPT_LOSS, hosts.dead});
 }
 
+int
+judge_ask_to_exclude(struct sim_engine *se, uint32_t engines)
+{
+	return sim_engine_do(se, command_job, &(struct command){POOL_MAP_EXCLUDE, engines});
+}
+
 /** The pool may refuse the drain, or have no service. */
 void
 judge_ask_to_drain(void)

@@ -80,20 +80,27 @@ struct access {
 };
 
 static int
+open_value_access(daos_handle_t oh, daos_handle_t th, struct access *access)
+{
+	daos_iod_t  iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(access->version), .iod_nr = 1};
+	d_iov_t     iov;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	d_iov_set(&iod.iod_name, "k", 1);
+	d_iov_set(&iov, &access->version, sizeof(access->version));
+	return access->writes ? daos_obj_update(oh, th, 0, &iod.iod_name, 1, &iod, &sgl, NULL)
+			      : daos_obj_fetch(oh, th, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL);
+}
+
+static int
 value_access(daos_handle_t poh, void *arg)
 {
 	struct access *access = arg;
-	daos_iod_t     iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(access->version), .iod_nr = 1};
-	d_iov_t        iov;
-	d_sg_list_t    sgl = {.sg_nr = 1, .sg_iovs = &iov};
 	daos_handle_t  coh, oh;
 	int            rc = daos_cont_open(poh, "pair", DAOS_COO_RW | DAOS_COO_FORCE, &coh, NULL, NULL);
 
 	SIM_CHECK(rc == 0 && daos_obj_open(coh, access->oid, DAOS_OO_RW, &oh, NULL) == 0, "an object cannot be opened");
-	d_iov_set(&iod.iod_name, "k", 1);
-	d_iov_set(&iov, &access->version, sizeof(access->version));
-	rc = access->writes ? daos_obj_update(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL)
-			    : daos_obj_fetch(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL);
+	rc = open_value_access(oh, DAOS_TX_NONE, access);
 	(void)daos_obj_close(oh, NULL);
 	(void)daos_cont_close(coh, NULL);
 	return rc;
@@ -267,6 +274,47 @@ vacant_tell(void)
 		  access.version, DP_RC(rc));
 }
 
+/* ---- a rollback just after the exclusion of a host that only clients can reach ---- */
+
+/** The client keeps its handles, and so its old pool map. */
+static int
+value_roll_back(daos_handle_t poh, void *arg)
+{
+	struct access *read = arg;
+	daos_handle_t  coh, oh, th;
+	daos_epoch_t   epoch;
+	int            rc = daos_cont_open(poh, "pair", DAOS_COO_RW, &coh, NULL, NULL);
+
+	rc = rc ?: daos_obj_open(coh, read->oid, DAOS_OO_RW, &oh, NULL);
+	rc = rc ?: daos_cont_create_snap(coh, &epoch, NULL, NULL);
+	rc = rc ?: open_value_access(oh, DAOS_TX_NONE, &(struct access){.writes = true, .version = 2});
+	SIM_CHECK(rc == 0, "a value cannot be written: " DF_RC, DP_RC(rc));
+	hosts_refuse_peers(OLD_HOST); /* If its messages were only lost, the rollback would wait until its leases have ended. */
+	rc = judge_ask_to_exclude(&sim.engines[__builtin_ctz(SERVICE)], OLD_HOST);
+	rc = rc ?: daos_cont_rollback(coh, epoch, NULL) ?: daos_tx_open(coh, &th, 0, NULL);
+	SIM_CHECK(rc == 0, "the container cannot be rolled back without a host: " DF_RC, DP_RC(rc));
+	rc = open_value_access(oh, th, read); /* A transaction reads from the leader. */
+	(void)daos_tx_close(th, NULL);
+	(void)daos_obj_close(oh, NULL);
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
+static void
+rollback_tell(void)
+{
+	static struct access read;
+	int                  rc;
+
+	SIM_CHECK(hosts_client_run(pair_create, is_placed) == 0, "the container cannot be created");
+	pair_write(1);
+	read = (struct access){oids[1]};
+	rc = hosts_client_run(value_roll_back, &read);
+	SIM_CHECK(rc == 0 && read.version == 1, "version 2 was rolled back, but a read gives version %u and " DF_RC, read.version,
+		  DP_RC(rc));
+	hosts_mend_links();
+}
+
 /* ---- old images with a destroyed container, which has corrupt blocks ---- */
 
 static bool
@@ -319,6 +367,8 @@ stories_direct(struct sim_result *result)
 		dropped_tell();
 	else if (sim.opts.scenario == SIM_SCENARIO_VACANT)
 		vacant_tell();
+	else if (sim.opts.scenario == SIM_SCENARIO_ROLLBACK)
+		rollback_tell();
 	else
 		revival_tell(sim.opts.scenario == SIM_SCENARIO_REVIVAL);
 }
