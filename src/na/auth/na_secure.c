@@ -259,6 +259,7 @@ secure_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_
 	}
 	g->ep.cls = &secure_class;
 	g->attr = *attr;
+	g->op_nr = (uint32_t)plat_random(); /* A late transfer for an earlier program at this port must not meet a valid key. */
 	secure_channels_init(g);
 	secure_mrs_init(g);
 	d_list_init(&g->stages_idle);

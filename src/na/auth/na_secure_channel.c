@@ -281,6 +281,20 @@ secure_channel_to(struct secure_ep *g, na_addr_t addr, struct secure_channel **r
 	return 0;
 }
 
+int
+secure_channel_recall(struct secure_ep *g, struct secure_channel **ch)
+{
+	struct secure_channel *old = *ch;
+	int                    rc;
+
+	D_ASSERT(old->calls && old->state == SECURE_UP);
+	channel_retire(g, old);
+	rc = channel_call(g, old->addr, ch);
+	if (d_list_empty(&old->rmas)) /* Otherwise requests with wrong addresses could pile channels up. */
+		secure_channel_end(g, old, -DER_UNREACH);
+	return rc;
+}
+
 /* ---- sending ---- */
 
 /** Adds the fields that every tail has: the sender's address and the magic number. */

@@ -187,6 +187,8 @@ void secure_ep_check_invariants(const struct secure_ep *g);
 struct secure_channel *secure_channel_find(struct secure_ep *g, uint64_t id);
 /** Finds or opens the channel to an address. The channel may still be CALLING. Errors: UNREACH | NOMEM */
 int secure_channel_to(struct secure_ep *g, na_addr_t addr, struct secure_channel **ret_ch) MUST_CHECK;
+/** Replaces *@ch, which this end has called, by a new channel to its address. Its RMAs go on. Errors: as above */
+int secure_channel_recall(struct secure_ep *g, struct secure_channel **ch) MUST_CHECK;
 /** Frees a channel. The operations that wait for it fail with @rc. */
 void secure_channel_end(struct secure_ep *g, struct secure_channel *ch, int rc);
 /** Fails the operations that wait for a channel with UNREACH. The channel stays BROKEN until it has been idle long enough. */

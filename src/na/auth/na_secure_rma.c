@@ -177,6 +177,12 @@ secure_rma_end(struct secure_ep *g, struct na_rma *rma, int rc)
 	d_list_add_tail(&rma->link, &g->rmas_done);
 }
 
+static bool
+leads_to_owner(const struct secure_channel *ch, const struct na_rma *rma)
+{
+	return ch->user == 0 || ((rma->key ^ ch->user) & USER_BITS) == 0;
+}
+
 /** Starts the next round of an RMA, or completes the RMA. */
 static int
 rma_go(struct secure_ep *g, struct secure_channel *ch, struct na_rma *rma)
@@ -184,7 +190,7 @@ rma_go(struct secure_ep *g, struct secure_channel *ch, struct na_rma *rma)
 	struct rma_round   *round = round_of(rma);
 	struct secure_piece piece = {
 		.key = rma->key, .off = rma->remote + round->at, .bytes = MIN_OF(rma->bytes - round->at, SECURE_ROUND_BYTES)};
-	bool is_owner = ch->user == 0 || ((rma->key ^ ch->user) & USER_BITS) == 0;
+	bool is_owner = leads_to_owner(ch, rma);
 
 	D_ASSERT(round->at == round->end);
 	if (piece.bytes == 0 || !is_owner) {
@@ -221,6 +227,9 @@ secure_rma_start(struct na_ep *ep, struct na_rma *rma)
 
 	*round_of(rma) = (struct rma_round){0};
 	d_list_init(&rma->link);
+	/* The channel may date from an earlier program at that address. Only a new handshake tells who is there now. */
+	if (rc == 0 && ch->calls && ch->state == SECURE_UP && !leads_to_owner(ch, rma))
+		rc = secure_channel_recall(g, &ch);
 	if (rc != 0) {
 		secure_rma_end(g, rma, rc);
 		return;

@@ -685,6 +685,25 @@ memory_is_not_for_everybody(void **state)
 	na_mr_destroy(alice->ep, mrs[1]);
 }
 
+/** The second program of a user may get the port of the first, while an engine still works on a request of that one. */
+static void
+a_key_of_one_program_opens_no_memory_of_the_next(void **state)
+{
+	struct side        *engine = engine_open();
+	struct side        *programs[] = {client_open(pass_of("alice@", 100)), client_open(pass_of("alice@", 100))};
+	char                own[100] = "", late[100] = "for the first";
+	struct na_mr_remote remotes[2];
+	struct na_mr       *mrs[2];
+
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(na_mr_create(programs[i]->ep, own, sizeof(own), NA_MR_PEER_WRITES, &mrs[i], &remotes[i]), 0);
+	assert_int_equal(transfer(engine, addr_of(engine, programs[1]), NA_RMA_WRITE, late, sizeof(late), remotes[0].key, 0),
+			 -DER_NO_PERM);
+	assert_string_equal(own, "");
+	for (int i = 0; i < 2; i++)
+		na_mr_destroy(programs[i]->ep, mrs[i]);
+}
+
 static void
 a_transfer_ends_with_its_peer(void **state)
 {
@@ -852,6 +871,7 @@ main(int argc, char **argv)
 		AT(engines_move_bytes_of_clients, SIGNED),
 		AT(engines_move_bytes_of_clients, ENCRYPTED),
 		AT(memory_is_not_for_everybody, SIGNED),
+		AT(a_key_of_one_program_opens_no_memory_of_the_next, SIGNED),
 		AT(a_transfer_ends_with_its_peer, SIGNED),
 		AT(rdma_carries_large_transfers, SIGNED),
 		AT(more_transfers_than_staging_buffers_complete, ENCRYPTED),
