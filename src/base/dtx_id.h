@@ -12,6 +12,9 @@ struct dtx_id {
 };
 static_assert(sizeof(struct dtx_id) == 24, "durable, and sent");
 
+/** So many bytes of `uuid` name the client. The others number the parts of a transaction, and say whether the change is joint. */
+#define DTX_ID_CLIENT_BYTES 13u
+
 #define DF_DTI "%016lx." DF_UUID
 #define DP_DTI(id) (unsigned long)(id)->hlc, DP_UUID((id)->uuid)
 

@@ -42,8 +42,8 @@ dtx_part_id(const struct dtx_id *id, uint32_t part)
 {
 	struct dtx_id part_id = *id;
 
-	part_id.uuid[sizeof(part_id.uuid) - 3] ^= (unsigned char)(part >> 8);
-	part_id.uuid[sizeof(part_id.uuid) - 2] ^= (unsigned char)part;
+	part_id.uuid[DTX_ID_CLIENT_BYTES] ^= (unsigned char)(part >> 8);
+	part_id.uuid[DTX_ID_CLIENT_BYTES + 1] ^= (unsigned char)part;
 	return part_id;
 }
 

@@ -46,7 +46,7 @@ client_eq(const struct d_hash_node *node, const void *key, size_t key_bytes)
 {
 	const struct resend_client *c = CONTAINER_OF(node, struct resend_client, node);
 
-	return key_bytes == sizeof(c->uuid) && memcmp(c->uuid, key, key_bytes) == 0;
+	return key_bytes == DTX_ID_CLIENT_BYTES && memcmp(c->uuid, key, DTX_ID_CLIENT_BYTES) == 0;
 }
 
 void
@@ -83,7 +83,7 @@ obj_resend_tab_check_invariants(const struct obj_resend_tab *tab)
 	for (uint32_t i = 0; i < 4 && link != &tab->by_use; i++, link = link->prev) {
 		const struct resend_client *c = d_list_entry(link, struct resend_client, link);
 
-		D_ASSERT(d_hash_find(&tab->clients, c->uuid, sizeof(c->uuid)) == &c->node);
+		D_ASSERT(d_hash_find(&tab->clients, c->uuid, DTX_ID_CLIENT_BYTES) == &c->node);
 	}
 }
 
@@ -124,7 +124,7 @@ obj_resend_fini(struct obj_resend_tab *tab)
 static struct resend_client *
 client_find(const struct obj_resend_tab *tab, const uuid_t uuid)
 {
-	struct d_hash_node *node = d_hash_find(&tab->clients, uuid, sizeof(uuid_t));
+	struct d_hash_node *node = d_hash_find(&tab->clients, uuid, DTX_ID_CLIENT_BYTES);
 
 	return node == NULL ? NULL : CONTAINER_OF(node, struct resend_client, node);
 }
@@ -140,7 +140,7 @@ client_add(struct obj_resend_tab *tab, const uuid_t uuid)
 	if (tab->client_nr == tab->client_max)
 		forget_client(tab, d_list_first(&tab->by_use, struct resend_client, link));
 	uuid_copy(c->uuid, uuid);
-	rc = d_hash_insert(&tab->clients, &c->node, c->uuid, sizeof(c->uuid));
+	rc = d_hash_insert(&tab->clients, &c->node, c->uuid, DTX_ID_CLIENT_BYTES);
 	D_ASSERT(rc == 0);
 	d_list_add_tail(&c->link, &tab->by_use);
 	tab->client_nr++;

@@ -46,6 +46,12 @@ struct pool_target {
 	struct pool_place now;      /**< which shards are there */
 	struct pool_place next;     /**< the same once all data has moved; differs from `now` while it moves */
 };
+/** It was given up, or an administrator has had all its data moved away. Nobody expects it back. */
+static inline bool
+pool_target_has_departed(const struct pool_target *tgt)
+{
+	return tgt->given_up || (tgt->held && (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL);
+}
 struct pool_domain { /**< a rank */
 	d_rank_t rank;
 	uint32_t node;    /**< ranks of one number are likely to fail together */

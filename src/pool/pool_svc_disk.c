@@ -38,18 +38,12 @@ pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
 }
 
 static bool
-is_given_up_or_drained(const struct pool_target *tgt)
-{
-	return tgt->given_up || (tgt->held && (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL);
-}
-
-static bool
 are_unneeded(const struct pool_map *map, const struct pool_map_change_in *in)
 {
 	for (uint32_t i = 0; i < in->tgts.nr; i++) {
 		const struct pool_target *tgt = pool_map_find(map, in->ranks->rl_ranks[0], in->tgts.v[i]);
 
-		if (tgt == NULL || !is_given_up_or_drained(tgt))
+		if (tgt == NULL || !pool_target_has_departed(tgt))
 			return false;
 	}
 	return true;

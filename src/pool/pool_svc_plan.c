@@ -70,9 +70,7 @@ static bool
 dom_has_departed(const struct pool_map *map, const struct pool_domain *dom)
 {
 	for (uint32_t i = 0; i < dom->tgt_nr; i++) {
-		const struct pool_target *tgt = pool_map_target(map, dom->tgt_first + i);
-
-		if (!tgt->given_up && !(tgt->held && (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL))
+		if (!pool_target_has_departed(pool_map_target(map, dom->tgt_first + i)))
 			return false;
 	}
 	return true;

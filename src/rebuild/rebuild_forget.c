@@ -60,7 +60,7 @@ is_whole(const struct pool_map *map)
 	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
 
-		if (tgt->status != PO_COMP_ST_UPIN && !tgt->given_up)
+		if (tgt->status != PO_COMP_ST_UPIN && !pool_target_has_departed(tgt))
 			return false;
 	}
 	return !pool_map_moves(map);

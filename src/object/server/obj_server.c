@@ -552,9 +552,8 @@ id_may_go(const struct dtx_id *id, daos_epoch_t epoch, void *arg)
 	return true;
 }
 
-/** Now and then a change looks through some ids of its container; it does so after its answer is on its way. */
-static MAY_YIELD void
-sweep(struct obj_call *call)
+MAY_YIELD void
+obj_call_sweep(struct obj_call *call)
 {
 	int rc = 0;
 
@@ -662,7 +661,7 @@ obj_call_end(struct obj_call *call, int rc)
 	if (!call->answered)
 		obj_call_answer(call, result_of(call, rc));
 	if (call->hdl != NULL) {
-		sweep(call);
+		obj_call_sweep(call);
 		ds_cont_hdl_put(call->hdl);
 	}
 }

@@ -142,6 +142,8 @@ int obj_call_place(struct obj_call *call) MUST_CHECK;
 MAY_YIELD int obj_call_warm(struct obj_call *call) MUST_CHECK;
 /** Reply at once; obj_call_end() follows, and says nothing more. */
 void obj_call_answer(struct obj_call *call, int rc);
+/** Now and then a change forgets some IDs. Whoever leads one calls this after its reply; obj_call_end() does. */
+MAY_YIELD void obj_call_sweep(struct obj_call *call);
 /** Reply @rc with what the handler filled in. */
 MAY_YIELD void obj_call_end(struct obj_call *call, int rc);
 /** Look at the state, again as long as changes that the answer depends on are under way. */

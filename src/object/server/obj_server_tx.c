@@ -539,6 +539,8 @@ serve_part(struct obj_call *call, int rc)
 	if (promised && call->ec.cell_bytes != 0)
 		obj_ec_aggregate_soon(call);
 	obj_lease_change_end(call);
+	if (promised) /* A target may lead nothing but parts, as for the rows of a quota. */
+		obj_call_sweep(call);
 	if (call->hdl != NULL)
 		ds_cont_hdl_put(call->hdl);
 }

@@ -102,6 +102,7 @@ def switch_quota(life):
     has_quota = bool(life.system.quotas())
     with life.fault_beside():
         life.command('daos fs remove-quota tank home --all' if has_quota else 'daos fs set-quota tank home --bytes 50GB --files 1M')
+    spare_metadata(life)  # The recovery from the fault can take minutes.
 
 
 def spare_metadata(life):

@@ -12,6 +12,21 @@ dti_of(uint8_t client, uint64_t hlc)
 	return (struct dtx_id){.uuid = {client}, .hlc = hlc};
 }
 
+/** A failure can leave the IDs of parts behind, and only their client's word lets them go. */
+static void
+test_all_ids_of_a_client_are_settled_together(void **state)
+{
+	struct obj_resend_tab tab;
+	struct dtx_id         plain = dti_of(1, 5), part = dtx_id_make(5, plain.uuid, true), other = dti_of(2, 5);
+
+	part.uuid[DTX_ID_CLIENT_BYTES + 1] ^= 3;
+	obj_resend_init(&tab, 10, 10);
+	obj_resend_settle(&tab, plain.uuid, 6);
+	assert_true(obj_resend_is_settled(&tab, &part));
+	assert_false(obj_resend_is_settled(&tab, &other));
+	obj_resend_fini(&tab);
+}
+
 static void
 test_results_are_remembered(void **state)
 {
@@ -118,10 +133,11 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_results_are_remembered),
-	    cmocka_unit_test(test_oldest_results_go_first),
-	    cmocka_unit_test(test_settled_changes_are_refused),
-	    cmocka_unit_test(test_clients_long_unheard_of_go_first),
+		cmocka_unit_test(test_results_are_remembered),
+		cmocka_unit_test(test_all_ids_of_a_client_are_settled_together),
+		cmocka_unit_test(test_oldest_results_go_first),
+		cmocka_unit_test(test_settled_changes_are_refused),
+		cmocka_unit_test(test_clients_long_unheard_of_go_first),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
