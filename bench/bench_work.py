@@ -172,6 +172,7 @@ def main() -> int:
     if shutil.which('valgrind') is None:
         print('bench_work.py: nothing is counted, because valgrind is missing. Run `apt-get install valgrind`.', file=sys.stderr)
         return int(action.startswith('--') or bool(os.environ.get('BENCH')))  # a run of all benchmarks continues
+    os.environ.pop('DAOS_CHECK_INVARIANTS', None)  # The release check sets it, and users run without those instructions.
     cluster.isolate()
     subprocess.run(['ninja', '-C', cluster.build, '--quiet', CLIENT, PRELOAD], check=True)
     counts, profiles = count_build(cluster.build.resolve(), selected, os.environ.get('WORK_PROPS', ''))
