@@ -15,6 +15,7 @@
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
 #include "base/log.h"
+#include "placement/pool_history.h"
 #include "platform/platform.h"
 #include "rebuild/rebuild_svc.h"
 
@@ -59,8 +60,10 @@ is_whole(const struct pool_map *map)
 {
 	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
+		/* While the map has a history, a target without places may still have the only copy of a group. */
+		bool is_drained = pool_target_has_departed(tgt) && !pool_map_has_history(map);
 
-		if (tgt->status != PO_COMP_ST_UPIN && !pool_target_has_departed(tgt))
+		if (tgt->status != PO_COMP_ST_UPIN && !tgt->given_up && !is_drained)
 			return false;
 	}
 	return !pool_map_moves(map);

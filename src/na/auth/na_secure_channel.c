@@ -23,6 +23,7 @@
 #define SILENT_NS      (600 * NSEC_PER_SEC)
 #define RENEW_NS       (3600 * NSEC_PER_SEC) /**< A client renews its ticket at this interval. */
 #define PROBE_NS       NSEC_PER_SEC          /**< The interval of HELLOs or probes to a peer that is awaited. */
+#define RECALL_NS      NSEC_PER_SEC          /**< Requests with a wrong address cause one handshake in this time. */
 #define CALL_NS        (10 * NSEC_PER_SEC)   /**< The timeout for the reply to a HELLO. */
 #define RMA_NS         (120 * NSEC_PER_SEC)  /**< The timeout for the reply to an RMA. */
 #define RMA_CUT_NS     (3 * NSEC_PER_SEC)    /**< The same, if the peer's host acknowledges no packet. */
@@ -162,6 +163,7 @@ secure_channel_up(struct secure_ep *g, struct secure_channel *ch)
 
 	secure_channel_drop_handshake(g, ch);
 	ch->state = SECURE_UP;
+	ch->up_ns = plat_boot_ns();
 	secure_channel_heard(g, ch);
 	while ((waiting = d_list_first(&ch->waiting, struct na_msg, link)) != NULL) {
 		d_list_del(&waiting->link);
@@ -285,12 +287,17 @@ int
 secure_channel_recall(struct secure_ep *g, struct secure_channel **ch)
 {
 	struct secure_channel *old = *ch;
+	uint64_t               old_id = old->id;
+	na_addr_t              addr = old->addr;
 	int                    rc;
 
 	D_ASSERT(old->calls && old->state == SECURE_UP);
+	if (plat_boot_ns() - old->up_ns < RECALL_NS)
+		return -DER_UNREACH;
 	channel_retire(g, old);
-	rc = channel_call(g, old->addr, ch);
-	if (d_list_empty(&old->rmas)) /* Otherwise requests with wrong addresses could pile channels up. */
+	rc = channel_call(g, addr, ch);
+	old = secure_channel_find(g, old_id); /* A full table may have dropped it for the new one. */
+	if (old != NULL && d_list_empty(&old->rmas))
 		secure_channel_end(g, old, -DER_UNREACH);
 	return rc;
 }

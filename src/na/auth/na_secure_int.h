@@ -122,6 +122,7 @@ struct secure_channel {
 	EVP_CIPHER_CTX          *send_cipher, *recv_cipher;
 	uint64_t                 sent_nr, received_nr;
 	uint64_t                 heard_ns;                 /**< The last sign of life, or the creation, by plat_boot_ns(). */
+	uint64_t                 up_ns;                    /**< The end of its handshake. */
 	uint64_t                 probed_ns;                /**< When the last HELLO or PROBE was sent. */
 	struct na_tls           *tls;                      /**< The TLS handshake, while CALLING or ANSWERING. */
 	struct secure_handshake *hello;                    /**< The legacy HELLO that was sent, while CALLING. */

@@ -14,7 +14,7 @@ ENGINE_KIB_MAX = 2 << 20  # An engine of this system needs about a quarter of th
 SPACE_LIMIT_S, QUOTA_LIMIT_S = 240, 30
 # What an emptied container may keep on each target, in each tier: trees do not shrink to nothing.
 SLACK_BYTES = {'scm': 256 << 10, 'nvme': 16 << 10}
-METADATA_OF_A_FAULT = 1 << 20  # For `faults-leave-metadata`. A short life needs a fifth of that, and an hour can exceed it.
+METADATA_OF_A_FAULT = 1 << 20  # For `faults-leave-metadata`. A short life needs a tenth of that.
 
 
 # ---- nothing that was acknowledged is lost ----

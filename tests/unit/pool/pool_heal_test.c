@@ -691,6 +691,32 @@ change(uint32_t what, d_rank_t rank, bool force)
 	return change_tgt(what, rank, SW_TGTS, force);
 }
 
+/** Returns what rank 0 has released after @rank has been drained, at a time that the clocks call @changed. */
+MAY_YIELD static uint64_t
+released_after_drain(d_rank_t rank, uint64_t changed)
+{
+	for (d_rank_t r = 0; r < 5; r++)
+		sw.ranks[r].changed = changed;
+	assert_int_equal(change(POOL_MAP_DRAIN, rank, false), 0);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	return sw.ranks[0].released;
+}
+
+static void
+run_release_after_drains(void)
+{
+	assert_int_equal(released_after_drain(4, 100), 100);
+	sw_rank_down(3); /* It may return with a prepared part of an unreplicated object, and ask for the outcome. */
+	assert_int_equal(change(POOL_MAP_EXCLUDE, 3, false), 0);
+	assert_int_equal(released_after_drain(2, 200), 100);
+}
+
+static void
+test_release_after_drains(void **state)
+{
+	run(5, 1, run_release_after_drains);
+}
+
 static void
 run_held(void)
 {
@@ -1160,6 +1186,7 @@ main(void)
 		cmocka_unit_test(test_lost_unnoticed),
 		cmocka_unit_test(test_forget),
 		cmocka_unit_test(test_release),
+		cmocka_unit_test(test_release_after_drains),
 		cmocka_unit_test(test_by_policy),
 		cmocka_unit_test(test_disk),
 		cmocka_unit_test(test_ranks_return_in_any_order),
