@@ -111,7 +111,7 @@ plat_pollset_wait(int set, uint64_t timeout_ns, void **ret_ptrs, int nr_max)
 	D_ASSERT(nr_max <= PLAT_POLLSET_EVENT_MAX);
 	nr = epoll_pwait2(set, events, nr_max, forever ? NULL : &ts, NULL);
 	if (nr < 0 && errno == ENOSYS) { /* kernels before 5.11 */
-		uint64_t ms = MIN_OF(timeout_ns / NSEC_PER_MSEC + 1, (uint64_t)60000);
+		uint64_t ms = (MIN_OF(timeout_ns, 60 * NSEC_PER_SEC) + NSEC_PER_MSEC - 1) / NSEC_PER_MSEC; /* 0 must not wait. */
 
 		nr = epoll_wait(set, events, nr_max, forever ? -1 : (int)ms);
 	}
