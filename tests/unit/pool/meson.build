@@ -54,7 +54,7 @@ if is_variable('container_lib')
   svc_world_dep = declare_dependency(link_with: svc_world, include_directories: include_directories('.'),
     link_args: '-Wl,--wrap=bio_dev_space',
     dependencies: [rebuild_svc_dep, container_dep, security_dep, jumptime_dep, cmocka_dep])
-  foreach name : ['calls', 'drpc', 'heal', 'make', 'return', 'rights', 'room', 'status']
+  foreach name : ['calls', 'drpc', 'heal', 'ids', 'make', 'return', 'rights', 'room', 'status']
     test('pool/' + name, executable('pool_' + name + '_test', 'pool_' + name + '_test.c', include_directories: inc,
       dependencies: svc_world_dep), suite: 'pool', protocol: 'exitcode', timeout: 120)
   endforeach
