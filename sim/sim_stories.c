@@ -276,6 +276,20 @@ vacant_tell(void)
 
 /* ---- a rollback just after the exclusion of a host that only clients can reach ---- */
 
+/** Rolls back as another process of a job does. Its copy of the handles has a pool map of its own. */
+static int
+peer_roll_back(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch)
+{
+	static char   buf[1 << 16];
+	d_iov_t       global = {.iov_buf = buf, .iov_buf_len = sizeof(buf)};
+	daos_handle_t peer_poh, peer_coh;
+	int           rc = daos_pool_local2global(poh, &global) ?: daos_pool_global2local(global, &peer_poh);
+
+	rc = rc ?: daos_cont_local2global(coh, &global) ?: daos_cont_global2local(peer_poh, global, &peer_coh);
+	rc = rc ?: daos_cont_rollback(peer_coh, epoch, NULL);
+	return rc ?: daos_cont_close(peer_coh, NULL) ?: daos_pool_disconnect(peer_poh, NULL);
+}
+
 /** The client keeps its handles, and so its old pool map. */
 static int
 value_roll_back(daos_handle_t poh, void *arg)
@@ -291,7 +305,7 @@ value_roll_back(daos_handle_t poh, void *arg)
 	SIM_CHECK(rc == 0, "a value cannot be written: " DF_RC, DP_RC(rc));
 	hosts_refuse_peers(OLD_HOST); /* If its messages were only lost, the rollback would wait until its leases have ended. */
 	rc = judge_ask_to_exclude(&sim.engines[__builtin_ctz(SERVICE)], OLD_HOST);
-	rc = rc ?: daos_cont_rollback(coh, epoch, NULL) ?: daos_tx_open(coh, &th, 0, NULL);
+	rc = rc ?: peer_roll_back(poh, coh, epoch) ?: daos_tx_open(coh, &th, 0, NULL);
 	SIM_CHECK(rc == 0, "the container cannot be rolled back without a host: " DF_RC, DP_RC(rc));
 	rc = open_value_access(oh, th, read); /* A transaction reads from the leader. */
 	(void)daos_tx_close(th, NULL);

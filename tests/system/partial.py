@@ -8,10 +8,10 @@ PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 17, 0x4206, 0x
 
 
 @contextlib.contextmanager
-def dropping(host, match):
-    """The host, which may be CLIENTS, silently drops the arriving packets that fit this match of nftables."""
+def dropping(host, match, verdict='drop'):
+    """The host, which may be CLIENTS, drops the arriving packets that fit this match of nftables. By default it does so silently."""
     nft = 'nft' if host == CLIENTS else f'nsenter --net=/run/netns/host{host} nft'
-    rules = f'table ip fault {{\nchain input {{\ntype filter hook input priority 0;\niifname eth0 {match} drop\n}}\n}}\n'
+    rules = f'table ip fault {{\nchain input {{\ntype filter hook input priority 0;\niifname eth0 {match} {verdict}\n}}\n}}\n'
     subprocess.run([*nft.split(), '-f', '-'], input=rules, text=True, check=True)
     try:
         yield
