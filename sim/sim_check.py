@@ -84,8 +84,7 @@ planted += [(77, ['--clocks']), (78, ['--clocks'])]
 # Of past states.
 past = '--work past --clients 2 --targets 1 --seconds 150'.split()
 planted += [(bug, [*past, '--nodes', '1', '--faults', 'none']) for bug in range(68, 73)]
-cut_off_past = '--rf 1 --nodes 2 --clients 4 --targets 1 --cache 65536 --faults storm --only partition,oneway,leader --work map,past'
-planted += [(85, ['--story', 'rollback']), (86, [*cut_off_past.split(), '--seconds', '100'])]
+planted += [(bug, ['--story', 'rollback']) for bug in (85, 86)]
 # Of membership.
 members = '--faults members --work keys --clients 2 --cache 65536 --seconds 200'.split()
 planted += [(55, members)]
@@ -272,6 +271,7 @@ for options in '--faults none --seconds 20 --seeds 1..4', f'{stormy} --seeds 1..
 for options in '--nodes 3 --seeds 1..10', '--ec 2 --seeds 1..4':
     code, out = sim(*past, '--faults', 'storm', *options.split(), '--jobs', jobs)
     say(code == 0, f'moments, rollbacks and lists of changes match their model, {options}: {last(out)}', out[-3000:])
+cut_off_past = '--rf 1 --nodes 2 --clients 4 --targets 1 --cache 65536 --faults storm --only partition,oneway,leader --work map,past'
 code, out = sim(*cut_off_past.split(), '--seconds', '100', '--seeds', '1..40', '--jobs', jobs)
 say(code == 0, f'an excluded engine that is cut off shows no state from before a rollback: {last(out)}', out[-3000:])
 code, out = sim('--clocks', '--seeds', '1..12')

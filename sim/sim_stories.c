@@ -80,27 +80,20 @@ struct access {
 };
 
 static int
-open_value_access(daos_handle_t oh, daos_handle_t th, struct access *access)
-{
-	daos_iod_t  iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(access->version), .iod_nr = 1};
-	d_iov_t     iov;
-	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
-
-	d_iov_set(&iod.iod_name, "k", 1);
-	d_iov_set(&iov, &access->version, sizeof(access->version));
-	return access->writes ? daos_obj_update(oh, th, 0, &iod.iod_name, 1, &iod, &sgl, NULL)
-			      : daos_obj_fetch(oh, th, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL);
-}
-
-static int
 value_access(daos_handle_t poh, void *arg)
 {
 	struct access *access = arg;
+	daos_iod_t     iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(access->version), .iod_nr = 1};
+	d_iov_t        iov;
+	d_sg_list_t    sgl = {.sg_nr = 1, .sg_iovs = &iov};
 	daos_handle_t  coh, oh;
 	int            rc = daos_cont_open(poh, "pair", DAOS_COO_RW | DAOS_COO_FORCE, &coh, NULL, NULL);
 
 	SIM_CHECK(rc == 0 && daos_obj_open(coh, access->oid, DAOS_OO_RW, &oh, NULL) == 0, "an object cannot be opened");
-	rc = open_value_access(oh, DAOS_TX_NONE, access);
+	d_iov_set(&iod.iod_name, "k", 1);
+	d_iov_set(&iov, &access->version, sizeof(access->version));
+	rc = access->writes ? daos_obj_update(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL)
+			    : daos_obj_fetch(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL);
 	(void)daos_obj_close(oh, NULL);
 	(void)daos_cont_close(coh, NULL);
 	return rc;
@@ -290,25 +283,40 @@ peer_roll_back(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch)
 	return rc ?: daos_cont_close(peer_coh, NULL) ?: daos_pool_disconnect(peer_poh, NULL);
 }
 
+/** So large that the engine puts the bytes straight into the client's buffer. */
+static char array[64 << 10];
+
+/** Writes @text to the first @nr bytes. Without it, reads them into zeros, which the holes leave as they are. */
+static int
+array_access(daos_handle_t oh, char text, size_t nr)
+{
+	daos_recx_t recx = {0, nr};
+	daos_iod_t  iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
+	d_iov_t     iov;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	d_iov_set(&iod.iod_name, "a", 1);
+	d_iov_set(&iov, memset(array, text, nr), nr);
+	return text != 0 ? daos_obj_update(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL)
+			 : daos_obj_fetch(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &sgl, NULL, NULL);
+}
+
 /** The client keeps its handles, and so its old pool map. */
 static int
-value_roll_back(daos_handle_t poh, void *arg)
+array_roll_back(daos_handle_t poh, void *arg)
 {
-	struct access *read = arg;
-	daos_handle_t  coh, oh, th;
-	daos_epoch_t   epoch;
-	int            rc = daos_cont_open(poh, "pair", DAOS_COO_RW, &coh, NULL, NULL);
+	daos_handle_t coh, oh;
+	daos_epoch_t  epoch;
+	int           rc = daos_cont_open(poh, "pair", DAOS_COO_RW, &coh, NULL, NULL);
 
-	rc = rc ?: daos_obj_open(coh, read->oid, DAOS_OO_RW, &oh, NULL);
-	rc = rc ?: daos_cont_create_snap(coh, &epoch, NULL, NULL);
-	rc = rc ?: open_value_access(oh, DAOS_TX_NONE, &(struct access){.writes = true, .version = 2});
-	SIM_CHECK(rc == 0, "a value cannot be written: " DF_RC, DP_RC(rc));
+	rc = rc ?: daos_obj_open(coh, oids[1], DAOS_OO_RW, &oh, NULL) ?: array_access(oh, 'k', 1);
+	rc = rc ?: daos_cont_create_snap(coh, &epoch, NULL, NULL) ?: array_access(oh, 'd', sizeof(array));
+	SIM_CHECK(rc == 0, "an array cannot be written: " DF_RC, DP_RC(rc));
 	hosts_refuse_peers(OLD_HOST); /* If its messages were only lost, the rollback would wait until its leases have ended. */
 	rc = judge_ask_to_exclude(&sim.engines[__builtin_ctz(SERVICE)], OLD_HOST);
-	rc = rc ?: peer_roll_back(poh, coh, epoch) ?: daos_tx_open(coh, &th, 0, NULL);
+	rc = rc ?: peer_roll_back(poh, coh, epoch);
 	SIM_CHECK(rc == 0, "the container cannot be rolled back without a host: " DF_RC, DP_RC(rc));
-	rc = open_value_access(oh, th, read); /* A transaction reads from the leader. */
-	(void)daos_tx_close(th, NULL);
+	rc = array_access(oh, 0, sizeof(array));
 	(void)daos_obj_close(oh, NULL);
 	(void)daos_cont_close(coh, NULL);
 	return rc;
@@ -317,15 +325,13 @@ value_roll_back(daos_handle_t poh, void *arg)
 static void
 rollback_tell(void)
 {
-	static struct access read;
-	int                  rc;
+	int rc;
 
 	SIM_CHECK(hosts_client_run(pair_create, is_placed) == 0, "the container cannot be created");
 	pair_write(1);
-	read = (struct access){oids[1]};
-	rc = hosts_client_run(value_roll_back, &read);
-	SIM_CHECK(rc == 0 && read.version == 1, "version 2 was rolled back, but a read gives version %u and " DF_RC, read.version,
-		  DP_RC(rc));
+	rc = hosts_client_run(array_roll_back, NULL);
+	SIM_CHECK(rc == 0 && array[0] == 'k', "after the rollback, a read gives byte %#x and " DF_RC, array[0], DP_RC(rc));
+	SIM_CHECK(memchr(array, 'd', sizeof(array)) == NULL, "a hole shows bytes that were rolled back");
 	hosts_mend_links();
 }
 
