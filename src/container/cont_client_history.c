@@ -93,25 +93,16 @@ dc_cont_query_history(tse_task_t *task)
 	return call_start(task, args->coh, CONT_HISTORY_QUERY, (struct cont_history_in){0}, query_done);
 }
 
-static void
-map_refreshed(void *task, int rc)
-{
-	tse_task_complete(task, rc);
-}
-
 /**
- * A rollback that has failed for its client may have happened all the same. One that has succeeded may have missed an excluded
- * rank. That rank serves the discarded state to an older pool map, if it has the only copy and so needs no read lease.
+ * A rollback that has failed for its client may have happened all the same. It may also have missed an excluded rank. That rank
+ * serves the discarded state to an older pool map, if it has the only copy and so needs no read lease.
  */
 static int
-rollback_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
+rollback_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *cont)
 {
-	struct dc_cont *cont = arg;
-
-	cont->dc_rollback_nr++;
-	if (rc == 0)
-		dc_pool_map_refresh(task, cont->dc_pool, 0, map_refreshed, task);
-	return call_done(task, rpc, rc, cont) ?: DC_SVC_GOES_ON;
+	((struct dc_cont *)cont)->dc_pool->dp_doubt_nr++;
+	((struct dc_cont *)cont)->dc_rollback_nr++;
+	return call_done(task, rpc, rc, cont);
 }
 
 int

@@ -282,8 +282,7 @@ svc_call_end(struct svc_call *call, crt_rpc_t *rpc, int rc)
 		rc = call->c.done(task, rpc, rc, call->c.arg);
 	d_rank_list_free(call->ranks);
 	free(call);
-	if (rc != DC_SVC_GOES_ON)
-		tse_task_complete(task, rc);
+	tse_task_complete(task, rc);
 }
 
 static void

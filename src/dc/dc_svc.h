@@ -63,10 +63,6 @@ struct dc_svc_reply {
 	bool     begun; /**< it may have been carried out */
 	uint64_t time;  /**< HLC of the service; 0: not told */
 };
-
-/** The result of dc_svc_call.done after a success, if it ends the task itself. */
-#define DC_SVC_GOES_ON INT32_MAX
-
 /** A call of a service. The struct and @in are copied, what they point to is borrowed until @done. */
 struct dc_svc_call {
 	struct dc_svc *svc;

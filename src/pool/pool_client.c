@@ -471,6 +471,7 @@ struct query {
 	daos_pool_info_t    *info;
 	daos_prop_t         *prop;
 	struct crt_u32_array types;
+	uint32_t             doubt_nr; /**< dp_doubt_nr at the start */
 };
 
 static int
@@ -508,6 +509,10 @@ query_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 
 	if (rc == 0)
 		rc = query_take(query, rpc->cr_output);
+	pthread_mutex_lock(&query->pool->dp_lock);
+	if (rc == 0 && query->doubt_nr > query->pool->dp_checked_nr)
+		query->pool->dp_checked_nr = query->doubt_nr;
+	pthread_mutex_unlock(&query->pool->dp_lock);
 	dc_pool_put(query->pool);
 	free(query->types.v);
 	free(query);
@@ -536,6 +541,7 @@ query_start(tse_task_t *task, struct dc_pool *pool, const struct query *params)
 	if (rc == 0) {
 		*query = *params;
 		query->pool = pool;
+		query->doubt_nr = pool->dp_doubt_nr;
 		if (query->prop != NULL)
 			rc = dc_pool_prop_types(query->prop, &in.prop_all, &query->types);
 	}

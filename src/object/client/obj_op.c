@@ -574,7 +574,7 @@ round_begin(struct obj_op *op)
 		if (part->done)
 			continue;
 		op->pending++;
-		rc = part_send(part);
+		rc = UNLIKELY(dc_pool_map_is_doubted(op->obj->cont->dc_pool)) ? -DER_STALE : part_send(part);
 		if (rc != 0)
 			part_settle(part, rc);
 	}
@@ -734,6 +734,8 @@ static bool
 wants_map(const struct obj_op *op, int rc)
 {
 	if (op->map_wanted > dc_pool_map_version(op->obj->cont->dc_pool) || needs_other_map(rc) || rc == -DER_TIMEDOUT)
+		return true;
+	if (dc_pool_map_is_doubted(op->obj->cont->dc_pool))
 		return true;
 	return rc != -DER_NO_HDL && rc != -DER_OVERLOAD_RETRY && op->retry_nr % OBJ_MAP_EACH == OBJ_MAP_EACH - 1;
 }
