@@ -6,8 +6,9 @@
  *   - An object or key under whose newest punch <= low nothing newer lies is unlinked as a whole
  * and queued for vos_gc(), if no later punch has to be kept.
  *   - In an akey that stays, values and pieces no reader sees are freed.
- *   - A punch <= low has done its work once all below is clean, and is dropped. What is empty then
- * goes.
+ *   - A punch <= low has done its work once all below is clean, and is dropped.
+ *   - An empty object or key goes with its punches <= E. No reader sees anything in it, so no two readers differ there.
+ *     Only the key whose punch is its object's newest change stays, for lists of changes.
  *   - Of the punches between two readers, only the newest stays.
  *   - What did not change since the last aggregation is skipped. If it is known where changes have left something (vos_untidy.c),
  *     all else is.
@@ -213,6 +214,23 @@ inc_is_dead(struct agg *agg, const struct vos_inc_df *inc, struct vos_ver punch)
 	       vos_inc_punch_last(agg->pool->umem, inc).epoch <= agg->low;
 }
 
+/** For an empty record. A punch after E can still hide a write that arrives late. */
+static bool
+punches_are_spent(const struct agg *agg, const struct vos_inc_df *inc)
+{
+	return vos_inc_punch_last(agg->pool->umem, inc).epoch <= agg->epoch;
+}
+
+/** Backups learn the new time of a directory from its listed changes, even if a name has only come and gone. */
+static bool
+key_is_spent(const struct agg *agg, const struct vos_obj_df *obj, const struct vos_key_df *key)
+{
+	struct vos_ver newest = vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(agg->pool->umem, &obj->inc));
+
+	return key->inc.punch_nr == 0 ||
+	       (punches_are_spent(agg, &key->inc) && vos_ver_after(newest, vos_inc_punch_last(agg->pool->umem, &key->inc)));
+}
+
 static int
 key_remove(struct agg *agg, struct vos_btree_df *df, struct vos_key_df *key, bool empty)
 {
@@ -280,7 +298,7 @@ agg_akey(struct agg *agg)
 	if (p.akey == NULL)
 		return 0;
 	rc = vos_inc_thin(agg->pool->umem, &p.akey->inc, &agg->readers);
-	if (rc == 0 && vos_akey_is_empty(p.akey) && p.akey->inc.punch_nr == 0)
+	if (rc == 0 && vos_akey_is_empty(p.akey) && key_is_spent(agg, p.obj, p.akey))
 		rc = key_remove(agg, &p.dkey->akeys, p.akey, true);
 	return rc;
 }
@@ -314,9 +332,15 @@ agg_dkey(struct agg *agg)
 	if (p.dkey == NULL)
 		return 0;
 	rc = vos_inc_thin(agg->pool->umem, &p.dkey->inc, &agg->readers);
-	if (rc == 0 && p.dkey->akeys.nr == 0 && p.dkey->inc.punch_nr == 0)
+	if (rc == 0 && p.dkey->akeys.nr == 0 && key_is_spent(agg, p.obj, p.dkey))
 		rc = key_remove(agg, &p.obj->dkeys, p.dkey, true);
 	return rc;
+}
+
+static bool
+obj_is_spent(struct agg *agg, const struct vos_obj_df *obj)
+{
+	return obj->dkeys.nr == 0 && punches_are_spent(agg, &obj->inc) && !spares(agg, NULL);
 }
 
 static int
@@ -395,7 +419,7 @@ agg_obj(struct agg *agg)
 	if (p.obj == NULL || spares(agg, NULL))
 		return 0;
 	rc = vos_inc_thin(agg->pool->umem, &p.obj->inc, &agg->readers);
-	if (rc == 0 && p.obj->dkeys.nr == 0 && p.obj->inc.punch_nr == 0)
+	if (rc == 0 && obj_is_spent(agg, p.obj))
 		rc = obj_remove(agg, p.obj, true);
 	else if (rc == 0)
 		rc = obj_keep_time(agg, p.obj);
@@ -441,7 +465,7 @@ agg_dkeys(struct agg *agg, uint64_t ord)
 		struct vos_key_ent_df *ent = vos_btree_probe(&tree, VOS_BTREE_GT, &agg->dkey.probe, NULL);
 
 		if (ent == NULL || ent->ord != ord)
-			return obj->dkeys.nr == 0 && obj->inc.punch_nr == 0 && !spares(agg, NULL) ? obj_remove(agg, obj, true) : 0;
+			return obj_is_spent(agg, obj) ? obj_remove(agg, obj, true) : 0;
 		rc = vos_key_pos_next(agg->pool, &obj->dkeys, &agg->dkey, &dkey);
 		if (rc == 0)
 			rc = agg_dkey(agg);

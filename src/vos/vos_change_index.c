@@ -175,6 +175,35 @@ entry_name_dkey(struct umem *u, struct vos_change_df *entry, const struct vos_ke
 	return rc;
 }
 
+struct vos_key_df *
+vos_change_next_dkey(struct vos_pool *pool, const struct vos_change_df *entry, struct vos_obj_df *obj,
+		     const struct vos_key_probe *after)
+{
+	struct vos_btree             tree = vos_key_tree(pool, &obj->dkeys);
+	struct vos_key_probe         first = {.ord = entry->dkey, .edge = -1};
+	const struct vos_key_ent_df *ent;
+	struct vos_key_df           *dkey;
+
+	if (entry->kind == VOS_CHANGE_PREFIX) {
+		daos_key_t prefix = {umem_ptr(pool->umem, entry->dkey), entry->prefix_bytes, entry->prefix_bytes};
+
+		if (vos_key_probe_init(&first, VOS_KEY_LEX, &prefix) != 0)
+			return NULL;
+	}
+	if (after != NULL)
+		ent = vos_btree_probe(&tree, VOS_BTREE_GT, after, NULL);
+	else
+		ent = vos_btree_probe(&tree, VOS_BTREE_GE, &first, NULL);
+	if (ent == NULL || ent->ord != first.ord)
+		return NULL;
+	dkey = vos_key_of(pool, ent);
+	if (entry->kind != VOS_CHANGE_PREFIX)
+		return dkey;
+	if (MIN_OF(dkey->key_bytes, VOS_CHANGE_PREFIX_BYTES) != first.bytes)
+		return NULL;
+	return memcmp(vos_key_bytes(dkey), first.buf, first.bytes) == 0 ? dkey : NULL;
+}
+
 /** Finds the place of a new entry, which is usually behind the last one. Returns false if the place is taken. */
 static bool
 place_find(const struct vos_btree *tree, const struct vos_change_df *entry, struct vos_btree_cur *cur)

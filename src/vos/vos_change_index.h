@@ -18,6 +18,9 @@ void vos_change_index_look(struct vos_cont *cont);
 /** Can a pool with this root and this free space take a further index or entry? */
 bool vos_change_index_has_room(const struct vos_pool *pool);
 int  vos_change_index_check(struct vos_pool *pool) MUST_CHECK;
+/** An entry stands for neighbouring dkeys of @obj, usually one. Returns the first, or the next behind @after, or NULL. */
+struct vos_key_df *vos_change_next_dkey(struct vos_pool *pool, const struct vos_change_df *entry, struct vos_obj_df *obj,
+					const struct vos_key_probe *after);
 
 /* These functions run inside a transaction. */
 int vos_change_index_create(struct vos_cont *cont) MUST_CHECK;

@@ -2,15 +2,17 @@
 /**
  * The life of an index of changes. It starts when a container begins to keep past states, and is removed when it keeps none.
  *
- * An entry is needed only if a kept state lies between the previous change of its dkey and the entry. Each pass removes the entries
- * before the oldest kept state, and thins those that were aggregated since the last pass. It also sweeps over some older entries,
- * because the states that needed them may be gone. The work of a pass therefore grows with the writes, and not with the index.
+ * An entry is needed only if its dkey is still stored, and a kept state lies between that dkey's previous change and the entry.
+ * Each pass removes the entries before the oldest kept state, and thins those that were aggregated since the last pass. It also
+ * sweeps over some older entries, because what needed them may be gone. The work of a pass therefore grows with the writes, and
+ * not with the index.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
 #include "base/log.h"
 #include "vos/vos_change_index.h"
 #include "vos/vos_changes.h"
+#include "vos/vos_lost_int.h"
 
 #define SLICE_ENTRY_NR 60u /**< entries that one transaction examines */
 #define SWEEP_SLICE_NR 16u /**< slices of older entries that each pass examines at least */
@@ -70,8 +72,30 @@ struct trim {
 	uint64_t             slice_nr; /**< in this pass */
 	/* The present slice. */
 	struct vos_change_df entries[SLICE_ENTRY_NR + 1];
+	bool                 is_needed[SLICE_ENTRY_NR + 1];
 	uint32_t             entry_nr;
 };
+
+/** The keys of a lost range are not stored either, but a copy can bring them back. */
+static bool
+entry_leads_nowhere(const struct vos_cont *cont, const struct vos_change_df *entry)
+{
+	struct vos_obj_df *obj = vos_obj_find(cont->pool, cont->df, &entry->oid);
+
+	if (vos_has_lost(cont->pool))
+		return false;
+	return obj == NULL || (entry->kind != VOS_CHANGE_OBJECT && vos_change_next_dkey(cont->pool, entry, obj, NULL) == NULL);
+}
+
+/** Only the first entry of a dkey costs a search. Later ones rarely follow a kept state in which the dkey is empty. */
+static bool
+entry_is_needed(const struct vos_cont *cont, const struct vos_change_df *entry)
+{
+	daos_epoch_t lo = MAX_OF(entry->previous_epoch, cont->changes.index->complete_after);
+
+	return lo < entry->epoch && keeps_state_in(cont, lo, entry->epoch) &&
+	       !(entry->previous_epoch == 0 && entry_leads_nowhere(cont, entry));
+}
 
 static void
 slice_read(void *arg)
@@ -83,17 +107,10 @@ slice_read(void *arg)
 
 	trim->entry_nr = 0;
 	while (entry != NULL && entry->epoch <= trim->last_epoch && trim->entry_nr < ARRAY_NR(trim->entries)) {
+		trim->is_needed[trim->entry_nr] = entry_is_needed(trim->cont, entry);
 		trim->entries[trim->entry_nr++] = *entry;
 		entry = vos_btree_next(&tree, &cur);
 	}
-}
-
-static bool
-entry_is_needed(const struct vos_cont *cont, const struct vos_change_df *entry)
-{
-	daos_epoch_t lo = MAX_OF(entry->previous_epoch, cont->changes.index->complete_after);
-
-	return lo < entry->epoch && keeps_state_in(cont, lo, entry->epoch);
 }
 
 /** @mark is NULL, or the stored epoch at which the next pass continues. */
@@ -111,11 +128,11 @@ slice_trim(struct trim *trim, uint64_t *mark)
 		trim->next = trim->entries[--trim->entry_nr];
 	else
 		trim->next = (struct vos_change_df){.epoch = trim->last_epoch + 1};
-	if (trim->entry_nr == 0)
+	if (trim->entry_nr == 0 || vos_sighted(cont->pool, 0) != 0)
 		return vos_sighted(cont->pool, 0);
 	vos_tx_begin(cont->pool);
 	for (uint32_t i = trim->entry_nr; i > 0 && rc == 0; i--) /* In this order, the nodes have the fewest entries to move. */
-		if (!entry_is_needed(cont, &trim->entries[i - 1]))
+		if (!trim->is_needed[i - 1])
 			rc = vos_change_index_delete(cont->pool, cont->changes.index, trim->entries[i - 1]);
 	if (rc == 0 && mark != NULL)
 		rc = umem_tx_add(cont->pool->umem, mark, sizeof(*mark));

@@ -176,35 +176,6 @@ key_after(const struct listing *list, struct vos_btree_df *keys, const struct vo
 	return vos_key_of(list->pool, vos_btree_probe(&tree, pos->set ? VOS_BTREE_GT : VOS_BTREE_FIRST, &pos->probe, NULL));
 }
 
-/** Returns the next of the dkeys that @entry stands for. These are neighbours in their tree, and there is usually one. */
-static struct vos_key_df *
-entry_next_dkey(const struct listing *list, const struct vos_change_df *entry, struct vos_obj_df *obj)
-{
-	struct vos_btree             tree = vos_key_tree(list->pool, &obj->dkeys);
-	struct vos_key_probe         first = {.ord = entry->dkey, .edge = -1};
-	const struct vos_key_ent_df *ent;
-	struct vos_key_df           *dkey;
-
-	if (entry->kind == VOS_CHANGE_PREFIX) {
-		daos_key_t prefix = {umem_ptr(list->pool->umem, entry->dkey), entry->prefix_bytes, entry->prefix_bytes};
-
-		if (vos_key_probe_init(&first, VOS_KEY_LEX, &prefix) != 0)
-			return NULL;
-	}
-	if (list->dkey.set)
-		ent = vos_btree_probe(&tree, VOS_BTREE_GT, &list->dkey.probe, NULL);
-	else
-		ent = vos_btree_probe(&tree, VOS_BTREE_GE, &first, NULL);
-	if (ent == NULL || ent->ord != first.ord)
-		return NULL;
-	dkey = vos_key_of(list->pool, ent);
-	if (entry->kind != VOS_CHANGE_PREFIX)
-		return dkey;
-	if (MIN_OF(dkey->key_bytes, VOS_CHANGE_PREFIX_BYTES) != first.bytes)
-		return NULL;
-	return memcmp(vos_key_bytes(dkey), first.buf, first.bytes) == 0 ? dkey : NULL;
-}
-
 static void
 item_find_indexed(struct listing *list)
 {
@@ -247,7 +218,7 @@ path_find(struct listing *list)
 	if (list->stage == STAGE_AKEY)
 		path->dkey = vos_key_find(list->pool, &path->obj->dkeys, &list->dkey.probe);
 	else if (path->entry != NULL)
-		path->dkey = entry_next_dkey(list, path->entry, path->obj);
+		path->dkey = vos_change_next_dkey(list->pool, path->entry, path->obj, list->dkey.set ? &list->dkey.probe : NULL);
 	else
 		path->dkey = key_after(list, &path->obj->dkeys, &list->dkey);
 	if (path->dkey != NULL && list->stage == STAGE_AKEY)

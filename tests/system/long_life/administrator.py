@@ -102,13 +102,6 @@ def switch_quota(life):
     has_quota = bool(life.system.quotas())
     with life.fault_beside():
         life.command('daos fs remove-quota tank home --all' if has_quota else 'daos fs set-quota tank home --bytes 50GB --files 1M')
-    spare_metadata(life)  # The recovery from the fault can take minutes.
-
-
-def spare_metadata(life):
-    if life.avoids('snapshot-keeps-quota-rows') and life.system.metadata_share_used() > 0.5 and life.system.quotas():
-        life.report.say('  a target has used half of its metadata space, so the quotas end')
-        life.command('daos fs remove-quota tank home --all')
 
 
 # ---- clients ----

@@ -4,5 +4,4 @@
 AVOIDABLE = {
     'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
     'faults-leave-metadata': 'Each fault may leave some metadata in the emptied container. All must return when it is destroyed.',
-    'snapshot-keeps-quota-rows': 'Once a target has used half of its metadata space, quotas stay only during the fault of their round.',
 }

@@ -142,7 +142,6 @@ class Life:
         self.report.say(self.report.situation)
         administrator.take_snapshot(self)
         administrator.prune_snapshots(self)
-        administrator.spare_metadata(self)
         checks.progress(self)
         self.operation, self.fault, self.injection = operation, fault, None
         if operation:

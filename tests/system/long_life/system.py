@@ -110,11 +110,5 @@ class System(WrongClocks, Installed):
         tier = self.query()['tier_stats'][1]
         return 1 - tier['free'] / tier['total']
 
-    def metadata_share_used(self):
-        """Of the fullest target."""
-        pool = self.query()
-        tier = pool['tier_stats'][0]
-        return 1 - tier['min'] * pool['active_targets'] / tier['total']
-
     def used_bytes(self):
         return {tier['media_type']: tier['total'] - tier['free'] for tier in self.query()['tier_stats']}

@@ -29,14 +29,21 @@ struct request {
 
 static struct rig rig;
 
+static daos_unit_oid_t
+test_oid_of(uint32_t obj)
+{
+	static const uint32_t types[OBJ_NR] = {DAOS_OT_MULTI_HASHED, DAOS_OT_DKEY_LEXICAL, DAOS_OT_DKEY_UINT64};
+
+	return test_oid(types[obj % OBJ_NR], obj);
+}
+
 /** Lexical keys share their first bytes, and the first three share more than an entry of the index stores. */
 static void
 request_init(struct request *req, struct spot at, daos_recx_t recx)
 {
-	static const uint32_t types[OBJ_NR] = {DAOS_OT_MULTI_HASHED, DAOS_OT_DKEY_LEXICAL, DAOS_OT_DKEY_UINT64};
-	size_t                bytes = at.dkey < 3 ? KEY_BYTES : 20;
+	size_t bytes = at.dkey < 3 ? KEY_BYTES : 20;
 
-	*req = (struct request){.oid = test_oid(types[at.obj % OBJ_NR], at.obj), .recx = recx, .sgl = {1, 0, &req->iov}};
+	*req = (struct request){.oid = test_oid_of(at.obj), .recx = recx, .sgl = {1, 0, &req->iov}};
 	d_iov_set(&req->dkey, req->key, at.obj % OBJ_NR == 2 ? sizeof(uint64_t) : bytes);
 	memcpy(req->key + req->dkey.iov_len - sizeof(at.dkey), &at.dkey, sizeof(at.dkey));
 	req->iod = (daos_iod_t){.iod_type = at.akey == ARRAY ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_size = 1, .iod_nr = 1};
@@ -250,6 +257,56 @@ index_shrinks_as_snapshots_go(void **state)
 	assert_int_equal(indexes->nr, 0);
 }
 
+/** Each kind of punch removes what was written after the first snapshot. One key of each object lives until the second one. */
+static void
+keys_between_snapshots_leave_nothing(void **state)
+{
+	const daos_epoch_t snaps[] = {1, 5000};
+	daos_epoch_t       epoch = 1;
+	uint64_t           free_bytes;
+
+	snapshots_set(snaps, 2);
+	for (uint32_t i = 0; i < OBJ_NR; i++)
+		assert_int_equal(byte_write((struct spot){i, 0, SINGLE}, ++epoch), 0);
+	free_bytes = umem_free_bytes(rig.pool->umem);
+	for (uint32_t i = 1; i <= 900; i++) {
+		struct spot    at = {i % 4 == 0 ? OBJ_NR + i : i % OBJ_NR, i % 4 == 1 ? 0 : i, ARRAY};
+		struct request req;
+
+		request_init(&req, at, (daos_recx_t){0, 1});
+		assert_int_equal(byte_write(at, ++epoch), 0);
+		assert_int_equal(
+			vos_obj_punch(rig.cont, req.oid, ++epoch, 0, i % 4 == 0 ? NULL : &req.dkey, i % 2, &req.iod.iod_name), 0);
+	}
+	for (uint32_t i = 0; i < OBJ_NR; i++)
+		assert_int_equal(vos_obj_punch(rig.cont, test_oid_of(i), snaps[1] + 1, 0, NULL, 0, NULL), 0);
+	assert_int_equal(vos_aggregate(rig.cont, snaps[1] + 1, NULL, NULL), 0);
+	assert_int_equal(vos_gc(rig.pool, 100000), 0);
+	assert_in_range(free_bytes - umem_free_bytes(rig.pool->umem), 0, 4096);
+	assert_int_equal(rig.cont->changes.index->changes.nr, 2 * OBJ_NR);
+	for (uint32_t i = 0; i < 2; i++) {
+		assert_int_equal(changes_list(snaps[i], snaps[1] + 2 * i), 0);
+		assert_int_equal(listed.change_nr, OBJ_NR);
+	}
+}
+
+static void
+a_key_that_came_and_went_lists_its_object(void **state)
+{
+	struct request req;
+
+	assert_int_equal(byte_write((struct spot){0, 0, SINGLE}, 1), 0);
+	snapshots_set((daos_epoch_t[]){1}, 1);
+	for (uint32_t i = 1; i < 10; i++) {
+		request_init(&req, (struct spot){0, i, SINGLE}, (daos_recx_t){0, 1});
+		assert_int_equal(byte_write((struct spot){0, i, SINGLE}, 2 * i), 0);
+		assert_int_equal(vos_obj_punch(rig.cont, req.oid, 2 * i + 1, 0, &req.dkey, 0, NULL), 0);
+	}
+	assert_int_equal(vos_aggregate(rig.cont, 100, NULL, NULL), 0);
+	assert_int_equal(changes_list(1, 101), 0);
+	assert_int_equal(listed.change_nr, 1);
+}
+
 static void
 full_pool_commits_and_punches(void **state)
 {
@@ -283,6 +340,8 @@ group_run(void)
 		cmocka_unit_test_setup_teardown(lists_cover_all_differences, rig_start, rig_stop),
 		cmocka_unit_test_setup_teardown(work_grows_with_the_changes, rig_start, rig_stop),
 		cmocka_unit_test_setup_teardown(index_shrinks_as_snapshots_go, rig_start, rig_stop),
+		cmocka_unit_test_setup_teardown(a_key_that_came_and_went_lists_its_object, rig_start, rig_stop),
+		cmocka_unit_test_setup_teardown(keys_between_snapshots_leave_nothing, rig_start, rig_stop),
 		cmocka_unit_test_setup_teardown(full_pool_commits_and_punches, rig_start, rig_stop),
 	};
 
