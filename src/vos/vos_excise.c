@@ -652,14 +652,21 @@ change_visit(struct walk *walk, const void *ent)
 	return change->kind == VOS_CHANGE_PREFIX ? bytes_check(walk->ex, change->dkey, change->prefix_bytes) : 0;
 }
 
+/** An index can be most of the heap. So its readable entries stay for aggregation, which frees them and starts a new index. */
 MAY_YIELD static int
 index_visit(struct walk *walk, const void *entry)
 {
 	const struct vos_change_index_ent_df *ent = entry;
 	struct vos_change_index_df            index;
+	const struct vos_btree_class         *cls = vos_change_tree(walk->ex->pool, &index).cls;
+	struct walk                           changes = {walk->ex, cls->ent_bytes, cls->key_bytes, change_visit, silent_drop};
 	int                                   rc = umem_loss_read(&walk->ex->loss, ent->index, sizeof(index), &index);
 
-	return rc ?: tree_check(walk->ex, vos_change_tree(walk->ex->pool, &index), change_visit);
+	rc = rc ?: tree_walk(&changes, index.changes, ent->index + offsetof(struct vos_change_index_df, changes));
+	if (rc != 0 || changes.left_nr == index.changes.nr)
+		return rc;
+	return patch_add(walk->ex, ent->index + offsetof(struct vos_change_index_df, complete_after), &(uint64_t){DAOS_EPOCH_MAX},
+			 sizeof(index.complete_after));
 }
 
 /** Without one of its entries, the others would say that a snapshot is gone. So the tree of spared epochs goes as a whole. */

@@ -3,7 +3,10 @@
 #include "base/log.h"
 #include "bio/bio_df.h"
 #include "umem/umem_int.h"
+#include "umem/umem_page.h"
 #include "../umem/parity_erase.h"
+#include "vos/vos_change_index.h"
+#include "vos/vos_changes.h"
 #include "vos/vos_dtx.h"
 #include "vos/vos_lost_int.h"
 #include "vos/vos_probe.h"
@@ -208,6 +211,49 @@ a_lost_page_costs_its_own_keys(void **state)
 	/* The heap's header, its chunk table, the root, the container and its index of objects. */
 	assert_true(refused_nr <= 5 && small_nr > page_nr * 2 / 3);
 	assert_int_equal(unlisted_nr, 1);
+}
+
+static void
+a_lost_page_of_an_index_keeps_no_other_one(void **state)
+{
+	const daos_epoch_t       snapshot = 1, last = 5000;
+	const struct umem_table *t;
+	struct vos_btree         tree;
+	struct rig               rig;
+	uint64_t                 free_bytes, page;
+
+	setenv("TEST_CACHE_BYTES", "1048576", 1);
+	rig_init(&rig, RIG_RAM, &(struct rig_size){.meta_bytes = 16 << 20, .data_bytes = 16 << 20});
+	assert_int_equal(put(&rig, 1, snapshot, 0), 0);
+	assert_int_equal(vos_cont_set_snapshots(rig.cont, &snapshot, 1), 0);
+	vos_change_index_start(rig.cont);
+	free_bytes = umem_free_bytes(rig.pool->umem);
+	for (daos_epoch_t epoch = snapshot + 1; epoch <= last; epoch++)
+		assert_int_equal(vos_obj_punch(rig.cont, test_oid(DAOS_OT_MULTI_HASHED, 2), epoch, 0, NULL, 0, NULL), 0);
+	assert_int_equal(umem_checkpoint(rig.pool->umem), 0);
+	tree = vos_change_tree(rig.pool, rig.cont->changes.index);
+	t = rig.pool->umem->table;
+	page = umem_off(rig.pool->umem, vos_btree_probe(&tree, VOS_BTREE_GE, &(struct vos_change_df){last / 2}, NULL)) >>
+	       rig.pool->umem->pages->shift;
+	bio_ram_data(rig.ram)[(uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES + table_slot_off(t, t->places[page].slot1 - 1)] ^= 1;
+	parity_erase(rig.ram, rig.pool->umem);
+	assert_int_equal(d_log_setmasks("FATAL"), 0);
+	umem_fail(rig.pool->umem, -DER_IO, "the engine", t->blob);
+	vos_cont_close(rig.cont);
+	vos_pool_close(rig.pool);
+	assert_int_equal(vos_pool_excise(&rig.store, rig.pool_uuid, LATER), 0);
+	assert_int_equal(d_log_setmasks("ERR"), 0);
+
+	assert_int_equal(vos_pool_open(&rig.store, rig.pool_uuid, &rig.pool), 0);
+	assert_int_equal(vos_cont_open(rig.pool, rig.cont_uuid, &rig.cont), 0);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	assert_true(rig.cont->changes.index == NULL || rig.cont->changes.index->complete_after >= last);
+	assert_int_equal(vos_cont_set_snapshots(rig.cont, &snapshot, 1), 0);
+	assert_int_equal(vos_aggregate(rig.cont, last, NULL, NULL), 0);
+	assert_in_range(free_bytes - umem_free_bytes(rig.pool->umem), 0, 16 << 10);
+	assert_in_range(rig.cont->changes.index->complete_after, last, DAOS_EPOCH_MAX - 1);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
 }
 
 /** The record of spared snapshots must not survive in part, because a missing entry says that its snapshot is gone. */
@@ -596,6 +642,7 @@ static int
 group(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_page_costs_its_own_keys),
+					   cmocka_unit_test(a_lost_page_of_an_index_keeps_no_other_one),
 					   cmocka_unit_test(a_lost_page_costs_no_snapshot),
 					   cmocka_unit_test(a_lost_id_does_not_count_as_new),
 					   cmocka_unit_test(a_passing_read_error_costs_no_key),
