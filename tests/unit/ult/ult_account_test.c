@@ -91,18 +91,38 @@ test_by_pool(void **state)
 	run_accounted(by_pool_main, &begin);
 }
 
+struct sleeper {
+	struct ult_xs      *xs;
+	struct ult_eventual woken;
+};
+
+/** A timer of the ULT would begin while it still runs, and the machine can pause it just then. */
+static void
+waker_main(void *arg)
+{
+	struct sleeper *sleeper = arg;
+
+	while (!atomic_load(&sleeper->xs->sleeping))
+		continue;
+	(void)spin(20 * NSEC_PER_MSEC);
+	ult_eventual_set(&sleeper->woken, 0);
+}
+
 static void
 sleep_main(void *arg)
 {
+	struct sleeper      sleeper = {ult_xs_self()};
+	struct plat_thread *waker;
 	struct ult_xs_stats stats;
-	uint64_t            begin = *(uint64_t *)arg, slept = plat_now_ns();
+	uint64_t            begin = *(uint64_t *)arg;
 
-	ult_sleep_ns(20 * NSEC_PER_MSEC);
-	slept = plat_now_ns() - slept;
+	ult_eventual_init(&sleeper.woken);
+	assert_int_equal(plat_thread_create("waker", waker_main, &sleeper, &waker), 0);
+	assert_int_equal(ult_eventual_wait(&sleeper.woken), 0);
 	ult_yield(); /* so that what it used until now is accounted */
 	ult_xs_get_stats(ult_xs_self(), &stats);
-	assert_true(slept >= 20 * NSEC_PER_MSEC);
 	assert_true(run_sum(&stats) <= plat_now_ns() - begin - 20 * NSEC_PER_MSEC);
+	plat_thread_join(waker);
 }
 
 /** Who waits uses nothing. */
