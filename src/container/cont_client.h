@@ -52,6 +52,7 @@ struct dc_cont {
 
 	daos_epoch_t             dc_last_rollback; /**< The last rollback before the handle was opened, or 0. */
 	_Atomic uint64_t         dc_rollback_nr;   /**< The rollbacks that were tried through this handle. */
+	_Atomic uint32_t         dc_doubt_nr;      /**< dp_doubt_nr after the last of them. */
 	_Atomic bool             dc_was_refused;   /**< See cont_client_eviction.h. */
 	struct dc_refusal_watch *dc_refusal_watch; /**< It may be NULL. */
 };

@@ -98,10 +98,12 @@ dc_cont_query_history(tse_task_t *task)
  * serves the discarded state to an older pool map, if it has the only copy and so needs no read lease.
  */
 static int
-rollback_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *cont)
+rollback_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 {
-	((struct dc_cont *)cont)->dc_pool->dp_doubt_nr++;
-	((struct dc_cont *)cont)->dc_rollback_nr++;
+	struct dc_cont *cont = arg;
+
+	cont->dc_doubt_nr = ++cont->dc_pool->dp_doubt_nr;
+	cont->dc_rollback_nr++;
 	return call_done(task, rpc, rc, cont);
 }
 

@@ -27,7 +27,7 @@ struct dc_pool {
 	pthread_mutex_t  dp_lock;    /**< guards the members below */
 	struct pool_map *dp_map;     /**< NULL until connected */
 	_Atomic uint32_t dp_map_version; /**< That of dp_map. It is read without the lock. */
-	_Atomic uint32_t              dp_doubt_nr;    /**< Counts the calls after which no request may go by the known map. */
+	_Atomic uint32_t              dp_doubt_nr;    /**< Counts the rollbacks, after which their containers need a newer map. */
 	_Atomic uint32_t              dp_checked_nr;  /**< dp_doubt_nr at the start of the latest query that has succeeded. */
 	struct accepted_loss *_Atomic dp_losses;      /**< See pool_losses.h. It is read without the lock. */
 	uint32_t         dp_cont_nr; /**< open container handles: disconnect is refused while there are any */
@@ -47,13 +47,6 @@ void dc_pool_put(struct dc_pool *pool);
 /** The map as known now, with a reference for the caller: pool_map_decref(). */
 struct pool_map *dc_pool_map_get(struct dc_pool *pool);
 uint32_t dc_pool_map_version(struct dc_pool *pool);
-
-static inline bool
-dc_pool_map_is_doubted(const struct dc_pool *pool)
-{
-	return pool->dp_checked_nr != pool->dp_doubt_nr;
-}
-
 /**
  * For an operation that found its map too old: get one of at least @min_version (0: the newest) from
  * the pool service, in the context of @task. @cb runs exactly once, under that context's lock, with

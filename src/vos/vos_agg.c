@@ -226,9 +226,13 @@ static bool
 key_is_spent(const struct agg *agg, const struct vos_obj_df *obj, const struct vos_key_df *key)
 {
 	struct vos_ver newest = vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(agg->pool->umem, &obj->inc));
+	struct vos_ver punch = vos_inc_punch_last(agg->pool->umem, &key->inc);
 
-	return key->inc.punch_nr == 0 ||
-	       (punches_are_spent(agg, &key->inc) && vos_ver_after(newest, vos_inc_punch_last(agg->pool->umem, &key->inc)));
+	if (key->inc.punch_nr == 0)
+		return true;
+	if (punch.seq == VOS_SEQ_FIRST && punch.epoch == newest.epoch) /* A copy has lost the order within that epoch. */
+		return false;
+	return punches_are_spent(agg, &key->inc) && vos_ver_after(newest, punch);
 }
 
 static int

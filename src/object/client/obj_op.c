@@ -264,6 +264,13 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, uint64_t epoch, s
 
 static void round_end(struct obj_op *op);
 
+/** The container was rolled back since the pool service last showed its map. */
+static bool
+doubts_map(const struct dc_cont *cont)
+{
+	return cont->dc_doubt_nr > cont->dc_pool->dp_checked_nr;
+}
+
 static bool
 needs_other_map(int rc)
 {
@@ -574,7 +581,7 @@ round_begin(struct obj_op *op)
 		if (part->done)
 			continue;
 		op->pending++;
-		rc = UNLIKELY(dc_pool_map_is_doubted(op->obj->cont->dc_pool)) ? -DER_STALE : part_send(part);
+		rc = UNLIKELY(doubts_map(op->obj->cont)) ? -DER_STALE : part_send(part);
 		if (rc != 0)
 			part_settle(part, rc);
 	}
@@ -735,7 +742,7 @@ wants_map(const struct obj_op *op, int rc)
 {
 	if (op->map_wanted > dc_pool_map_version(op->obj->cont->dc_pool) || needs_other_map(rc) || rc == -DER_TIMEDOUT)
 		return true;
-	if (dc_pool_map_is_doubted(op->obj->cont->dc_pool))
+	if (doubts_map(op->obj->cont))
 		return true;
 	return rc != -DER_NO_HDL && rc != -DER_OVERLOAD_RETRY && op->retry_nr % OBJ_MAP_EACH == OBJ_MAP_EACH - 1;
 }

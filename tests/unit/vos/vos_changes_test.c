@@ -305,6 +305,13 @@ a_key_that_came_and_went_lists_its_object(void **state)
 	assert_int_equal(vos_aggregate(rig.cont, 100, NULL, NULL), 0);
 	assert_int_equal(changes_list(1, 101), 0);
 	assert_int_equal(listed.change_nr, 1);
+
+	req.oid = test_oid_of(OBJ_NR); /* The same holds for an object that a rebuild has copied. */
+	assert_int_equal(vos_obj_punch(rig.cont, req.oid, 110, VOS_UPDATE_COPY, &req.dkey, 0, NULL), 0);
+	assert_int_equal(vos_obj_note_change(rig.cont, req.oid, 110), 0);
+	assert_int_equal(vos_aggregate(rig.cont, 200, NULL, NULL), 0);
+	assert_int_equal(changes_list(1, 201), 0);
+	assert_int_equal(listed.change_nr, 2);
 }
 
 static void
