@@ -5,7 +5,7 @@
  * at a time. SQLite tries again for 10 s, and then fails with "locking protocol".
  *
  * The locks of that file also guard the database and its log. SQLite never locks the log or a rollback journal. So a mount that has
- * lost the locks must not write those files either.
+ * lost the locks must not write or remove those files either.
  */
 #include "dfuse/dfuse_wal.h"
 
@@ -26,23 +26,29 @@ struct database {
 /** Any file can be a database. The others of its files are known by their suffixes. */
 enum role { ROLE_DATABASE, ROLE_INDEX, ROLE_LOG, ROLE_JOURNAL };
 
-static MAY_YIELD enum role
-role_of(struct dfuse_inode *inode, struct database *ret_db)
+/** Takes the suffix from the name. */
+static enum role
+role_split(struct database *db)
 {
 	static const char *const suffixes[] = {
 		[ROLE_INDEX] = INDEX_SUFFIX, [ROLE_LOG] = LOG_SUFFIX, [ROLE_JOURNAL] = JOURNAL_SUFFIX};
-	char *suffix;
+	char *suffix = strrchr(db->name, '-');
 
-	ult_rwlock_rdlock(&inode->lock);
-	snprintf(ret_db->name, sizeof(ret_db->name), "%s", dfs_obj_where(inode->obj, &ret_db->dir));
-	ult_rwlock_unlock(&inode->lock);
-	suffix = strrchr(ret_db->name, '-');
 	for (enum role role = ROLE_INDEX; suffix != NULL && role < ARRAY_NR(suffixes); role++)
 		if (strcmp(suffix, suffixes[role]) == 0) {
 			*suffix = '\0';
 			return role;
 		}
 	return ROLE_DATABASE;
+}
+
+static MAY_YIELD enum role
+role_of(struct dfuse_inode *inode, struct database *ret_db)
+{
+	ult_rwlock_rdlock(&inode->lock);
+	snprintf(ret_db->name, sizeof(ret_db->name), "%s", dfs_obj_where(inode->obj, &ret_db->dir));
+	ult_rwlock_unlock(&inode->lock);
+	return role_split(ret_db);
 }
 
 MAY_YIELD bool
@@ -92,6 +98,16 @@ dfuse_wal_open(struct dfuse *d, struct dfuse_inode *inode)
 	else if (role == ROLE_JOURNAL && !dfs_obj_is_cached(inode->obj))
 		guard = key_of(&db, ROLE_DATABASE);
 	dfs_session_set_guard(inode->obj, key_of(&db, role), guard);
+}
+
+/** SQLite removes its journal when a commit fails. By then, that name can be the journal of the next holder. */
+int
+dfuse_wal_check_removal(struct dfuse_inode *dir, const char *name)
+{
+	struct database db = {.dir = dir->ie.oid};
+
+	snprintf(db.name, sizeof(db.name), "%s", name);
+	return role_split(&db) != ROLE_DATABASE && dfs_guard_is_lost(dir->cont->dfs, key_of(&db, ROLE_DATABASE)) ? EIO : 0;
 }
 
 /** The first connection takes the lock for writing before it shares it. So a mount that has no lock yet is joining another one. */

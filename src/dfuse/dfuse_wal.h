@@ -11,6 +11,8 @@ MAY_YIELD bool dfuse_wal_is_index(struct dfuse_inode *inode);
 MAY_YIELD bool dfuse_wal_is_query_lock(struct dfuse_inode *inode, const struct cont_lock *unlock);
 /** After a regular file was pinned. */
 MAY_YIELD void dfuse_wal_open(struct dfuse *d, struct dfuse_inode *inode);
+/** Before a name is removed. EIO: it belongs to a database whose locks this mount has lost */
+int dfuse_wal_check_removal(struct dfuse_inode *dir, const char *name) MUST_CHECK;
 /** Before a lock is taken. ENOLCK: another mount uses the database */
 MAY_YIELD int dfuse_wal_admit(struct dfuse_inode *inode, const struct cont_lock *want, const struct dfs_lock_wait *wait) MUST_CHECK;
 /** Before a close releases locks. SQLite closes its other files later, so this stores their buffers for the next mount. */

@@ -328,3 +328,35 @@ def test_a_directory_that_is_removed_during_a_restart_stays_removed(c, name):
     with crash_in_batch(c, name, lambda fd: os.mkdir('sub', dir_fd=fd), is_stored=True) as there:
         (there / 'sub').rmdir()
     assert not os.listdir(there)
+
+
+def test_a_database_that_has_lost_its_lock_leaves_the_next_journal(c, name, mount, stack):
+    slow = mount('slow', '--lock-timeout=2')
+    first, second = (stack.enter_context(contextlib.closing(sqlite3.connect(mnt / name, isolation_level=None, timeout=120)))
+                     for mnt in (slow, c.two))
+    first.execute('CREATE TABLE t (v)')
+    first.executescript('BEGIN IMMEDIATE; INSERT INTO t VALUES (1)')
+    with paused(daemon_of(slow)):
+        second.executescript('BEGIN IMMEDIATE; INSERT INTO t VALUES (2)')
+    with pytest.raises(sqlite3.OperationalError):
+        first.execute('COMMIT')
+    first.rollback()
+    assert (c.two / f'{name}-journal').exists()
+    second.execute('COMMIT')
+    assert first.execute('SELECT v FROM t').fetchall() == [(2,)]
+    first.execute('INSERT INTO t VALUES (3)')
+    assert not (c.two / f'{name}-journal').exists()
+
+
+@pytest.mark.known_defect('late-removal-takes-a-journal')
+def test_a_removal_that_outlasts_its_lock_leaves_the_next_journal(c, name, mount, stack):
+    slow, journal = mount('slow', '--lock-timeout=2'), f'{name}-journal'
+    first, second = (stack.enter_context(unbuffered(mnt / name, 'a+b')) for mnt in (slow, c.two))
+    fcntl.lockf(first, fcntl.LOCK_EX)
+    write_synced(slow / journal, b'first')
+    with concurrent.futures.ThreadPoolExecutor() as pool, paused(daemon_of(slow)):
+        pool.submit(os.unlink, slow / journal)
+        fcntl.lockf(second, fcntl.LOCK_EX)
+        os.unlink(c.two / journal)
+        write_synced(c.two / journal, b'second')
+    expect_right((c.plain / journal).exists(), 'the journal of the next transaction is gone')

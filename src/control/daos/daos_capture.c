@@ -52,8 +52,9 @@ capture_end(struct capture *c)
 	close(c->out);
 	f = fdopen(c->fd, "r");
 	if (f != NULL) {
-		rewind(f);
-		while ((len = getline(&line, &room, f)) > 0) {
+		bool is_at_start = fseek(f, 0, SEEK_SET) == 0;
+
+		while (is_at_start && (len = getline(&line, &room, f)) > 0) {
 			line[strcspn(line, "\n")] = '\0';
 			add_line(doc, lines, line);
 		}

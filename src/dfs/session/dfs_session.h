@@ -118,5 +118,7 @@ enum dfs_lock_state {
  * Call it after a read: if the locks are lost, the bytes may be those of the next holder.
  */
 enum dfs_lock_state dfs_lock_state(dfs_t *dfs, uint64_t ino);
+/** Has this mount lost the locks of the file whose key is @guard? */
+bool dfs_guard_is_lost(dfs_t *dfs, uint64_t guard);
 /** Between dfs_session_prepare() and dfs_session_start(). EEXIST: the file has locks already */
 int dfs_lock_restore(dfs_t *dfs, const struct dfs_saved_locks *locks) MUST_CHECK;

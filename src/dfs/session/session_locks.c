@@ -582,6 +582,20 @@ dfs_lock_state(dfs_t *dfs, uint64_t ino)
 	return is_locked ? DFS_LOCKED : DFS_UNLOCKED;
 }
 
+bool
+dfs_guard_is_lost(dfs_t *dfs, uint64_t guard)
+{
+	struct dfs_session *session = dfs->session;
+	bool                found;
+
+	if (session == NULL || session->lost_nr == 0)
+		return false;
+	pthread_mutex_lock(&session->lock);
+	found = d_hash_foreach(&session->files, file_guards, &(struct guard_search){guard, DFS_LOCKS_LOST}) != 0;
+	pthread_mutex_unlock(&session->lock);
+	return found;
+}
+
 /* ---- for the session ---- */
 
 static int
