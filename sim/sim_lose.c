@@ -79,8 +79,12 @@ is_missing(struct sim_engine *se, const struct pool_map *map)
 		lacks = lacks || pool_target_lacks(tgt);
 		has = has || (tgt->status & PO_ST_HAS_ALL) != 0;
 	}
-	if (sim.opts.ec_data_nr != 0 && !has && pool_map_find(map, se->rank, 0) != NULL) /* its cells may have found no place */
-		lacks = lacks || pool_map_nodes_with(map, PO_ST_HAS_ALL) < sim_group_size();
+	if (sim.opts.ec_data_nr != 0 && !has && pool_map_find(map, se->rank, 0) != NULL && /* its cells may have found no place */
+	    pool_map_nodes_with(map, PO_ST_HAS_ALL) < sim_group_size()) {
+		lacks = true;
+		if (pool_map_find(map, se->rank, 0)->status == PO_COMP_ST_DOWNOUT) /* It returns like a new disk. */
+			se->gone = SIM_GONE_NOTICED;
+	}
 	if (se->gone == SIM_GONE_UNNOTICED && !has)
 		se->gone = SIM_GONE_NOTICED;
 	/* A new disk serves without the cells of groups that wait for an absent rank. The map has a history until it gets them. */
