@@ -53,12 +53,14 @@ class Auditor(Program):
 
     def step(self):
         book, call = self.dice.choice(list(zip(BOOKS, self.repertoire())))
-        stalls = self.mount.stalls
+        stalls = {mount: mount.stalls for mount in (self.mount, *self.life.clients.mounts)}
         try:
             self.transact(book)
             self.note(call)
         except Failed as error:
-            if isinstance(error, Interrupted) or not self.mount.has_stalled_since(stalls):
+            # As on a local disk, a reader cannot roll back the journal that a writer has left within its commit.
+            causes = stalls if not self.is_writer and 'attempt to write a readonly database' in str(error) else [self.mount]
+            if isinstance(error, Interrupted) or not any(mount.has_stalled_since(stalls[mount]) for mount in causes):
                 raise
             self.report.say(f'  {error}')
             self.report.count('transactions that have lost their lock')
