@@ -541,7 +541,8 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	dfuse_lease_want(dir);
 	ult_rwlock_rdlock(&d->names_lock);
 	do
-		rc = dir->cont == NULL ? EROFS : dfuse_wal_check_removal(dir, name) ?: dfs_unlink_permitted(dir->cont->dfs, dir->obj, name, type, permits.permits, &gone);
+		rc = (dir->cont == NULL ? EROFS : dfuse_wal_check_removal(dir, name))
+			     ?: dfs_unlink_permitted(dir->cont->dfs, dir->obj, name, type, permits.permits, &gone);
 	while (dfuse_permits_extend(&permits, rc));
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
