@@ -5,6 +5,7 @@ from cluster import wait_until
 from configurations import System
 
 FILE_NR = 500
+LEFT_BYTES_MAX = (128 << 10) + 200 * FILE_NR  # The first files cost some fixed space. Each takes about 9,000 bytes until it is reclaimed.
 
 
 def metadata_used(c):
@@ -34,7 +35,7 @@ def test_temporary_files_under_a_quota_leave_only_the_time_of_their_directory():
         before = metadata_used(c)
         churn(mnt / 'tmp')
         changed = (mnt / 'tmp').stat().st_mtime_ns
-        wait_until('the space returns', lambda: metadata_used(c) - before < 100 * FILE_NR, 120)
+        wait_until('the space returns', lambda: metadata_used(c) - before < LEFT_BYTES_MAX, 120)
         c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backups', check=True)
         c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backups', check=True)
         assert (c.mount('tank', 'restored', name='restored') / 'tmp').stat().st_mtime_ns == changed
